@@ -55,6 +55,8 @@ def _parse_body(data: bytes) -> Any:
 
 @contextmanager
 def control_port(token: str | None = None, **options) -> Iterator[ControlPortClient]:
+    """Run a control port on a free local port, and yield its client. ``options`` go to `ControlService`."""
+
     async def start(nursery: trio.Nursery, _: trio.lowlevel.TrioToken) -> ControlPortClient:
         control = ControlService(Address("127.0.0.1", 0), token, **options)
         await control.start_in(nursery)

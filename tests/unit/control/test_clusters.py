@@ -1,4 +1,7 @@
-"""P2: starting, forking, resetting and stopping clusters over HTTP, and electing, killing and restarting nodes."""
+"""Tests the control port's routes that manage clusters and their nodes (P2).
+
+Requirement ids, such as P2, are defined in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +17,8 @@ from mockcontroller.node.plan import Plan
 from tests.unit.control.harness import ControlPortClient
 
 NODES = "3000=4.4,3001=4.4,3002=4.4"
+DEFAULT_NODE_ID = 3000
+"""The only node of a cluster that is started without ``nodes``."""
 
 
 async def unregister(cluster: dict[str, Any], controller_id: int) -> None:
@@ -26,17 +31,28 @@ def list_registered_ids(port: ControlPortClient, cluster: dict[str, Any]) -> set
     return {record["controllerId"] for record in state["metadata"]["RegisterControllerRecord"]}
 
 
-async def test_cluster_is_started_reset_and_stopped(port: ControlPortClient) -> None:
+def test_started_cluster_is_described_and_listed(port: ControlPortClient) -> None:
+    cluster = port.start_cluster()
+    assert port.request("GET", f"/clusters/{cluster['id']}").body == cluster
+    assert cluster in port.request("GET", "/clusters").body
+
+
+async def test_reset_restores_the_initial_registrations(port: ControlPortClient) -> None:
     cluster = port.start_cluster(register=["9990=4.0"])
     path = f"/clusters/{cluster['id']}"
-    assert port.request("GET", path).body == cluster
-    assert cluster in port.request("GET", "/clusters").body
-    assert list_registered_ids(port, cluster) == {3000, 9990}
+    assert list_registered_ids(port, cluster) == {DEFAULT_NODE_ID, 9990}
     await unregister(cluster, controller_id=9990)
-    assert list_registered_ids(port, cluster) == {3000}
+    assert list_registered_ids(port, cluster) == {DEFAULT_NODE_ID}
 
     assert port.request("POST", f"{path}/reset").body == cluster
-    assert list_registered_ids(port, cluster) == {3000, 9990}
+    assert list_registered_ids(port, cluster) == {DEFAULT_NODE_ID, 9990}
+
+
+def test_cluster_can_be_deleted_after_a_reset(port: ControlPortClient) -> None:
+    cluster = port.start_cluster()
+    path = f"/clusters/{cluster['id']}"
+    assert port.request("POST", f"{path}/reset").status == 200
+
     assert port.request("DELETE", path).status == 204
     assert port.request("GET", path) == (404, {"error": f"there is no cluster {cluster['id']}"})
 
@@ -46,10 +62,10 @@ async def test_fork_starts_with_the_same_state_and_changes_independently(port: C
     await unregister(cluster, controller_id=9991)
     forked = port.request("POST", f"/clusters/{cluster['id']}/fork").body
     assert forked["cluster_id"] == cluster["cluster_id"]
-    assert list_registered_ids(port, forked) == {3000, 9990}
+    assert list_registered_ids(port, forked) == {DEFAULT_NODE_ID, 9990}
     await unregister(forked, controller_id=9990)
-    assert list_registered_ids(port, forked) == {3000}
-    assert list_registered_ids(port, cluster) == {3000, 9990}
+    assert list_registered_ids(port, forked) == {DEFAULT_NODE_ID}
+    assert list_registered_ids(port, cluster) == {DEFAULT_NODE_ID, 9990}
 
 
 def test_fork_can_have_a_new_cluster_id(port: ControlPortClient) -> None:
@@ -58,18 +74,36 @@ def test_fork_can_have_a_new_cluster_id(port: ControlPortClient) -> None:
     assert other["cluster_id"] != cluster["cluster_id"]
 
 
-def test_nodes_are_killed_started_and_elected(port: ControlPortClient) -> None:
+def test_description_names_the_leader_and_every_node(port: ControlPortClient) -> None:
+    cluster = port.start_cluster(nodes=NODES)
+    assert cluster["node_id"] == 3000, "the first node leads"
+    assert set(cluster["nodes"]) == {"3000", "3001", "3002"}
+
+
+def test_state_reports_a_killed_node(port: ControlPortClient) -> None:
     cluster = port.start_cluster(nodes=NODES)
     path = f"/clusters/{cluster['id']}"
-    assert cluster["node_id"] == 3000
-    assert set(cluster["nodes"]) == {"3000", "3001", "3002"}
     assert port.request("POST", f"{path}/nodes/3000/kill").status == 200
     state = port.request("GET", f"{path}/state").body
     assert [node["id"] for node in state["nodes"] if not node["runs"]] == [3000]
-    assert port.request("POST", f"{path}/nodes/3000/elect").status == 409
-    assert port.request("POST", f"{path}/nodes/3000/start").status == 200
-    assert port.request("POST", f"{path}/nodes/3000/elect").body["node_id"] == 3000
-    assert port.request("POST", f"{path}/nodes/3000/start") == (409, {"error": "node 3000 runs"})
+
+
+def test_killed_node_can_be_elected_only_after_it_is_started(port: ControlPortClient) -> None:
+    cluster = port.start_cluster(nodes=NODES)
+    node_path = f"/clusters/{cluster['id']}/nodes/3000"
+    assert port.request("POST", f"{node_path}/kill").status == 200
+    assert port.request("POST", f"{node_path}/elect").status == 409
+
+    assert port.request("POST", f"{node_path}/start").status == 200
+    assert port.request("POST", f"{node_path}/elect").body["node_id"] == 3000
+
+
+def test_starting_a_node_twice_is_a_conflict(port: ControlPortClient) -> None:
+    cluster = port.start_cluster(nodes=NODES)
+    node_path = f"/clusters/{cluster['id']}/nodes/3000"
+    assert port.request("POST", f"{node_path}/kill").status == 200
+    assert port.request("POST", f"{node_path}/start").status == 200
+    assert port.request("POST", f"{node_path}/start") == (409, {"error": "node 3000 runs"})
 
 
 def test_upgrade_report_names_the_blocking_controller(port: ControlPortClient) -> None:
@@ -81,29 +115,39 @@ def test_upgrade_report_names_the_blocking_controller(port: ControlPortClient) -
     assert "--controller-id 9990 --reregister" in "".join(report["lines"])
 
 
-def test_upgrade_report_depends_on_the_requested_release(port: ControlPortClient) -> None:
+def test_old_controller_does_not_block_an_upgrade_to_its_own_release(port: ControlPortClient) -> None:
     cluster = port.start_cluster(metadata_version="4.0", register=["9990=4.0"])
     path = f"/clusters/{cluster['id']}/upgrade"
     assert port.request("GET", f"{path}?release_version=4.0").body["blocked"] is False
-    assert port.request("GET", f"{path}?release_version=5.0").status == 400
 
 
-def test_invalid_option_is_reported_by_its_keyword(port: ControlPortClient) -> None:
-    assert port.request("POST", "/clusters", {"nods": NODES}) == (
-        400,
-        {"error": "unknown option 'nods' (did you mean nodes?)"},
-    )
-    assert port.request("POST", "/clusters", {"log_level": "debug"}) == (
-        400,
-        {"error": "log_level: available only on the command line"},
-    )
+def test_upgrade_report_rejects_an_unknown_release(port: ControlPortClient) -> None:
+    cluster = port.start_cluster()
+    assert port.request("GET", f"/clusters/{cluster['id']}/upgrade?release_version=5.0").status == 400
 
 
-def test_directory_or_address_in_use_is_a_conflict(port: ControlPortClient, tmp_path: Path) -> None:
-    cluster = port.start_cluster(data_dir=str(tmp_path))
+@pytest.mark.parametrize(
+    ("options", "error"),
+    [
+        pytest.param({"nods": NODES}, "unknown option 'nods' (did you mean nodes?)", id="misspelt"),
+        pytest.param({"log_level": "debug"}, "log_level: available only on the command line", id="command line only"),
+    ],
+)
+def test_invalid_option_is_reported_by_its_keyword(
+    port: ControlPortClient, options: dict[str, str], error: str
+) -> None:
+    assert port.request("POST", "/clusters", options) == (400, {"error": error})
+
+
+def test_directory_in_use_is_a_conflict(port: ControlPortClient, tmp_path: Path) -> None:
+    port.start_cluster(data_dir=str(tmp_path))
     status, body = port.request("POST", "/clusters", {"data_dir": str(tmp_path)})
     assert status == 409
     assert str(tmp_path) in body["error"]
+
+
+def test_address_in_use_is_a_conflict(port: ControlPortClient) -> None:
+    cluster = port.start_cluster()
     status, body = port.request("POST", "/clusters", {"listen": cluster["bootstrap_controller"]})
     assert status == 409
     assert "can't listen" in body["error"]
@@ -124,6 +168,6 @@ async def test_failure_of_one_cluster_leaves_the_others_running(caplog: pytest.L
         cluster_nursery.start_soon(fail)
         while failing in clusters:
             await trio.lowlevel.checkpoint()
-        assert clusters[other].active_id == 3000
+        assert clusters[other].active_id == DEFAULT_NODE_ID
         nursery.cancel_scope.cancel()
-    assert "cluster 1 failed; the others keep running" in caplog.text
+    assert f"cluster {failing} failed; the others keep running" in caplog.text

@@ -1,7 +1,11 @@
-"""P2: the OpenAPI description is valid, and covers every route and fault parameter."""
+"""Tests the control port's OpenAPI description (P2).
+
+Requirement ids, such as P2, are defined in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
+import pytest
 from openapi_spec_validator import validate
 
 from mockcontroller.control.routes import OPERATIONS
@@ -9,9 +13,19 @@ from mockcontroller.options.faults import PARAMETERS
 from tests.unit.control.harness import ControlPortClient
 
 
-def test_the_description_is_valid_and_complete(port: ControlPortClient) -> None:
-    description = port.request("GET", "/openapi.json").body
+@pytest.fixture(scope="module")
+def description(port: ControlPortClient):
+    return port.request("GET", "/openapi.json").body
+
+
+def test_description_is_valid_openapi(description) -> None:
     validate(description)
-    described = {(method.upper(), path) for path, item in description["paths"].items() for method in item}
+
+
+def test_description_has_every_route(description) -> None:
+    described = {(method.upper(), path) for path, methods in description["paths"].items() for method in methods}
     assert described == {(operation.method, operation.path) for operation in OPERATIONS}
+
+
+def test_description_has_every_fault_parameter(description) -> None:
     assert description["components"]["schemas"]["FaultBody"]["properties"].keys() == PARAMETERS.keys()

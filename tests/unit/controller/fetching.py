@@ -14,8 +14,13 @@ from kafkaproto.records.batch import RecordBatch, iter_batches
 from mockcontroller.state.raft import NO_LEADER
 from tests.unit.controller.harness import Peer
 
+# The node that fetches, unless a test names another.
 FOLLOWER = 9991
 FOLLOWER_DIRECTORY = uuid.UUID(int=0x1234)
+
+_FETCH_VERSION = 18
+"""The first version in which the fetcher reports its high watermark."""
+_NO_HIGH_WATERMARK = -1
 
 
 def build_fetch_request(
@@ -25,7 +30,7 @@ def build_fetch_request(
     *,
     replica_id: int = FOLLOWER,
     directory_id: uuid.UUID = FOLLOWER_DIRECTORY,
-    high_watermark: int = -1,
+    high_watermark: int = _NO_HIGH_WATERMARK,
     **fields: Any,
 ) -> FetchRequest:
     """Build a Fetch from ``offset``, by a node that knows the leader's ``epoch`` and has records up to ``last_epoch``.
@@ -47,12 +52,13 @@ def build_fetch_request(
     return FetchRequest(**(default_fields | fields))
 
 
-async def fetch(peer: Peer, *args: Any, **fields: Any) -> PartitionData:
+async def fetch(peer: Peer, epoch: int, offset: int = 0, last_epoch: int = 0, **fields: Any) -> PartitionData:
     """Send a Fetch from `build_fetch_request`, and return the result for the metadata partition.
 
     Checks that the response has the leader's endpoint whenever it names a leader.
     """
-    response = await peer.send(FetchResponse, build_fetch_request(*args, **fields), version=18)
+    request = build_fetch_request(epoch, offset, last_epoch, **fields)
+    response = await peer.send(FetchResponse, request, _FETCH_VERSION)
     assert response.error_code == ErrorCode.NONE
     (topic,) = response.responses
     (partition,) = topic.partitions

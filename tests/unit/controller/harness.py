@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 
 import trio
 
-from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.constants import CONTROLLER_ENDPOINTS, AclOperation, SecurityProtocol
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,
@@ -43,6 +43,8 @@ STALE_4_0 = f"{STALE_ID}=4.0"
 MV_3_7 = 15
 MV_4_4 = 33
 
+_CORRELATION_ID = 7
+"""Arbitrary, since each response is returned directly to its caller."""
 
 M = TypeVar("M", bound=Message)
 
@@ -66,7 +68,9 @@ class Peer:
         self, body: Message, version: int, *, unsupported_version: bool = False, **client_fields: Any
     ) -> RequestContext:
         """Build the context that the server builds for a received frame. ``client_fields`` are passed to `Client`."""
-        frame = self.controller.schema_set.encode_request(body, version, correlation_id=7, client_id="test")
+        frame = self.controller.schema_set.encode_request(
+            body, version, correlation_id=_CORRELATION_ID, client_id="test"
+        )
         request = self.controller.schema_set.decode_request(frame)
         return RequestContext(request, Client("peer:1", **client_fields), unsupported_version)
 
@@ -77,7 +81,7 @@ class Peer:
     async def send(self, response_class: type[M], body: Message, version: int = 0, **context_options: Any) -> M:
         """Send a request, and return the response as a client decodes it."""
         reply = await self.reply(body, version, **context_options)
-        frame = self.controller.schema_set.encode_response(reply.body, reply.version, correlation_id=7)
+        frame = self.controller.schema_set.encode_response(reply.body, reply.version, correlation_id=_CORRELATION_ID)
         api_key = body.schema().api_key
         assert api_key is not None
         response = self.controller.schema_set.decode_response(frame, api_key, reply.version).body
@@ -85,13 +89,16 @@ class Peer:
         return response
 
     async def unregister_with_message(self, controller_id: int, **context_options: Any) -> tuple[int, str | None]:
-        """Unregister or decommission a controller, whichever API key 94 is here. Return the error code and message."""
+        """Send UnregisterController, and return the error code and message.
+
+        A node that has DecommissionController under the same API key receives that request instead.
+        """
         request_class = self.controller.schema_set.request(ApiKey.UNREGISTER_CONTROLLER)
         response = await self.send(Message, request_class(controller_id=controller_id), **context_options)
         return response.error_code, response.error_message  # type: ignore[attr-defined]
 
     async def unregister_controller(self, controller_id: int, **context_options: Any) -> int:
-        """Send API key 94 as `unregister_with_message` does, and return only the error code."""
+        """Call `unregister_with_message`, and return only the error code."""
         error_code, _ = await self.unregister_with_message(controller_id, **context_options)
         return error_code
 
@@ -129,7 +136,7 @@ async def running_controller(
     /,
     *,
     committer: Committer | None = None,
-    authorizer: Callable[[str, Any], bool] | None = None,
+    authorizer: Callable[[str, AclOperation], bool] | None = None,
     is_connected: Callable[[int], bool] | None = None,
     dial: ApiVersionsProbe | None = None,
     ask: RequestSender | None = None,
@@ -141,7 +148,8 @@ async def running_controller(
     """Run a leading controller, and yield its peer.
 
     ``options`` are node options, which override ``base_options``. ``authorizer`` decides by principal and operation.
-    The controller registers itself unless ``registered`` is false. The other arguments are those of `Controller`.
+    The controller registers itself unless ``registered`` is false. ``dial`` probes prospective voters, and ``ask``
+    sends requests to remote voters. See `Controller` for ``committer``, ``is_connected`` and ``raft``.
     """
     node_options = dict(base_options or {}) | options
     controller = Controller(
@@ -163,13 +171,16 @@ async def running_controller(
         nursery.cancel_scope.cancel()
 
 
-def _build_authorizer(rule: Callable[[str, Any], bool]) -> Authorizer:
+def _build_authorizer(rule: Callable[[str, AclOperation], bool]) -> Authorizer:
     """Return an authorizer that ignores ACLs, and calls ``rule`` with the principal and the operation."""
     return lambda _acls, requester, operation, _resource: Decision(rule(requester.principal, operation), "the test")
 
 
 def build_controller_registration(
-    controller_id: int, *features: tuple[str, int, int], listener: str | None = "CONTROLLER", security_protocol: int = 0
+    controller_id: int,
+    *features: tuple[str, int, int],
+    listener: str | None = "CONTROLLER",
+    security_protocol: int = SecurityProtocol.PLAINTEXT,
 ) -> ControllerRegistrationRequest:
     """Build a ControllerRegistration with at most one listener, and features as ``(name, minimum, maximum)``."""
     listeners = []

@@ -1,4 +1,7 @@
-"""Tests that a request without permission is rejected, writes nothing and is logged once (D11, S4)."""
+"""Tests that a request without permission is rejected, writes nothing and is logged once (D11, S4).
+
+Requirement ids, such as D11, are defined in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +26,7 @@ from mockcontroller.handlers.registry import handler_of
 from .harness import STALE_4_0, STALE_ID, Peer, running_controller
 
 OPEN_APIS = (ApiKey.SASL_HANDSHAKE, ApiKey.API_VERSIONS)
+"""Clients send these before they authenticate."""
 REQUIRED_OPERATIONS = {
     ApiKey.DESCRIBE_ACLS: "DESCRIBE",
     ApiKey.CREATE_ACLS: "ALTER",
@@ -55,8 +59,17 @@ APIS_WITHOUT_RESULT = (
 """Empty requests of these APIs have no result to hold the error code."""
 ADMIN_ONLY = {"authorizer": "standard", "super_users": "User:admin"}
 AUTHORIZATION_FAILED = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
-ALL_CLUSTER_OPERATIONS = 0b1_1111_1010_0000
-"""CREATE 5, ALTER 7, DESCRIBE 8, CLUSTER_ACTION 9, DESCRIBE_CONFIGS 10, ALTER_CONFIGS 11, IDEMPOTENT_WRITE 12."""
+ALL_CLUSTER_OPERATIONS = (
+    AclOperation.CREATE,
+    AclOperation.ALTER,
+    AclOperation.DESCRIBE,
+    AclOperation.CLUSTER_ACTION,
+    AclOperation.DESCRIBE_CONFIGS,
+    AclOperation.ALTER_CONFIGS,
+    AclOperation.IDEMPOTENT_WRITE,
+)
+OTHER_NODE_ID = 3001
+CLIENT_HOST = "10.1.2.3"
 
 
 def _build_request(peer: Peer, api_key: int) -> tuple[Message, int]:
@@ -86,16 +99,16 @@ def _read_authorizer_log(caplog: pytest.LogCaptureFixture) -> list[str]:
     return [record.getMessage() for record in caplog.records if record.name == "mockcontroller.authorizer"]
 
 
-def test_every_api_of_the_table_has_a_handler() -> None:
-    assert all(handler_of(api_key) is not None for api_key in (*OPEN_APIS, *REQUIRED_OPERATIONS))
-
-
 async def _send_before_and_after_resigning(peer: Peer, api_key: int) -> list[Message]:
     """Send an anonymous request to the leader, and again after it has resigned. Return both responses."""
-    leader_reply = await peer.reply(*_build_request(peer, api_key), host="10.1.2.3")
-    peer.controller.resign(3001)
-    follower_reply = await peer.reply(*_build_request(peer, api_key), host="10.1.2.3")
+    leader_reply = await peer.reply(*_build_request(peer, api_key), host=CLIENT_HOST)
+    peer.controller.resign(leader_id=OTHER_NODE_ID)
+    follower_reply = await peer.reply(*_build_request(peer, api_key), host=CLIENT_HOST)
     return [leader_reply.body, follower_reply.body]
+
+
+def test_every_listed_api_has_a_handler() -> None:
+    assert all(handler_of(api_key) is not None for api_key in (*OPEN_APIS, *REQUIRED_OPERATIONS))
 
 
 @pytest.mark.parametrize("api_key", OPEN_APIS)
@@ -119,7 +132,7 @@ async def test_denied_request_writes_nothing_and_logs_the_required_operation(
         responses = await _send_before_and_after_resigning(peer, api_key)
         assert peer.records == records_before
     for response, line in zip(responses, _read_authorizer_log(caplog), strict=True):
-        assert line.startswith(f"User:ANONYMOUS from 10.1.2.3 is denied {operation} on CLUSTER kafka-cluster ")
+        assert line.startswith(f"User:ANONYMOUS from {CLIENT_HOST} is denied {operation} on CLUSTER kafka-cluster ")
         assert response.NAME.removesuffix("Response") in line
 
 
@@ -133,7 +146,8 @@ async def test_authorization_is_checked_before_leadership(api_key: int) -> None:
 async def test_denied_create_acls_has_an_error_for_each_creation() -> None:
     """CreateAcls has no top-level error, and its results are identified only by their order."""
     async with running_controller(ADMIN_ONLY) as peer:
-        response = await peer.send(CreateAclsResponse, *_build_request(peer, ApiKey.CREATE_ACLS))
+        request = CreateAclsRequest(creations=[AclCreation(), AclCreation()])
+        response = await peer.send(CreateAclsResponse, request, version=3)
         assert [result.error_code for result in response.results] == [AUTHORIZATION_FAILED] * 2
 
 
@@ -146,32 +160,33 @@ async def test_super_user_is_authorized() -> None:
 async def test_created_acl_applies_to_the_next_request() -> None:
     """The response to CreateAcls is sent after the commit."""
     async with running_controller(ADMIN_ONLY, register=[STALE_4_0]) as peer:
-        request = _build_cluster_grant("User:alice", "10.0.0.0/8", AclOperation.ALTER)
+        request = _build_cluster_grant("User:alice", host="10.0.0.0/8", operation=AclOperation.ALTER)
         response = await peer.send(CreateAclsResponse, request, version=3, principal="User:admin", host="1.1.1.1")
         assert [result.error_code for result in response.results] == [ErrorCode.NONE]
 
-        assert (
-            await peer.unregister_controller(STALE_ID, principal="User:alice", host="11.0.0.1") == AUTHORIZATION_FAILED
-        )
-        assert await peer.unregister_controller(STALE_ID, principal="User:alice", host="10.0.0.1") == ErrorCode.NONE
+        outside_subnet = await peer.unregister_controller(STALE_ID, principal="User:alice", host="11.0.0.1")
+        inside_subnet = await peer.unregister_controller(STALE_ID, principal="User:alice", host="10.0.0.1")
+        assert outside_subnet == AUTHORIZATION_FAILED
+        assert inside_subnet == ErrorCode.NONE
 
 
 @pytest.mark.parametrize(
-    ("operation", "bits"),
+    ("operation", "authorized"),
     [
-        (AclOperation.ALL, ALL_CLUSTER_OPERATIONS),
-        (AclOperation.ALTER, 1 << AclOperation.ALTER | 1 << AclOperation.DESCRIBE),
+        pytest.param(AclOperation.ALL, ALL_CLUSTER_OPERATIONS, id="ALL implies every cluster operation"),
+        pytest.param(AclOperation.ALTER, (AclOperation.ALTER, AclOperation.DESCRIBE), id="ALTER implies DESCRIBE"),
     ],
 )
 async def test_describe_cluster_reports_authorized_operations_without_logging_denials(
-    operation: int, bits: int, caplog: pytest.LogCaptureFixture
+    operation: int, authorized: tuple[AclOperation, ...], caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level(logging.INFO, "mockcontroller.authorizer")
     async with running_controller(ADMIN_ONLY) as peer:
-        grant = _build_cluster_grant("User:ANONYMOUS", "*", operation)
+        grant = _build_cluster_grant("User:ANONYMOUS", host="*", operation=operation)
         await peer.send(CreateAclsResponse, grant, version=3, principal="User:admin")
 
         request = DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS, include_cluster_authorized_operations=True)
         response = await peer.send(DescribeClusterResponse, request, version=2)
-        assert response.cluster_authorized_operations == bits
+        expected_bit_field = sum(1 << code for code in authorized)
+        assert response.cluster_authorized_operations == expected_bit_field
         assert _read_authorizer_log(caplog) == []

@@ -1,10 +1,17 @@
-"""Tests mock nodes that act as brokers until a real broker joins, and hide elections from their clients (L1)."""
+"""Tests mock nodes that are both controller and broker (L1).
+
+Such a node acts as a broker only while no real broker is unfenced, and forwards its clients' writes to the leader.
+Here the requests of the real broker are simulated. In a quorum, the first node leads at the start.
+
+Requirement ids, such as L1, are defined in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
 from typing import Any
+from unittest.mock import Mock
 
 import trio
 import trio.testing
@@ -17,6 +24,7 @@ from kafkaproto.messages import (
     PartitionChangeRecord,
     UnregisterBrokerRecord,
 )
+from kafkaproto.messages.broker_registration_request import Listener
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.state.committer import HeldCommitter
@@ -28,18 +36,24 @@ from tests.unit.handlers.partitions import Cluster
 from tests.unit.handlers.topic_requests import build_topic
 
 NODE = 3000
+"""The mock's default node id."""
 REAL_BROKER = 1
+REAL_LISTENER = Listener(name="PLAINTEXT", host="b.example", port=9092)
+PAST_SESSION_TIMEOUT_S = 60
+"""Well beyond broker.session.timeout.ms, which is 9 s by default."""
+FORWARDING_TIMEOUT_S = 60
+"""How long a broker retries a request to the controller."""
 BROKER_CLIENT: Mapping[str, Any] = {"kind": "broker", "listener": "PLAINTEXT"}
 """The fields of a client that is connected to a broker listener."""
 
 
 @asynccontextmanager
-async def running_broker(hang_up: Callable[[], None] = lambda: None, **options: Any) -> AsyncIterator[Peer]:
-    """Run a node that is controller and broker. It calls ``hang_up`` to disconnect its clients."""
+async def running_broker(disconnect_clients: Callable[[], None] = lambda: None, **options: Any) -> AsyncIterator[Peer]:
+    """Run a node that is controller and broker. It calls ``disconnect_clients`` to disconnect its clients."""
     raft = Raft()
     raft.broker_state.endpoints[NODE] = (Endpoint("PLAINTEXT", "mock.example", 9092),)
     async with running_controller(CLUSTER_OPTIONS, raft=raft, **options) as peer:
-        await peer.controller.register_brokers(hang_up)
+        await peer.controller.register_brokers(disconnect_clients)
         yield peer
 
 
@@ -66,15 +80,15 @@ async def list_leaders(peer: Peer, name: str) -> list[int]:
 
 
 async def test_real_broker_takes_over_the_partitions(autojump_clock: trio.testing.MockClock) -> None:
-    """One batch gives it the partitions and unregisters the mock's node, whose clients then look for another broker."""
-    hang_ups: list[float] = []
-    async with running_broker(lambda: hang_ups.append(trio.current_time())) as peer:
+    """One batch moves the partitions and unregisters the mock's broker, which then disconnects its clients."""
+    disconnect_clients = Mock()
+    async with running_broker(disconnect_clients) as peer:
         assert await list_broker_addresses(peer) == {NODE: ("mock.example", 9092)}
         assert await create_topic(peer, "t", partitions=2) == ErrorCode.NONE
         assert await list_leaders(peer, "t") == [NODE, NODE]
 
         cluster = Cluster(peer)
-        await cluster.start(REAL_BROKER)
+        await cluster.start(REAL_BROKER, listeners=[REAL_LISTENER])
         await trio.testing.wait_all_tasks_blocked()
 
         last_batch = list(peer.controller.log)[-1]
@@ -82,23 +96,23 @@ async def test_real_broker_takes_over_the_partitions(autojump_clock: trio.testin
         assert record_types == [PartitionChangeRecord, PartitionChangeRecord, UnregisterBrokerRecord]
         (directory,) = peer.controller.state.committed.brokers[REAL_BROKER].log_dirs
         for index in range(2):
-            partition = cluster.partition(index)
+            partition = cluster.partition(index, topic="t")
             assert partition.replicas == [REAL_BROKER]
             assert partition.isr == [REAL_BROKER]
             assert partition.leader == REAL_BROKER
             assert partition.directories == [directory]
-        assert await list_broker_addresses(peer) == {REAL_BROKER: ("b.example", 9092)}
-        assert len(hang_ups) == 1
+        assert await list_broker_addresses(peer) == {REAL_BROKER: (REAL_LISTENER.host, REAL_LISTENER.port)}
+        assert disconnect_clients.call_count == 1
 
 
 async def test_node_acts_as_broker_while_the_real_broker_is_fenced(autojump_clock: trio.testing.MockClock) -> None:
-    """Otherwise its clients would have no broker. The real broker keeps its partitions."""
-    hang_ups: list[None] = []
-    async with running_broker(lambda: hang_ups.append(None)) as peer:
+    """Without this, clients would have no broker at all. The fenced broker keeps its partitions."""
+    disconnect_clients = Mock()
+    async with running_broker(disconnect_clients) as peer:
         cluster = Cluster(peer)
         await cluster.start(REAL_BROKER)
         await create_topic(peer, "t")
-        await trio.sleep(60)
+        await trio.sleep(PAST_SESSION_TIMEOUT_S)
         assert list(await list_broker_addresses(peer)) == [NODE]
         assert await list_leaders(peer, "t") == [NO_LEADER]
         assert await create_topic(peer, "u") == ErrorCode.NONE
@@ -108,7 +122,7 @@ async def test_node_acts_as_broker_while_the_real_broker_is_fenced(autojump_cloc
         await trio.testing.wait_all_tasks_blocked()
         assert list(await list_broker_addresses(peer)) == [REAL_BROKER]
         assert await list_leaders(peer, "t") == await list_leaders(peer, "u") == [REAL_BROKER]
-        assert len(hang_ups) == 2
+        assert disconnect_clients.call_count == 2, "once for each time that the real broker was unfenced"
 
 
 async def test_forwarded_request_waits_for_the_next_leader(autojump_clock: trio.testing.MockClock) -> None:
@@ -124,16 +138,16 @@ async def test_forwarded_request_waits_for_the_next_leader(autojump_clock: trio.
         async with trio.open_nursery() as nursery:
             committers[3000].hold()
             nursery.start_soon(create_at_node, "at-the-leader", 3000)
-            nursery.start_soon(create_at_node, "at-another", 3001)
+            nursery.start_soon(create_at_node, "at-a-follower", 3001)
             await committers[3000].held()
-            quorum.raft.vacate()
+            quorum.raft.vacate()  # no node leads now
             nursery.start_soon(create_at_node, "without-a-leader", 3002)
-            await trio.sleep(30)
+            await trio.sleep(FORWARDING_TIMEOUT_S / 2)
             assert codes == {}
             await quorum[3001].controller.lead()
         assert codes == {
             "at-the-leader": ErrorCode.NONE,
-            "at-another": ErrorCode.NONE,
+            "at-a-follower": ErrorCode.NONE,
             "without-a-leader": ErrorCode.NONE,
         }
 
@@ -146,7 +160,7 @@ async def test_forwarded_request_times_out_after_a_minute_without_a_leader(
         await quorum.kill(3000)
         start = trio.current_time()
         assert await create_topic(quorum[3001], "t") == ErrorCode.REQUEST_TIMED_OUT
-        assert 60 <= trio.current_time() - start < 61
+        assert FORWARDING_TIMEOUT_S <= trio.current_time() - start < FORWARDING_TIMEOUT_S + 1
 
 
 async def test_restart_without_broker_listener_removes_the_broker_registration() -> None:

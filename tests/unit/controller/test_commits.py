@@ -1,8 +1,14 @@
-"""Tests writes whose commit is held, released or failed, and the loss of leadership (U1)."""
+"""Tests writes whose commit is held, released or failed (U1).
+
+A write changes the pending state at once, and the committed state when its committer is released. Most tests write by
+unregistering ``STALE_ID``, a controller that the option ``register=[STALE_4_0]`` has registered.
+
+Requirement ids, such as U1, are defined in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
-import logging
+from collections import Counter
 
 import pytest
 import trio
@@ -11,30 +17,17 @@ import trio.testing
 from kafkaproto.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     ApiVersionsRequest,
-    BeginQuorumEpochRequest,
-    BrokerHeartbeatRequest,
     DescribeClusterRequest,
     DescribeClusterResponse,
-    EndTxnMarker,
     LeaderChangeMessage,
     RegisterControllerRecord,
 )
-from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.controller import dispatcher
-from mockcontroller.decisions.results import ControllerResult
-from mockcontroller.exchange.requests import RequestContext
-from mockcontroller.handlers import registry
-from mockcontroller.handlers.registry import WriteHandler
-from mockcontroller.metadata.image import UnknownRecordError
 from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.state.committer import HeldCommitter
-from mockcontroller.state.node import NodeState
-from mockcontroller.state.raft import NO_LEADER, NotLeaderError
+from mockcontroller.state.raft import NotLeaderError
 from tests.unit.controller.harness import (
-    HOST,
-    PORT,
+    MV_4_4,
     STALE_4_0,
     STALE_ID,
     Peer,
@@ -44,11 +37,18 @@ from tests.unit.controller.harness import (
 )
 from tests.unit.controller.quorums import describe_quorum
 
-SELF = 3000
+NODE_ID = 3000
+"""The default id of the controller under test."""
+FIRST_EPOCH = 1
+DECOMMISSIONING_RELEASE = "4.2"
+"""This release marks a registration as decommissioned instead of deleting it, so a repeated request succeeds."""
+BOOTSTRAP_FEATURES_EPOCH = 11
+"""The last offset of the bootstrap transaction, which sets the features."""
+LOWEST_METADATA_VERSION = 7
 
 
-class BackgroundRetirements:
-    """Retires controllers in the background. ``codes`` has each controller id and error code, in response order."""
+class BackgroundUnregistrations:
+    """Sends requests in the background. ``codes`` has each controller id and error code, in response order."""
 
     def __init__(self, peer: Peer, nursery: trio.Nursery) -> None:
         self._peer = peer
@@ -57,62 +57,12 @@ class BackgroundRetirements:
 
     async def send(self, controller_id: int) -> None:
         """Start a request, and wait until all tasks are blocked."""
-        self._nursery.start_soon(self._retire, controller_id)
+        self._nursery.start_soon(self._unregister, controller_id)
         await trio.testing.wait_all_tasks_blocked()
 
-    async def _retire(self, controller_id: int) -> None:
+    async def _unregister(self, controller_id: int) -> None:
         error_code = await self._peer.unregister_controller(controller_id)
         self.codes.append((controller_id, error_code))
-
-
-async def test_duplicate_requests_under_a_held_commit_write_one_record() -> None:
-    """U1, D6: the second request sees the pending state, and its response waits for the first one's commit."""
-    committer = HeldCommitter(holding=False)
-    async with (
-        running_controller(release="4.2", committer=committer, register=[STALE_4_0]) as peer,
-        trio.open_nursery() as nursery,
-    ):
-        retirements = BackgroundRetirements(peer, nursery)
-        record_count = len(peer.records)
-
-        committer.hold()
-        await retirements.send(STALE_ID)
-        await retirements.send(STALE_ID)
-        assert retirements.codes == []
-        assert [record.NAME for record in peer.records[record_count:]] == ["RegisterControllerRecord"]
-
-        committer.release()
-        await trio.testing.wait_all_tasks_blocked()
-        assert retirements.codes == [(STALE_ID, ErrorCode.NONE), (STALE_ID, ErrorCode.NONE)]
-        assert len(peer.records) == record_count + 1
-
-
-async def test_reads_see_committed_state_and_errors_do_not_wait() -> None:
-    """U1: DescribeCluster, DescribeQuorum and ApiVersions show the committed state; writes see the pending one."""
-    committer = HeldCommitter(holding=False)
-    async with (
-        running_controller(behaviour="vanilla", committer=committer, register=[STALE_4_0]) as peer,
-        trio.open_nursery() as nursery,
-    ):
-        retirements = BackgroundRetirements(peer, nursery)
-        high_watermark = peer.controller.log.end_offset
-        features_epoch = 11  # as after the bootstrap
-
-        committer.hold()
-        await retirements.send(STALE_ID)
-        assert await committer.held() == high_watermark + 1
-        assert await peer.list_controller_ids() == [SELF, STALE_ID]
-        assert await peer.unregister_controller(STALE_ID) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
-        assert await peer.unregister_controller(SELF) == ErrorCode.INVALID_REQUEST
-        assert (await peer.api_versions()).finalized_features_epoch == features_epoch
-        partition, _ = await describe_quorum(peer)
-        assert partition.high_watermark == high_watermark
-        assert partition.current_voters[0].log_end_offset == high_watermark + 1
-
-        committer.release()
-        await trio.testing.wait_all_tasks_blocked()
-        assert retirements.codes == [(STALE_ID, ErrorCode.NONE)]
-        assert await peer.list_controller_ids() == [SELF]
 
 
 def check_log_gained_only_a_leader_change(log, *, log_before, epoch) -> None:
@@ -123,23 +73,87 @@ def check_log_gained_only_a_leader_change(log, *, log_before, epoch) -> None:
     assert isinstance(last_batch.records[0].message, LeaderChangeMessage)
 
 
+async def test_duplicate_requests_under_a_held_commit_write_one_record() -> None:
+    """U1, D6: the second request sees the pending state, and its response waits for the first one's commit."""
+    committer = HeldCommitter(holding=False)
+    async with (
+        running_controller(release=DECOMMISSIONING_RELEASE, committer=committer, register=[STALE_4_0]) as peer,
+        trio.open_nursery() as nursery,
+    ):
+        unregistrations = BackgroundUnregistrations(peer, nursery)
+        record_count = len(peer.records)
+
+        committer.hold()
+        await unregistrations.send(STALE_ID)
+        await unregistrations.send(STALE_ID)
+        assert unregistrations.codes == []
+        assert [record.NAME for record in peer.records[record_count:]] == ["RegisterControllerRecord"]
+
+        committer.release()
+        await trio.testing.wait_all_tasks_blocked()
+        assert unregistrations.codes == [(STALE_ID, ErrorCode.NONE), (STALE_ID, ErrorCode.NONE)]
+        assert len(peer.records) == record_count + 1
+
+
+async def test_reads_see_the_committed_state_while_a_commit_is_held() -> None:
+    committer = HeldCommitter(holding=False)
+    async with (
+        running_controller(behaviour="vanilla", committer=committer, register=[STALE_4_0]) as peer,
+        trio.open_nursery() as nursery,
+    ):
+        unregistrations = BackgroundUnregistrations(peer, nursery)
+        high_watermark = peer.controller.log.end_offset
+
+        committer.hold()
+        await unregistrations.send(STALE_ID)
+        assert await committer.held() == high_watermark + 1
+        assert await peer.list_controller_ids() == [NODE_ID, STALE_ID]
+        assert (await peer.api_versions()).finalized_features_epoch == BOOTSTRAP_FEATURES_EPOCH
+        partition, _ = await describe_quorum(peer)
+        assert partition.high_watermark == high_watermark
+        assert partition.current_voters[0].log_end_offset == high_watermark + 1
+
+        committer.release()
+        await trio.testing.wait_all_tasks_blocked()
+        assert unregistrations.codes == [(STALE_ID, ErrorCode.NONE)]
+        assert await peer.list_controller_ids() == [NODE_ID]
+
+
+async def test_writes_are_rejected_by_the_pending_state_without_waiting_for_its_commit() -> None:
+    committer = HeldCommitter(holding=False)
+    async with (
+        running_controller(behaviour="vanilla", committer=committer, register=[STALE_4_0]) as peer,
+        trio.open_nursery() as nursery,
+    ):
+        committer.hold()
+        nursery.start_soon(peer.unregister_controller, STALE_ID)
+        await committer.held()
+
+        assert await peer.unregister_controller(STALE_ID) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
+        # The active controller never unregisters itself.
+        assert await peer.unregister_controller(NODE_ID) == ErrorCode.INVALID_REQUEST
+        committer.release()
+
+
 async def test_failed_commit_leaves_no_trace() -> None:
     """U1: waiting requests fail, the log and images are rolled back, and writes succeed in a new epoch."""
     committer = HeldCommitter(holding=False)
     async with (
-        running_controller(release="4.2", committer=committer, register=[STALE_4_0, "9991=4.1"]) as peer,
+        running_controller(
+            release=DECOMMISSIONING_RELEASE, committer=committer, register=[STALE_4_0, "9991=4.1"]
+        ) as peer,
         trio.open_nursery() as nursery,
     ):
-        retirements = BackgroundRetirements(peer, nursery)
+        unregistrations = BackgroundUnregistrations(peer, nursery)
         image_before = peer.controller.state.committed.clone()
         log_before = list(peer.controller.log)
 
         committer.hold()
         for controller_id in (STALE_ID, STALE_ID, 9991):
-            await retirements.send(controller_id)
+            await unregistrations.send(controller_id)
         committer.fail()
         await trio.testing.wait_all_tasks_blocked()
-        assert sorted(retirements.codes) == [
+        assert sorted(unregistrations.codes) == [
             (STALE_ID, ErrorCode.NOT_CONTROLLER),
             (STALE_ID, ErrorCode.NOT_CONTROLLER),
             (9991, ErrorCode.NOT_CONTROLLER),
@@ -147,15 +161,15 @@ async def test_failed_commit_leaves_no_trace() -> None:
 
         state = peer.controller.state
         assert state.is_active is True
-        assert state.epoch == 2
-        assert state.leader_id == SELF
-        check_log_gained_only_a_leader_change(peer.controller.log, log_before=log_before, epoch=2)
+        assert state.epoch == FIRST_EPOCH + 1
+        assert state.leader_id == NODE_ID
+        check_log_gained_only_a_leader_change(peer.controller.log, log_before=log_before, epoch=FIRST_EPOCH + 1)
         assert state.committed == state.pending
         assert state.committed.same_content(image_before)
         assert state.committed.registrations.counts_for_upgrades(STALE_ID)
 
-        await retirements.send(STALE_ID)
-        assert retirements.codes[-1] == (STALE_ID, ErrorCode.NONE)
+        await unregistrations.send(STALE_ID)
+        assert unregistrations.codes[-1] == (STALE_ID, ErrorCode.NONE)
         assert not state.committed.registrations.counts_for_upgrades(STALE_ID)
 
 
@@ -163,17 +177,19 @@ async def test_node_without_leadership_fails_writes_until_it_leads_again() -> No
     """U1: a late commit changes nothing, and reads are served throughout."""
     committer = HeldCommitter(holding=False)
     async with (
-        running_controller(release="4.2", committer=committer, register=["3001=4.2", STALE_4_0]) as peer,
+        running_controller(
+            release=DECOMMISSIONING_RELEASE, committer=committer, register=["3001=4.2", STALE_4_0]
+        ) as peer,
         trio.open_nursery() as nursery,
     ):
-        retirements = BackgroundRetirements(peer, nursery)
+        unregistrations = BackgroundUnregistrations(peer, nursery)
         end_offset = peer.controller.log.end_offset
 
         committer.hold()
-        await retirements.send(STALE_ID)
-        peer.controller.resign(3001)
+        await unregistrations.send(STALE_ID)
+        peer.controller.resign(leader_id=3001)
         await trio.testing.wait_all_tasks_blocked()
-        assert retirements.codes == [(STALE_ID, ErrorCode.NOT_CONTROLLER)]
+        assert unregistrations.codes == [(STALE_ID, ErrorCode.NOT_CONTROLLER)]
 
         committer.release()
         await trio.testing.wait_all_tasks_blocked()
@@ -182,64 +198,17 @@ async def test_node_without_leadership_fails_writes_until_it_leads_again() -> No
             DescribeClusterResponse, DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS), version=2
         )
         assert response.controller_id == 3001
-        assert [node.broker_id for node in response.brokers] == [SELF, 3001, STALE_ID]
+        assert [node.broker_id for node in response.brokers] == [NODE_ID, 3001, STALE_ID]
         with pytest.raises(NotLeaderError):
             await peer.controller.append(PendingBatch.data(RegisterControllerRecord(controller_id=1)))
 
         await peer.controller.lead()
         assert await peer.unregister_controller(STALE_ID) == ErrorCode.NONE
-        assert peer.controller.state.epoch == 3, "the other leader had epoch 2"
-
-
-async def test_describe_cluster_reports_no_controller_without_a_leader() -> None:
-    async with running_controller() as peer:
-        peer.controller.resign()
-        response = await peer.send(
-            DescribeClusterResponse, DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS), version=2
-        )
-        assert response.error_code == ErrorCode.NONE
-        assert response.controller_id == NO_LEADER
-
-
-async def test_leader_that_never_commits_does_not_spin(autojump_clock: trio.testing.MockClock) -> None:
-    """Failed elections back off for up to a second. The node registers once one succeeds."""
-    committer = HeldCommitter()
-    async with running_controller(committer=committer, registered=False) as peer, trio.open_nursery() as nursery:
-        nursery.start_soon(peer.controller.register_self, Endpoint("CONTROLLER", HOST, PORT))
-        for _ in range(20):
-            await committer.held()
-            assert await peer.unregister_controller(STALE_ID) == ErrorCode.NOT_CONTROLLER
-            committer.fail(keep_holding=True)
-            await trio.testing.wait_all_tasks_blocked()
-        assert 10 < trio.current_time() < 25
-
-        await committer.held()
-        committer.release()
-        await trio.testing.wait_all_tasks_blocked()
-        assert peer.controller.state.epoch == 21
-        assert await peer.list_controller_ids() == [SELF]
-
-
-async def test_bootstrap_is_repeated_after_a_failed_commit() -> None:
-    """Each lost batch is written once more, in the next epoch."""
-    committer = HeldCommitter()
-    async with running_controller(committer=committer, registered=False, register=[STALE_4_0]) as peer:
-        async with trio.open_nursery() as nursery:
-            nursery.start_soon(peer.controller.register_self, Endpoint("CONTROLLER", HOST, PORT))
-            await committer.held()
-            committer.release(keep_holding=True)
-            await trio.testing.wait_all_tasks_blocked()
-            await committer.held()
-            committer.fail()
-        names = [record.NAME for record in peer.records]
-        assert names.count("LeaderChangeMessage") == 2
-        assert names.count("EndTransactionRecord") == 1
-        assert names.count("RegisterControllerRecord") == 2
-        assert await peer.list_controller_ids() == [SELF, STALE_ID]
+        assert peer.controller.state.epoch == FIRST_EPOCH + 2, "node 3001 led the epoch in between"
 
 
 async def test_each_offset_is_committed_once() -> None:
-    """A waiting no-op does not pass the same end offset to the committer again."""
+    """Duplicate requests wait for the commit of the first, without passing its end offset to the committer again."""
 
     class RecordingCommitter:
         def __init__(self) -> None:
@@ -251,7 +220,7 @@ async def test_each_offset_is_committed_once() -> None:
 
     committer = RecordingCommitter()
     async with (
-        running_controller(release="4.2", committer=committer, register=[STALE_4_0]) as peer,
+        running_controller(release=DECOMMISSIONING_RELEASE, committer=committer, register=[STALE_4_0]) as peer,
         trio.open_nursery() as nursery,
     ):
         for _ in range(5):
@@ -260,6 +229,8 @@ async def test_each_offset_is_committed_once() -> None:
 
 
 async def test_concurrent_requests_with_slow_commits_write_each_record_once() -> None:
+    controller_count = 100
+    supported_range = ("metadata.version", LOWEST_METADATA_VERSION, MV_4_4)
 
     class SlowCommitter:
         async def commit(self, end_offset: int) -> None:
@@ -270,56 +241,20 @@ async def test_concurrent_requests_with_slow_commits_write_each_record_once() ->
         record_count = len(peer.records)
         codes = []
 
-        async def register_and_retire_twice(controller_id: int) -> None:
-            await peer.reply(build_controller_registration(controller_id, ("metadata.version", 7, 33)))
+        async def register_and_unregister_twice(controller_id: int) -> None:
+            await peer.reply(build_controller_registration(controller_id, supported_range))
             codes.append(await peer.unregister_controller(controller_id))
             codes.append(await peer.unregister_controller(controller_id))
 
         async with trio.open_nursery() as nursery:
-            for controller_id in range(100):
-                nursery.start_soon(register_and_retire_twice, controller_id)
-        assert sorted(codes) == [ErrorCode.NONE] * 100 + [ErrorCode.CONTROLLER_ID_NOT_REGISTERED] * 100
-        assert len(peer.records) == record_count + 200
-
-
-async def test_failing_handler_returns_unknown_server_error(
-    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
-) -> None:
-    """The controller survives, and its pending state is unchanged."""
-
-    def write_unknown_record(node: NodeState, context: RequestContext) -> ControllerResult:
-        return ControllerResult.writes(
-            context.request.body, PendingBatch.data(RegisterControllerRecord(controller_id=5), EndTxnMarker())
-        )
-
-    monkeypatch.setitem(registry.HANDLERS["controller"], ApiKey.BROKER_HEARTBEAT, WriteHandler(write_unknown_record))
-    async with running_controller() as peer:
-        image_before = peer.controller.state.pending.clone()
-        reply = await peer.reply(BrokerHeartbeatRequest(), version=1)
-        assert reply.outcome == "UNKNOWN_SERVER_ERROR"
-        assert peer.controller.state.pending == image_before
-        assert await peer.list_controller_ids() == [SELF]
-    assert "API key 63" in caplog.text
-    caplog.clear()
-
-
-async def test_appending_an_unknown_record_fails_without_stopping_the_controller() -> None:
-    async with running_controller() as peer:
-        with pytest.raises(UnknownRecordError, match="EndTxnMarker"):
-            await peer.controller.append(PendingBatch.data(EndTxnMarker()))
-        assert await peer.list_controller_ids() == [SELF]
-
-
-async def test_api_without_handler_is_rejected_and_logged(
-    caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(dispatcher, "HANDLERS", {"controller": {}})
-    monkeypatch.setattr(dispatcher, "handler_of", lambda *_: None)
-    async with running_controller() as peer:
-        with caplog.at_level(logging.WARNING):
-            reply = await peer.reply(BeginQuorumEpochRequest(), version=1)
-    assert reply.outcome == "UNSUPPORTED_VERSION"
-    assert "BeginQuorumEpoch" in caplog.text
+            for controller_id in range(controller_count):
+                nursery.start_soon(register_and_unregister_twice, controller_id)
+        assert Counter(codes) == {
+            ErrorCode.NONE: controller_count,
+            ErrorCode.CONTROLLER_ID_NOT_REGISTERED: controller_count,
+        }
+        # Each controller has one registration and one unregistration.
+        assert len(peer.records) == record_count + 2 * controller_count
 
 
 async def test_stopped_controller_fails_waiting_and_new_requests() -> None:
@@ -329,21 +264,21 @@ async def test_stopped_controller_fails_waiting_and_new_requests() -> None:
         controller = peer.controller
         context = peer.context(ApiVersionsRequest(), version=0)
 
-        async def retire() -> None:
+        async def unregister() -> None:
             try:
                 await peer.unregister_controller(STALE_ID)
             except trio.ClosedResourceError as error:
                 errors.append(error)
 
         committer.hold()
-        outer.start_soon(retire)
+        outer.start_soon(unregister)
         await committer.held()
     assert len(errors) == 1
     with pytest.raises(trio.ClosedResourceError):
         await dispatch_request(controller, context)
 
 
-async def test_commit_from_an_old_term_is_not_acknowledged():
+async def test_commit_from_an_old_epoch_is_not_acknowledged():
     class LateCommitter(HeldCommitter):
         async def commit(self, end_offset):
             # Like a write to disk, this completes even though leadership is lost meanwhile.
@@ -352,15 +287,15 @@ async def test_commit_from_an_old_term_is_not_acknowledged():
 
     committer = LateCommitter(holding=False)
     async with running_controller(register=[STALE_4_0], committer=committer) as peer, trio.open_nursery() as nursery:
-        retirements = BackgroundRetirements(peer, nursery)
+        unregistrations = BackgroundUnregistrations(peer, nursery)
         state = peer.controller.state
         high_watermark = state.committed.end_offset
         committer.hold()
-        await retirements.send(STALE_ID)
+        await unregistrations.send(STALE_ID)
         peer.controller.resign()
         nursery.start_soon(peer.controller.lead)
         await trio.testing.wait_all_tasks_blocked()
-        # The new term's first record now has the offset that the old term asked to commit.
+        # The new epoch's first record now has the offset that the old epoch asked to commit.
         committer.release(keep_holding=True)
         await trio.testing.wait_all_tasks_blocked()
         committed_offset = state.committed.end_offset
@@ -368,4 +303,4 @@ async def test_commit_from_an_old_term_is_not_acknowledged():
         committer.release()
     assert committed_offset == high_watermark
     assert pending_offset == high_watermark + 1
-    assert retirements.codes == [(STALE_ID, ErrorCode.NOT_CONTROLLER)]
+    assert unregistrations.codes == [(STALE_ID, ErrorCode.NOT_CONTROLLER)]

@@ -10,10 +10,15 @@ from mockcontroller.state.raft import NO_LEADER
 from tests.unit.controller.quorums import add_voter, describe_quorum, get_directory_id, remove_voter, running_quorum
 
 THREE_NODES = "1=4.4,2=4.4,3=4.4"
+"""All three are voters, and the first leads at the start."""
 LAGGING_SINCE_MS = 0
+"""An arbitrary timestamp, for the tests that do not read it back."""
+FAILOVER_WAIT_S = 10
+"""Ample time for the fetch timeout of 2 s and an election."""
+NEVER_FETCHED = -1
 
 
-async def describe_voters(quorum):
+async def describe_voters_by_id(quorum):
     partition, _ = await describe_quorum(quorum.active)
     return {voter.replica_id: voter for voter in partition.current_voters}
 
@@ -23,6 +28,7 @@ async def append_no_op(quorum):
 
 
 async def reformat(quorum, node_id):
+    """Restart a node with a new directory id, as after the replacement of its disk."""
     await quorum.kill(node_id)
     quorum.raft.replace_directory(node_id)
     await quorum.start(node_id)
@@ -34,10 +40,10 @@ async def test_only_a_running_nodes_last_fetch_advances(autojump_clock, quorum_t
         quorum.active.controller.state.clock = trio.current_time
         await append_no_op(quorum)
         await quorum.kill(3)
-        before = await describe_voters(quorum)
+        before = await describe_voters_by_id(quorum)
         await trio.sleep(2)
         await append_no_op(quorum)
-        after = await describe_voters(quorum)
+        after = await describe_voters_by_id(quorum)
         assert after[2].last_fetch_timestamp == before[2].last_fetch_timestamp + 2000
         assert after[3].last_fetch_timestamp == before[3].last_fetch_timestamp
 
@@ -51,14 +57,14 @@ async def test_lagging_voter_fetches_without_progress(autojump_clock):
         quorum.raft.start_lagging(3, since_ms)
         await trio.sleep(2)
         await append_no_op(quorum)
-        voter = (await describe_voters(quorum))[3]
+        voter = (await describe_voters_by_id(quorum))[3]
         assert voter.log_end_offset == end_offset
         assert voter.last_caught_up_timestamp == since_ms
         assert voter.last_fetch_timestamp == leader.now_ms
         assert quorum[3].controller.state.committed.end_offset == end_offset
 
         quorum.raft.stop_lagging(3)
-        assert (await describe_voters(quorum))[3].log_end_offset == end_offset + 1
+        assert (await describe_voters_by_id(quorum))[3].log_end_offset == end_offset + 1
         assert quorum[3].controller.state.committed.end_offset == end_offset + 1
 
 
@@ -66,10 +72,10 @@ async def test_lagging_voter_counts_once_it_has_caught_up(autojump_clock):
     async with running_quorum(THREE_NODES) as quorum:
         quorum.raft.start_lagging(2, LAGGING_SINCE_MS)
         await quorum.kill(1)
-        await trio.sleep(10)
+        await trio.sleep(FAILOVER_WAIT_S)
         assert quorum.raft.leader_id == NO_LEADER
         quorum.raft.stop_lagging(2)
-        await trio.sleep(10)
+        await trio.sleep(FAILOVER_WAIT_S)
         assert quorum.active.controller.state.is_active
 
 
@@ -88,10 +94,10 @@ async def test_reformatted_voter_is_a_dead_voter_and_a_live_observer():
         await reformat(quorum, node_id=3)
         partition, _ = await describe_quorum(quorum.active)
         (observer,) = partition.observers
-        voter = partition.current_voters[2]
+        *_, voter = partition.current_voters
         assert voter.replica_id == 3
         assert voter.replica_directory_id == old_directory
-        assert voter.last_fetch_timestamp == -1
+        assert voter.last_fetch_timestamp == NEVER_FETCHED
         assert observer.replica_id == 3
         assert observer.log_end_offset == partition.high_watermark
         assert observer.replica_directory_id != old_directory
@@ -116,6 +122,7 @@ async def test_reformatted_voter_counts_after_it_is_removed_and_added():
 
 
 async def test_reformatted_voter_of_a_static_quorum_still_counts():
+    """A static quorum identifies its voters by node id alone."""
     async with running_quorum(THREE_NODES, quorum="static") as quorum:
         await reformat(quorum, node_id=3)
         await quorum.kill(2)

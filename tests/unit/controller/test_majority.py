@@ -1,4 +1,10 @@
-"""Tests which node leads in which epoch, and what happens without a majority of live voters (S4)."""
+"""Tests which node leads in which epoch, and what happens without a majority of live voters (S4).
+
+The first node of a quorum leads epoch 1, and ``hand_over`` passes the leadership to the next voter. As a sample write,
+the tests unregister ``STALE_ID``, which is registered only with ``register=[STALE_4_0]``.
+
+Requirement ids, such as S4, are defined in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +21,19 @@ from tests.unit.controller.harness import STALE_4_0, STALE_ID
 from tests.unit.controller.quorums import Quorum, add_voter, list_voter_ids, remove_voter, running_quorum
 
 THREE_NODES = "3000=4.4,3001=4.4,3002=4.4"
+FIVE_NODES = f"{THREE_NODES},3003=4.4,3004=4.4"
 ABSENT_VOTER = 3009
+"""A voter that is not among the nodes. The mock simulates it as alive."""
+
+FAILOVER_WAIT_S = 10
+"""Ample time for the default fetch timeout of 2 s and an election."""
+ELECTION_WAIT_S = 1
+"""Longer than the 0.2 s that the mock's election takes."""
+BACKOFF_WAIT_S = 5
+"""Longer than the maximum election backoff of 1 s."""
+REGISTRATION_WAIT_S = 0.04
+"""Just over the 35 ms after which a node renews an outdated registration."""
+MARGIN_S = 0.01
 
 
 class LeaderView(NamedTuple):
@@ -63,11 +81,11 @@ async def test_waiting_write_fails_when_the_majority_is_lost() -> None:
         codes = []
         leader = quorum.active
 
-        async def retire() -> None:
+        async def unregister() -> None:
             codes.append(await leader.unregister_controller(STALE_ID))
 
         committers[3000].hold()
-        nursery.start_soon(retire)
+        nursery.start_soon(unregister)
         await committers[3000].held()
         await quorum.kill(3001)
         assert codes == []
@@ -80,7 +98,7 @@ async def test_waiting_write_fails_when_the_majority_is_lost() -> None:
 async def test_one_of_two_voters_cannot_lead(autojump_clock: trio.testing.MockClock) -> None:
     async with running_quorum("3000=4.4,3001=4.4") as quorum:
         await quorum.kill(3000)
-        await trio.sleep(10)
+        await trio.sleep(FAILOVER_WAIT_S)
         assert get_leader_views(quorum) == {3001: LeaderView(NO_LEADER, epoch=1)}
 
 
@@ -89,20 +107,18 @@ async def test_killed_leader_is_replaced_after_the_fetch_timeout(
     autojump_clock: trio.testing.MockClock, fetch_timeout_ms: int
 ) -> None:
     """P1: followers report the dead leader, then no leader, then a new one. Another voter may die meanwhile."""
-    async with running_quorum(
-        "3000=4.4,3001=4.4,3002=4.4,3003=4.4,3004=4.4", controller_quorum_fetch_timeout_ms=fetch_timeout_ms
-    ) as quorum:
+    async with running_quorum(FIVE_NODES, controller_quorum_fetch_timeout_ms=fetch_timeout_ms) as quorum:
         await quorum.kill(3000)
-        await trio.sleep(fetch_timeout_ms / 1000 - 0.01)
+        await trio.sleep(fetch_timeout_ms / 1000 - MARGIN_S)
         assert get_leader_views(quorum) == dict.fromkeys((3001, 3002, 3003, 3004), LeaderView(3000, epoch=1))
         assert quorum.raft.leader_id == NO_LEADER
         assert await quorum[3001].unregister_controller(STALE_ID) == ErrorCode.NOT_CONTROLLER
 
         await quorum.kill(3001)
-        await trio.sleep(0.02)
+        await trio.sleep(2 * MARGIN_S)
         assert get_leader_views(quorum) == dict.fromkeys((3002, 3003, 3004), LeaderView(NO_LEADER, epoch=1))
 
-        await trio.sleep(1)
+        await trio.sleep(ELECTION_WAIT_S)
         assert get_leader_views(quorum) == dict.fromkeys((3002, 3003, 3004), LeaderView(3002, epoch=2))
 
 
@@ -112,7 +128,7 @@ async def test_leader_that_restarts_within_the_fetch_timeout_leads_again(
     async with running_quorum(THREE_NODES) as quorum:
         await quorum.kill(3000)
         await quorum.start(3000)
-        await trio.sleep(10)
+        await trio.sleep(FAILOVER_WAIT_S)
         assert get_leader_views(quorum) == dict.fromkeys((3000, 3001, 3002), LeaderView(3000, epoch=2))
 
 
@@ -140,15 +156,15 @@ async def test_absent_voter_leads_only_while_no_other_voter_runs() -> None:
 async def test_node_started_without_a_leader_registers_after_the_election(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
-    """D3, U3: its start does not wait for the election."""
-    async with running_quorum(",".join(f"{node_id}=4.4" for node_id in range(3000, 3005))) as quorum:
+    """D3, U3: the node starts without waiting for a leader. The third of five voters restores the majority."""
+    async with running_quorum(FIVE_NODES) as quorum:
         for node_id in range(3000, 3004):
             await quorum.kill(node_id)
         await quorum.start(3000)
         state = quorum[3000].controller.state
         assert state.committed.registrations[3000].incarnation_id != state.incarnation_id
         await quorum.start(3001)
-        await trio.sleep(0.04)
+        await trio.sleep(REGISTRATION_WAIT_S)
         assert state.committed.registrations[3000].incarnation_id == state.incarnation_id
 
 
@@ -192,6 +208,7 @@ async def test_removed_leader_is_not_reelected_after_a_failed_commit(autojump_cl
 async def test_delayed_election_does_not_depose_a_newer_leader(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
+    """Node 3001 fails to commit in epoch 2 and schedules a retry. Node 3002 wins epoch 3 before that is due."""
     committers = {3001: HeldCommitter()}
     async with running_quorum(THREE_NODES, committers=committers) as quorum, trio.open_nursery() as nursery:
         nursery.start_soon(quorum[3001].controller.lead)
@@ -199,5 +216,5 @@ async def test_delayed_election_does_not_depose_a_newer_leader(
         committers[3001].fail()
         await trio.testing.wait_all_tasks_blocked()
         await quorum[3002].controller.lead()
-        await trio.sleep(5)
+        await trio.sleep(BACKOFF_WAIT_S)
         assert get_leader_views(quorum) == dict.fromkeys((3000, 3001, 3002), LeaderView(3002, epoch=3))

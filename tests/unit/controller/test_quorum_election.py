@@ -1,4 +1,10 @@
-"""Tests elections with a real voter: the mock leads only with its vote, and reports it when it leads (N3)."""
+"""Tests elections in a quorum of the mock and one remote voter, whose vote and fetches it needs in order to lead (N3).
+
+`RemoteVoter` responds to the mock's requests. `fetch` and `catch_up` send that voter's fetches, and `add_voter` adds
+it to the voter set.
+
+Requirement ids, such as N3, are defined in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +13,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Any
 
+import pytest
 import trio
 import trio.testing
 
@@ -37,18 +44,30 @@ from tests.unit.controller.quorums import (
     remove_voter,
 )
 
+MOCK_ID = 3000
+"""The mock's default node id."""
+FIRST_EPOCH = 1
+CHECK_QUORUM_TIMEOUT_S = 3
+"""As in Kafka, a leader resigns if a majority has not fetched for 1.5 times the fetch timeout of 2 s."""
+POLL_INTERVAL_S = 0.5
+"""How often the mock polls the voters while there is no leader."""
+DISCOVERY_WAIT_S = 3
+"""Enough for the next poll even while a remote node leads, when the interval is 2 s."""
+MARGIN_S = 0.1
+
 
 class RemoteVoter:
     """Simulates the real voter ``NEW_VOTER``, and records the names of the requests that it receives."""
 
     def __init__(self) -> None:
         self.is_up = True
-        self.leader_id = 3000
-        self.epoch = 1
+        self.leader_id = MOCK_ID
+        self.epoch = FIRST_EPOCH
         self.grants_votes = True
         self.requests: list[str] = []
 
     async def ask(self, host: str, port: int, seconds: float, request: Message, response_class: type[Any], /) -> Any:
+        """Respond to a Fetch or Vote from the mock, or return None if the voter is down."""
         assert (host, port) == NEW_VOTER_ADDRESS
         await trio.lowlevel.checkpoint()
         self.requests.append(type(request).__name__)
@@ -69,7 +88,7 @@ class RemoteVoter:
 
 
 @asynccontextmanager
-async def running_with_real_voter() -> AsyncIterator[tuple[Peer, RemoteVoter]]:
+async def running_with_remote_voter() -> AsyncIterator[tuple[Peer, RemoteVoter]]:
     """Run a mock whose second voter is remote and has fetched the whole log."""
     voter = RemoteVoter()
     async with running_controller(dial=build_probe(), ask=voter.ask) as peer:
@@ -78,18 +97,8 @@ async def running_with_real_voter() -> AsyncIterator[tuple[Peer, RemoteVoter]]:
             nursery.start_soon(add_voter, peer)
             await trio.testing.wait_all_tasks_blocked()
             await catch_up(peer)
-        assert list_voter_ids(peer) == [3000, NEW_VOTER]
+        assert list_voter_ids(peer) == [MOCK_ID, NEW_VOTER]
         yield peer, voter
-
-
-async def test_mock_leads_with_the_votes_of_a_majority(autojump_clock: trio.testing.MockClock) -> None:
-    async with running_with_real_voter() as (peer, voter):
-        assert voter.requests == []
-        peer.controller.hand_over()
-        await trio.sleep(3)
-        assert voter.requests == ["FetchRequest", "VoteRequest"]
-        assert peer.controller.state.leads
-        assert peer.controller.state.epoch == voter.epoch == 2
 
 
 async def lose_elections_for_a_minute(peer: Peer, voter: RemoteVoter) -> None:
@@ -98,26 +107,53 @@ async def lose_elections_for_a_minute(peer: Peer, voter: RemoteVoter) -> None:
     await trio.sleep(60)
 
 
+async def remove_mock_from_the_voters(peer: Peer) -> None:
+    """Commit the removal, and wait for the mock's resignation, which follows half a second later."""
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(remove_voter, peer, MOCK_ID)
+        await trio.testing.wait_all_tasks_blocked()
+        await catch_up(peer)
+    await trio.sleep(1)
+
+
+async def elect_remote_voter(voter: RemoteVoter, *, epoch: int) -> None:
+    """Make the voter report itself as leader, and wait until the mock has polled it."""
+    voter.leader_id = NEW_VOTER
+    voter.epoch = epoch
+    await trio.sleep(DISCOVERY_WAIT_S)
+
+
+async def test_mock_leads_with_the_votes_of_a_majority(autojump_clock: trio.testing.MockClock) -> None:
+    async with running_with_remote_voter() as (peer, voter):
+        assert voter.requests == []
+        peer.controller.hand_over()
+        await trio.sleep(DISCOVERY_WAIT_S)
+        assert voter.requests == ["FetchRequest", "VoteRequest"]
+        assert peer.controller.state.leads
+        assert peer.controller.state.epoch == voter.epoch == FIRST_EPOCH + 1
+
+
 async def test_mock_without_a_majority_of_votes_retries_with_a_backoff(autojump_clock) -> None:
-    async with running_with_real_voter() as (peer, voter):
+    async with running_with_remote_voter() as (peer, voter):
         await lose_elections_for_a_minute(peer, voter)
         assert not peer.controller.state.leads
+        # The pause doubles up to 8 s, which allows about ten elections in a minute.
         assert 5 < voter.requests.count("VoteRequest") < 15
 
 
-async def test_fetch_without_a_leader_fails_after_its_maximum_wait(autojump_clock) -> None:
+@pytest.mark.parametrize("max_wait_ms", [0, 500])
+async def test_fetch_without_a_leader_fails_after_its_maximum_wait(autojump_clock, max_wait_ms) -> None:
     """Nodes fetch again without a pause, so the error is delayed."""
-    async with running_with_real_voter() as (peer, voter):
+    async with running_with_remote_voter() as (peer, voter):
         await lose_elections_for_a_minute(peer, voter)
-        for max_wait_ms in (0, 500):
-            start = trio.current_time()
-            partition = await fetch(peer, peer.controller.state.epoch, max_wait_ms=max_wait_ms)
-            assert partition.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
-            assert trio.current_time() == start + max_wait_ms / 1000
+        start = trio.current_time()
+        partition = await fetch(peer, peer.controller.state.epoch, max_wait_ms=max_wait_ms)
+        assert partition.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+        assert trio.current_time() == start + max_wait_ms / 1000
 
 
 async def test_returning_voter_is_asked_for_its_vote_despite_the_backoff(autojump_clock) -> None:
-    async with running_with_real_voter() as (peer, voter):
+    async with running_with_remote_voter() as (peer, voter):
         await lose_elections_for_a_minute(peer, voter)
         voter.is_up = False
         await trio.sleep(60)
@@ -125,32 +161,38 @@ async def test_returning_voter_is_asked_for_its_vote_despite_the_backoff(autojum
 
         voter.is_up = True
         voter.grants_votes = True
-        await trio.sleep(1)
+        await trio.sleep(2 * POLL_INTERVAL_S)
         assert peer.controller.state.leads
 
 
-async def test_leader_resigns_without_a_majority_and_leads_steadily_once_it_returns(
-    autojump_clock: trio.testing.MockClock,
-) -> None:
-    """As in Kafka, it resigns 3 s after the voter's last fetch. It leads again when the voter returns."""
-    async with running_with_real_voter() as (peer, voter), trio.open_nursery() as nursery:
+async def test_leader_resigns_and_fails_a_waiting_write_when_the_voter_stops_fetching(autojump_clock) -> None:
+    async with running_with_remote_voter() as (peer, voter), trio.open_nursery() as nursery:
         voter.is_up = False
         outcomes: list[str] = []
 
         async def write() -> None:
-            reply = await peer.reply(build_controller_registration(1))
+            reply = await peer.reply(build_controller_registration(controller_id=1))
             outcomes.append(reply.outcome)
 
         nursery.start_soon(write)
-        await trio.sleep(2.9)
+        await trio.sleep(CHECK_QUORUM_TIMEOUT_S - MARGIN_S)
         assert peer.controller.state.is_active is True
         assert outcomes == []
-        await trio.sleep(0.2)
+        await trio.sleep(2 * MARGIN_S)
         assert peer.controller.state.is_active is False
         assert outcomes == ["NOT_CONTROLLER"]
 
+
+async def test_resigned_leader_leads_steadily_once_the_voter_returns(autojump_clock) -> None:
+    async with running_with_remote_voter() as (peer, voter):
+        voter.is_up = False
+        # This write waits until the leader resigns.
+        reply = await peer.reply(build_controller_registration(controller_id=1))
+        assert reply.outcome == "NOT_CONTROLLER"
+        await trio.sleep(MARGIN_S)
+
         voter.is_up = True
-        await trio.sleep(1.5)
+        await trio.sleep(3 * POLL_INTERVAL_S)
         assert peer.controller.state.leads
 
         # A voter that fetches keeps the leader active.
@@ -164,26 +206,26 @@ async def test_leader_resigns_without_a_majority_and_leads_steadily_once_it_retu
 
 async def test_snapshot_fetches_keep_the_leader_active(mock_clock: trio.testing.MockClock) -> None:
     """A large snapshot takes longer than the fetch timeout."""
-    partition = PartitionSnapshot(current_leader_epoch=1, replica_directory_id=NEW_VOTER_DIRECTORY)
+    partition = PartitionSnapshot(current_leader_epoch=FIRST_EPOCH, replica_directory_id=NEW_VOTER_DIRECTORY)
     topic = TopicSnapshot(name="__cluster_metadata", partitions=[partition])
-    async with running_with_real_voter() as (peer, _):
-        for _ in range(5):
+    async with running_with_remote_voter() as (peer, _):
+        for _second in range(CHECK_QUORUM_TIMEOUT_S + 2):
             mock_clock.jump(1)
             await peer.send(
                 FetchSnapshotResponse, FetchSnapshotRequest(replica_id=NEW_VOTER, topics=[topic]), version=1
             )
         assert peer.controller.state.is_active is True
-        assert peer.controller.state.epoch == 1
+        assert peer.controller.state.epoch == FIRST_EPOCH
 
 
 async def test_fetches_from_another_directory_do_not_keep_the_leader_active(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
-    async with running_with_real_voter() as (peer, voter):
+    async with running_with_remote_voter() as (peer, voter):
         voter.is_up = False
-        for _ in range(5):
+        for _second in range(CHECK_QUORUM_TIMEOUT_S + 2):
             await trio.sleep(1)
-            await fetch(peer, epoch=1, offset=1, last_epoch=1, directory_id=uuid.UUID(int=7))
+            await fetch(peer, epoch=FIRST_EPOCH, offset=1, last_epoch=FIRST_EPOCH, directory_id=uuid.UUID(int=7))
         assert not peer.controller.state.is_active
 
 
@@ -192,42 +234,43 @@ async def test_new_voter_that_stops_fetching_is_rolled_back(autojump_clock: trio
     async with running_controller(dial=build_probe(), ask=RemoteVoter().ask) as peer, trio.open_nursery() as nursery:
         await catch_up(peer)
         nursery.start_soon(add_voter, peer)
-        await trio.sleep(2.9)
-        assert list_voter_ids(peer) == [3000, NEW_VOTER]
-        assert peer.controller.state.epoch == 1
+        await trio.sleep(CHECK_QUORUM_TIMEOUT_S - MARGIN_S)
+        assert list_voter_ids(peer) == [MOCK_ID, NEW_VOTER]
+        assert peer.controller.state.epoch == FIRST_EPOCH
         assert peer.controller.state.committed.end_offset < peer.controller.log.end_offset
 
-        await trio.sleep(0.2)
-        assert list_voter_ids(peer) == [3000]
-        assert peer.controller.state.epoch == 2
+        await trio.sleep(2 * MARGIN_S)
+        assert list_voter_ids(peer) == [MOCK_ID]
+        assert peer.controller.state.epoch == FIRST_EPOCH + 1
         assert peer.controller.state.is_active
 
 
-async def test_removed_node_discovers_the_remote_leader(autojump_clock: trio.testing.MockClock) -> None:
-    """No leader announces itself to a removed node, so the node polls the voters."""
-    async with running_with_real_voter() as (peer, voter):
-        async with trio.open_nursery() as nursery:
-            nursery.start_soon(remove_voter, peer, 3000)
-            await trio.testing.wait_all_tasks_blocked()
-            await catch_up(peer)
-        await trio.sleep(1)
-        # Until a new leader is elected, the node still reports itself.
-        partition = await fetch(peer, epoch=1, offset=1, last_epoch=1)
+async def test_removed_leader_reports_itself_until_another_is_elected(autojump_clock) -> None:
+    async with running_with_remote_voter() as (peer, _):
+        await remove_mock_from_the_voters(peer)
+        partition = await fetch(peer, epoch=FIRST_EPOCH, offset=1, last_epoch=FIRST_EPOCH)
         assert partition.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
-        assert partition.current_leader.leader_id == 3000
-        assert partition.current_leader.leader_epoch == 1
+        assert partition.current_leader.leader_id == MOCK_ID
+        assert partition.current_leader.leader_epoch == FIRST_EPOCH
 
-        voter.leader_id = NEW_VOTER
-        voter.epoch = 2
-        await trio.sleep(3)
-        partition = await fetch(peer, epoch=1, offset=1, last_epoch=1)
+
+async def test_removed_leader_discovers_the_remote_leader(autojump_clock) -> None:
+    """No leader announces itself to a removed node, so the node polls the voters."""
+    async with running_with_remote_voter() as (peer, voter):
+        await remove_mock_from_the_voters(peer)
+        await elect_remote_voter(voter, epoch=FIRST_EPOCH + 1)
+
+        partition = await fetch(peer, epoch=FIRST_EPOCH, offset=1, last_epoch=FIRST_EPOCH)
         assert partition.error_code == ErrorCode.FENCED_LEADER_EPOCH
         assert partition.current_leader.leader_id == NEW_VOTER
-        assert partition.current_leader.leader_epoch == 2
+        assert partition.current_leader.leader_epoch == FIRST_EPOCH + 1
         assert peer.controller.state.leader_address == NEW_VOTER_ADDRESS
         assert "VoteRequest" not in voter.requests
 
-        # The node keeps polling, since leaders change.
-        voter.epoch = 4
-        await trio.sleep(3)
+
+async def test_removed_leader_keeps_polling_for_later_epochs(autojump_clock) -> None:
+    async with running_with_remote_voter() as (peer, voter):
+        await remove_mock_from_the_voters(peer)
+        await elect_remote_voter(voter, epoch=2)
+        await elect_remote_voter(voter, epoch=4)
         assert peer.controller.state.epoch == 4

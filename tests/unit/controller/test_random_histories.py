@@ -2,6 +2,8 @@
 
 The invariants are checked after every step of any task. A model tracks live nodes, voters and acknowledged writes.
 `make test` runs a few short histories, and `make histories` (ROUNDS=20, KAFKAPROTO_SEED=n) many more.
+
+Requirement ids, such as S4, are defined in docs/requirements.md.
 """
 
 from __future__ import annotations
@@ -27,11 +29,17 @@ from tests.unit.controller.harness import Peer, build_controller_registration
 from tests.unit.controller.quorums import Quorum, add_voter, list_voter_ids, remove_voter, running_quorum
 
 HISTORIES = 3
-STEPS = 150
-"""The number of histories for each shape in a short run, and their length."""
+"""The number of histories for each shape in a short run."""
+PHASES = 3
+"""How often in a history the quorum settles and is compared with the model."""
+STEPS_PER_PHASE = 50
+HANG_TIMEOUT_S = 1000
+"""The simulated time after which a history counts as stuck."""
+FIRST_NODE_ID = 3000
 FIRST_WRITTEN_ID = 100_000
 """Each write registers a new controller, with ids that count up from this one."""
 ABSENT_VOTER = 3009
+"""A voter that is not among the nodes. The mock simulates its acknowledgements, unless it is declared dead."""
 
 
 class Shape(NamedTuple):
@@ -67,8 +75,8 @@ class InvariantChecker(trio.abc.Instrument):
         self.violations: list[str] = []
         self._shape = shape
         self._quorum = quorum
-        self._leaders: dict[int, int] = {}
-        self._epochs: dict[int, int] = {}
+        self._leader_by_epoch: dict[int, int] = {}
+        self._epoch_by_node: dict[int, int] = {}
         self._committed: list[Batch] = []
         self._high_watermark = 0
 
@@ -80,10 +88,12 @@ class InvariantChecker(trio.abc.Instrument):
 
     def _check_epochs(self, states: list[NodeState]) -> None:
         for state in states:
-            self._require(state.epoch >= self._epochs.get(state.node_id, 0), f"the epoch fell at node {state.node_id}")
-            self._epochs[state.node_id] = state.epoch
+            self._require(
+                state.epoch >= self._epoch_by_node.get(state.node_id, 0), f"the epoch fell at node {state.node_id}"
+            )
+            self._epoch_by_node[state.node_id] = state.epoch
             if state.leader_id != NO_LEADER:
-                leader_id = self._leaders.setdefault(state.epoch, state.leader_id)
+                leader_id = self._leader_by_epoch.setdefault(state.epoch, state.leader_id)
                 self._require(
                     leader_id == state.leader_id,
                     f"epoch {state.epoch} has the leaders {leader_id} and {state.leader_id}",
@@ -149,16 +159,21 @@ class History:
         async with trio.open_nursery() as nursery:
             for action in self._random.choices(list(weights), list(weights.values()), k=steps):
                 nursery.start_soon(self._step, action)
-                match self._random.choice(["settle", "sleep", "overlap"]):
-                    case "settle":
-                        await trio.testing.wait_all_tasks_blocked()
-                    case "sleep":
-                        await trio.sleep(self._random.random() / 5)
+                await self._pause_randomly()
             await trio.testing.wait_all_tasks_blocked()
             for committer in self._committers.values():
                 committer.release()
         # Wait for delayed elections and registrations.
         await trio.sleep(5)
+
+    async def _pause_randomly(self) -> None:
+        match self._random.choice(["settle", "sleep", "overlap"]):
+            case "settle":
+                await trio.testing.wait_all_tasks_blocked()
+            case "sleep":
+                await trio.sleep(self._random.random() / 5)
+            case "overlap":
+                pass  # The next step starts together with this one.
 
     async def check_settled_state(self) -> None:
         """Compare the quorum with the model, once no step is in progress."""
@@ -216,6 +231,7 @@ class History:
         return self._quorum.peers.get(self._quorum.raft.leader_id, self._quorum[fallback_id])
 
     async def _write_to_any_node(self) -> None:
+        """Write to the leader two times out of three, and otherwise to a random node."""
         node_id = self._draw_running_id()
         leader = self._find_leader(fallback_id=node_id)
         await self._write(self._random.choice([leader, leader, self._quorum[node_id]]))
@@ -283,7 +299,7 @@ async def test_acknowledged_writes_survive_any_history(
     for history_index in range(HISTORIES * ROUNDS):
         monkeypatch.setattr("trio._core._run._r", random.Random(f"{SEED} {shape} {history_index} tasks"))
         try:
-            with trio.fail_after(1000):
+            with trio.fail_after(HANG_TIMEOUT_S):
                 await _run_history(SHAPES[shape], random.Random(f"{SEED} {shape} {history_index}"))
         except Exception as error:
             error.add_note(f"KAFKAPROTO_SEED={SEED}: {shape}, number {history_index}")
@@ -291,7 +307,7 @@ async def test_acknowledged_writes_survive_any_history(
 
 
 async def _run_history(shape: Shape, rng: random.Random) -> None:
-    ids = range(3000, 3000 + shape.nodes)
+    ids = range(FIRST_NODE_ID, FIRST_NODE_ID + shape.nodes)
     committers = {node_id: HeldCommitter(holding=False) for node_id in ids}
     nodes = ",".join(f"{node_id}=4.4" for node_id in ids)
     async with running_quorum(nodes, voters=shape.voters, quorum=shape.quorum, committers=committers) as quorum:
@@ -300,8 +316,8 @@ async def _run_history(shape: Shape, rng: random.Random) -> None:
         history = History(shape, quorum, committers, rng)
         trio.lowlevel.add_instrument(checker)
         try:
-            for _ in range(3):
-                await history.run(STEPS // 3)
+            for _ in range(PHASES):
+                await history.run(STEPS_PER_PHASE)
                 await history.check_settled_state()
         finally:
             trio.lowlevel.remove_instrument(checker)

@@ -1,9 +1,15 @@
-"""Tests how nodes that fetch the log are described, and how real voters count towards a commit (N3)."""
+"""Tests how the leader tracks the nodes that fetch its log, and counts them towards a commit (N3).
+
+A real voter is one that has fetched: it acknowledges records by fetching past them. The mock simulates any other voter,
+which acknowledges at once. `fetch` and `catch_up` act as the node ``FOLLOWER``.
+
+Requirement ids, such as N3, are defined in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
 import uuid
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import pytest
 import trio
@@ -24,6 +30,12 @@ from tests.unit.controller.quorums import (
     remove_voter,
 )
 
+LEADER_ID = 3000
+"""The mock's default node id."""
+FIRST_EPOCH = 1
+NO_REPLICA_ID = -1
+NEVER = -1
+"""The timestamp in DescribeQuorum of an event that has not happened."""
 NOW_MS = int(NOW_S * 1000)
 OTHER_DIRECTORY = uuid.UUID(int=7)
 
@@ -50,21 +62,48 @@ async def assert_write_succeeds(peer: Peer, controller_id: int) -> None:
     assert reply.outcome == "NONE"
 
 
-async def test_fetching_node_is_listed_as_observer() -> None:
-    """A fetcher without a replica id is not listed."""
+def start_write(nursery: trio.Nursery, peer: Peer) -> trio.Event:
+    """Write one record in the background. Return an event that is set once it is committed."""
+    committed = trio.Event()
+
+    async def write() -> None:
+        await assert_write_succeeds(peer, controller_id=1)
+        committed.set()
+
+    nursery.start_soon(write)
+    return committed
+
+
+async def add_real_voter(peer: Peer) -> int:
+    """Let a node catch up and become a voter. Return its log end offset."""
+    await catch_up(peer)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(add_voter, peer)
+        await trio.testing.wait_all_tasks_blocked()
+        # The record that adds the voter already needs that voter's acknowledgement.
+        end_offset = await catch_up(peer)
+    assert list_voter_ids(peer) == [LEADER_ID, NEW_VOTER]
+    return end_offset
+
+
+async def test_only_a_fetcher_with_a_replica_id_is_listed_as_observer() -> None:
     async with running_controller() as peer:
-        await fetch(peer, epoch=1, offset=3, last_epoch=1)
-        await fetch(peer, epoch=1, offset=5, last_epoch=1, replica_id=-1)
+        await fetch(peer, epoch=FIRST_EPOCH, offset=3, last_epoch=FIRST_EPOCH)
+        await fetch(peer, epoch=FIRST_EPOCH, offset=5, last_epoch=FIRST_EPOCH, replica_id=NO_REPLICA_ID)
         partition, _ = await describe_quorum(peer)
         (observer,) = partition.observers
-        assert get_progress(observer) == Progress(FOLLOWER, end_offset=3, fetched_ms=NOW_MS, caught_up_ms=-1)
+        assert get_progress(observer) == Progress(FOLLOWER, end_offset=3, fetched_ms=NOW_MS, caught_up_ms=NEVER)
         assert observer.replica_directory_id == FOLLOWER_DIRECTORY
 
+
+async def test_lagging_observer_is_reported_as_caught_up_at_the_end_of_the_log() -> None:
+    async with running_controller() as peer:
+        await fetch(peer, epoch=FIRST_EPOCH, offset=3, last_epoch=FIRST_EPOCH)
         end_offset = await catch_up(peer)
         partition, _ = await describe_quorum(peer)
         (observer,) = partition.observers
         assert get_progress(observer) == Progress(FOLLOWER, end_offset, fetched_ms=NOW_MS, caught_up_ms=NOW_MS)
-        assert [replica.replica_id for replica in partition.current_voters] == [3000]
+        assert [replica.replica_id for replica in partition.current_voters] == [LEADER_ID]
 
 
 async def test_new_leader_knows_no_observers() -> None:
@@ -76,54 +115,28 @@ async def test_new_leader_knows_no_observers() -> None:
         assert partition.observers == []
 
 
-class BackgroundWrite:
-    """A registration that waits for its commit."""
-
-    def __init__(self, nursery: trio.Nursery, peer: Peer, node_id: int) -> None:
-        self._committed = False
-
-        async def run() -> None:
-            await peer.reply(build_controller_registration(node_id))
-            self._committed = True
-
-        nursery.start_soon(run)
-
-    def is_committed(self) -> bool:
-        return self._committed
-
-
-async def add_real_voter(peer: Peer) -> int:
-    """Let a node catch up and become a voter. Returns the end of its log."""
-    await catch_up(peer)
-    async with trio.open_nursery() as nursery:
-        nursery.start_soon(add_voter, peer)
-        await trio.testing.wait_all_tasks_blocked()
-        # The larger set of voters commits its own record.
-        end_offset = await catch_up(peer)
-    assert list_voter_ids(peer) == [3000, NEW_VOTER]
-    return end_offset
-
-
-@pytest.mark.parametrize("committer", [None, HeldCommitter(holding=False)], ids=["at once", "later"])
+@pytest.mark.parametrize(
+    "committer", [None, HeldCommitter(holding=False)], ids=["synchronous local commit", "asynchronous local commit"]
+)
 async def test_write_is_committed_once_the_real_voter_has_fetched_it(committer: HeldCommitter | None) -> None:
     async with running_controller(dial=build_probe(), committer=committer) as peer, trio.open_nursery() as nursery:
         end_offset = await add_real_voter(peer)
-        write = BackgroundWrite(nursery, peer, node_id=1)
+        committed = start_write(nursery, peer)
         await trio.testing.wait_all_tasks_blocked()
-        assert not write.is_committed()
+        assert not committed.is_set()
 
-        result = await fetch(peer, epoch=1, offset=end_offset, last_epoch=1)
+        result = await fetch(peer, epoch=FIRST_EPOCH, offset=end_offset, last_epoch=FIRST_EPOCH)
         assert result.high_watermark == end_offset
         assert [batch.base_offset for batch in decode_batches(result)] == [end_offset]
-        assert not write.is_committed()
+        assert not committed.is_set()
 
-        await fetch(peer, epoch=1, offset=end_offset + 1, last_epoch=1)
+        await fetch(peer, epoch=FIRST_EPOCH, offset=end_offset + 1, last_epoch=FIRST_EPOCH)
         await trio.testing.wait_all_tasks_blocked()
-        assert write.is_committed()
+        assert committed.is_set()
         partition, _ = await describe_quorum(peer)
         assert partition.high_watermark == end_offset + 1
         offsets = [(voter.replica_id, voter.log_end_offset) for voter in partition.current_voters]
-        assert offsets == [(3000, end_offset + 1), (NEW_VOTER, end_offset + 1)]
+        assert offsets == [(LEADER_ID, end_offset + 1), (NEW_VOTER, end_offset + 1)]
 
 
 async def test_acknowledging_fetch_returns_the_new_high_watermark_at_once(
@@ -131,11 +144,16 @@ async def test_acknowledging_fetch_returns_the_new_high_watermark_at_once(
 ) -> None:
     async with running_controller(dial=build_probe()) as peer, trio.open_nursery() as nursery:
         end_offset = await add_real_voter(peer)
-        BackgroundWrite(nursery, peer, node_id=1)
+        start_write(nursery, peer)
         await trio.testing.wait_all_tasks_blocked()
         start = trio.current_time()
         result = await fetch(
-            peer, epoch=1, offset=end_offset + 1, last_epoch=1, high_watermark=end_offset, max_wait_ms=500
+            peer,
+            epoch=FIRST_EPOCH,
+            offset=end_offset + 1,
+            last_epoch=FIRST_EPOCH,
+            high_watermark=end_offset,
+            max_wait_ms=500,
         )
         assert result.high_watermark == end_offset + 1
         assert trio.current_time() == start
@@ -144,26 +162,27 @@ async def test_acknowledging_fetch_returns_the_new_high_watermark_at_once(
 async def test_voter_id_with_another_directory_is_an_observer() -> None:
     async with running_controller(dial=build_probe()) as peer, trio.open_nursery() as nursery:
         end_offset = await add_real_voter(peer)
-        write = BackgroundWrite(nursery, peer, node_id=1)
+        committed = start_write(nursery, peer)
         await trio.testing.wait_all_tasks_blocked()
-        await fetch(peer, epoch=1, offset=end_offset + 1, last_epoch=1, directory_id=OTHER_DIRECTORY)
+        await fetch(
+            peer, epoch=FIRST_EPOCH, offset=end_offset + 1, last_epoch=FIRST_EPOCH, directory_id=OTHER_DIRECTORY
+        )
         await trio.testing.wait_all_tasks_blocked()
-        assert not write.is_committed()
+        assert not committed.is_set()
         partition, _ = await describe_quorum(peer)
         assert [replica.replica_directory_id for replica in partition.observers] == [OTHER_DIRECTORY]
         # Commit the background write, so that the nursery can exit.
-        await fetch(peer, epoch=1, offset=end_offset + 1, last_epoch=1)
+        await fetch(peer, epoch=FIRST_EPOCH, offset=end_offset + 1, last_epoch=FIRST_EPOCH)
 
 
 async def test_simulated_voter_still_acknowledges_when_another_directory_fetches_with_its_id() -> None:
-    async with running_controller(voters=(3000, NEW_VOTER), register=[f"{NEW_VOTER}=4.4"]) as peer:
+    async with running_controller(voters=(LEADER_ID, NEW_VOTER), register=[f"{NEW_VOTER}=4.4"]) as peer:
         await catch_up(peer, directory_id=OTHER_DIRECTORY)
         await assert_write_succeeds(peer, controller_id=1)
 
 
 async def test_simulated_voters_acknowledge_at_once() -> None:
-    options: dict[str, Any] = {"voters": (3000, 3001), "register": ["3001=4.4"]}
-    async with running_controller(options, dial=build_probe()) as peer:
+    async with running_controller(voters=(LEADER_ID, 3001), register=["3001=4.4"], dial=build_probe()) as peer:
         await assert_write_succeeds(peer, controller_id=1)
 
         await catch_up(peer)
@@ -178,7 +197,7 @@ async def test_simulated_voter_can_replace_a_real_voter() -> None:
         await add_real_voter(peer)
         nursery.start_soon(remove_voter, peer, NEW_VOTER)
         await trio.testing.wait_all_tasks_blocked()
-        assert list_voter_ids(peer) == [3000]
+        assert list_voter_ids(peer) == [LEADER_ID]
         with trio.fail_after(1):
             assert await add_voter(peer, voter_directory_id=OTHER_DIRECTORY) == ErrorCode.NONE
             await assert_write_succeeds(peer, controller_id=1)
@@ -190,11 +209,11 @@ async def test_removal_of_the_leader_is_committed_by_the_remaining_real_voter() 
         codes: list[int] = []
 
         async def remove_self() -> None:
-            codes.append(await remove_voter(peer, voter_id=3000))
+            codes.append(await remove_voter(peer, voter_id=LEADER_ID))
 
         nursery.start_soon(remove_self)
         await trio.testing.wait_all_tasks_blocked()
         assert codes == []
-        await fetch(peer, epoch=1, offset=end_offset + 1, last_epoch=1)
+        await fetch(peer, epoch=FIRST_EPOCH, offset=end_offset + 1, last_epoch=FIRST_EPOCH)
         await trio.testing.wait_all_tasks_blocked()
         assert codes == [ErrorCode.NONE]

@@ -9,9 +9,11 @@ from mockcontroller.options.table import OptionError
 from tests.unit.broker_role.requests import send
 
 CLUSTER_OPTIONS = {"nodes": "1=4.4,2=4.4,3=4.4", "broker_listen": "127.0.0.1:0"}
+DEFAULT_NODE_ID = 3000
 
 
 def read_partitions(mock, name):
+    """Return a topic's partitions as the last broker reports them, since one test kills the first."""
     server = mock.bootstrap_server.split(",")[-1]
     response = send(server, "Metadata", version=9, topics=[{"name": name}], allow_auto_topic_creation=False)
     return response.topics[0].partitions
@@ -29,7 +31,7 @@ def test_replicas_are_spread_at_the_start_and_after_a_reset():
         assert_evenly_spread(mock)
 
 
-def test_without_replicas_the_first_broker_has_all_partitions():
+def test_first_broker_has_all_partitions_of_a_topic_without_a_replica_count():
     with running_cluster(topic=["t:3:1", "u:3"], **CLUSTER_OPTIONS) as mock:
         assert [partition.replica_nodes for partition in read_partitions(mock, "u")] == [[1], [1], [1]]
 
@@ -39,14 +41,17 @@ def test_killed_node_has_replicas_too():
         assert read_partitions(mock, "t")[0].replica_nodes == [1, 2, 3]
 
 
-def test_stored_topic_is_kept(tmp_path):
-    for topic in ("t:2:1", "t:5:1"):
+def test_stored_topic_is_kept_when_a_restart_asks_for_more_partitions(tmp_path):
+    def start_and_list_leaders(topic):
         with running(topic=[topic], data_dir=tmp_path, broker_listen="127.0.0.1:0") as mock:
-            assert [partition.leader_id for partition in read_partitions(mock, "t")] == [3000, 3000]
+            return [partition.leader_id for partition in read_partitions(mock, "t")]
+
+    assert start_and_list_leaders("t:2:1") == [DEFAULT_NODE_ID] * 2
+    assert start_and_list_leaders("t:5:1") == [DEFAULT_NODE_ID] * 2
 
 
-def test_quorum_without_a_leader_warns(caplog):
-    with running(topic=["t:1:1"], voters=[3000, 1, 2], absent_voters="down", broker_listen="127.0.0.1:0"):
+def test_quorum_without_a_leader_warns_that_the_topic_was_not_created(caplog):
+    with running(topic=["t:1:1"], voters=[DEFAULT_NODE_ID, 1, 2], absent_voters="down", broker_listen="127.0.0.1:0"):
         assert "--topic t was not created" in caplog.text
 
 

@@ -7,7 +7,8 @@ speed of the machine does not matter.
 from __future__ import annotations
 
 import sys
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
+from functools import partial
 from typing import Self
 
 import pytest
@@ -29,8 +30,8 @@ from .large_messages import build_large_message
 MAX_GROWTH = 14
 """The factor by which work may grow for ten times the size. It allows for sorting, but not for quadratic work."""
 
-SIZES = 200, 20, 200
-"""Warm-up, small and large. The first request of an API imports its handler and fills caches, so it is not counted."""
+SMALL_SIZE = 20
+LARGE_SIZE = 10 * SMALL_SIZE
 
 SUPER_USER = {"authorizer": "standard", "super_users": "User:ANONYMOUS"}
 NO_PERMISSIONS = {"authorizer": "standard"}
@@ -79,12 +80,12 @@ async def count_calls(peer: Peer, api_key: int, version: int, size: int, *, nest
         schemas, schemas.request(api_key), version, size, build_field_factories(peer), nested=nested
     )
     header = RequestHeader(request_api_key=api_key, request_api_version=version)
-    context = RequestContext(Request(header, header_version=2, body=body), Client("peer:1", "10.0.0.1"))
+    context = RequestContext(Request(header, header_version=2, body=body), Client("peer:1", host="10.0.0.1"))
     with CallCounter() as calls:
         reply = controller.answer(context)
         if not isinstance(reply, Reply):
             reply = await reply
-        TextFormatter().request_line(0, context, reply)
+        TextFormatter().request_line(created=0, context=context, reply=reply)
         schemas.encode_response(reply.body, reply.version, correlation_id=7)
     return calls.count
 
@@ -112,40 +113,51 @@ def build_raft(image: Image) -> Raft:
     return Raft(InMemoryLog(image.end_offset), image=image, high_watermark=image.end_offset)
 
 
+async def measure_growth(count_calls_at_size: Callable[[int], Awaitable[int]]) -> float:
+    """Return the factor by which the number of calls grows from the small size to the large one."""
+    # The first request of an API imports its handler and fills caches, so it is not counted.
+    await count_calls_at_size(LARGE_SIZE)
+    small_count = await count_calls_at_size(SMALL_SIZE)
+    large_count = await count_calls_at_size(LARGE_SIZE)
+    return large_count / small_count
+
+
+def get_version_ranges(peer: Peer):
+    """Return the lowest and highest version of each API that the controller listener advertises."""
+    return peer.controller.gates["controller"]
+
+
 @pytest.mark.parametrize("options", [{}, NO_PERMISSIONS], ids=["without an authorizer", "without permissions"])
-@pytest.mark.parametrize("nested", [False, True])
+@pytest.mark.parametrize("nested", [False, True], ids=["empty nested arrays", "large nested arrays"])
 async def test_work_is_linear_in_the_request_size(options: Mapping[str, object], nested: bool) -> None:
     """Covers APIs with and without a handler, in their lowest and highest versions."""
     async with running_controller(options) as peer:
         growth = {}
-        for api_key, versions in peer.controller.gates["controller"].items():
+        for api_key, versions in get_version_ranges(peer).items():
             for version in versions:
-                _, small, large = [await count_calls(peer, api_key, version, size, nested=nested) for size in SIZES]
-                growth[ApiKey(api_key).name, version] = large / small
+                count_calls_at_size = partial(count_calls, peer, api_key, version, nested=nested)
+                growth[ApiKey(api_key).name, version] = await measure_growth(count_calls_at_size)
     assert {name: factor for name, factor in growth.items() if factor > MAX_GROWTH} == {}
 
 
 @pytest.mark.parametrize("options", [SUPER_USER, NO_PERMISSIONS], ids=["with all permissions", "without permissions"])
 async def test_work_is_linear_in_the_cluster_size(options: Mapping[str, object]) -> None:
     """Ten times as many topics, ACLs and registrations, and a request about ten times as many of them."""
-    images = {size: await build_image(size) for size in set(SIZES)}
+    images = {size: await build_image(size) for size in (LARGE_SIZE, SMALL_SIZE)}
     async with running_controller(options) as peer:
-        served = {
+        highest_versions = {
             api_key: highest
-            for api_key, (_, highest) in peer.controller.gates["controller"].items()
+            for api_key, (_, highest) in get_version_ranges(peer).items()
             if handler_of(api_key) is not None
         }
 
-    async def measure_growth(api_key: int, version: int, *, nested: bool) -> float:
-        call_counts = []
-        for size in SIZES:
-            async with running_controller(options, quorum="static", raft=build_raft(images[size])) as peer:
-                call_counts.append(await count_calls(peer, api_key, version, size, nested=nested))
-        _warm_up, small, large = call_counts
-        return large / small
+    async def count_calls_in_new_cluster(api_key: int, version: int, size: int, *, nested: bool) -> int:
+        async with running_controller(options, quorum="static", raft=build_raft(images[size])) as peer:
+            return await count_calls(peer, api_key, version, size, nested=nested)
 
     growth = {}
-    for api_key, version in served.items():
+    for api_key, version in highest_versions.items():
         for nested in (False, True):
-            growth[ApiKey(api_key).name, nested] = await measure_growth(api_key, version, nested=nested)
+            count_calls_at_size = partial(count_calls_in_new_cluster, api_key, version, nested=nested)
+            growth[ApiKey(api_key).name, nested] = await measure_growth(count_calls_at_size)
     assert {name: factor for name, factor in growth.items() if factor > MAX_GROWTH} == {}

@@ -14,6 +14,8 @@ ROOT = Path(__file__).resolve().parents[3]
 DIRECTORIES = ("server", "kafkaproto", "scripts", "tests", "docs")
 DEFAULT_PAGE = "kafka-behaviour"
 """The page of a citation that names none."""
+SIGN = "\N{SECTION SIGN}"
+"""Examples use this name, so that the search of the repository does not take them for citations."""
 
 # A line break, also within a comment, may follow the page's name. Consecutive signs share that name.
 _CITATION = re.compile(r"(?:\b([a-z\d]+(?:-[a-z\d]+)+),?[\s#]+)?(§\s?\d+(?:(?:,|,? and)\s+§\s?\d+)*)")
@@ -47,19 +49,34 @@ def test_every_cited_section_exists() -> None:
     assert [f"{path}: {citation}" for path, citation in citations if not section_exists(citation)] == []
 
 
-# Written with the sign's name, so that the search above doesn't find them here.
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
-        ("(U1; kafka-behaviour, \N{SECTION SIGN}6)", {("kafka-behaviour", 6): True}),
-        ("kafka-behaviour\n    # \N{SECTION SIGN} 99", {("kafka-behaviour", 99): False}),
-        ("as in \N{SECTION SIGN} 3, \N{SECTION SIGN} 0", {("kafka-behaviour", 3): True, ("kafka-behaviour", 0): False}),
-        (
-            "no-such-page, \N{SECTION SIGN}1 and \N{SECTION SIGN}2",
-            {("no-such-page", 1): False, ("no-such-page", 2): False},
+        pytest.param(f"(see also; kafka-behaviour, {SIGN}6)", [Citation("kafka-behaviour", 6)], id="named page"),
+        pytest.param(f"kafka-behaviour\n    # {SIGN} 99", [Citation("kafka-behaviour", 99)], id="wrapped comment"),
+        pytest.param(f"as in {SIGN} 3, {SIGN} 0", [Citation(DEFAULT_PAGE, 3), Citation(DEFAULT_PAGE, 0)], id="no page"),
+        pytest.param(
+            f"no-such-page, {SIGN}1 and {SIGN}2",
+            [Citation("no-such-page", 1), Citation("no-such-page", 2)],
+            id="two sections of one page",
         ),
-        ("a section sign (\N{SECTION SIGN}) alone", {}),
+        pytest.param(f"a section sign ({SIGN}) alone", [], id="no number"),
     ],
 )
-def test_citation_of_a_missing_section_is_detected(text: str, expected: dict[tuple[str, int], bool]) -> None:
-    assert {citation: section_exists(citation) for citation in find_citations(text)} == expected
+def test_citations_are_found_in_text(text: str, expected: list[Citation]) -> None:
+    assert list(find_citations(text)) == expected
+
+
+@pytest.mark.parametrize("section", [3, 6])
+def test_section_with_a_numbered_heading_exists(section: int) -> None:
+    assert section_exists(Citation(DEFAULT_PAGE, section))
+
+
+@pytest.mark.parametrize("section", [0, 99], ids=["before the first", "after the last"])
+def test_section_without_a_heading_does_not_exist(section: int) -> None:
+    assert not section_exists(Citation(DEFAULT_PAGE, section))
+
+
+@pytest.mark.parametrize("section", [1, 2])
+def test_section_of_a_missing_page_does_not_exist(section: int) -> None:
+    assert not section_exists(Citation("no-such-page", section))

@@ -1,4 +1,7 @@
-"""docs/clients.md names tests: each of them exists (S1)."""
+"""Checks that the tests which docs/clients.md cites exist (S1).
+
+Requirement ids, such as S1, are defined in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -8,12 +11,16 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[3]
 
 
+def list_defined_tests() -> set[str]:
+    names: set[str] = set()
+    for path in (ROOT / "tests").rglob("test_*.py"):
+        names.update(re.findall(r"^(?:async )?def (test_\w+)", path.read_text("utf-8"), re.MULTILINE))
+    return names
+
+
 def test_every_test_that_the_page_names_exists() -> None:
-    named = set(re.findall(r"`(test_\w+)`", (ROOT / "docs" / "clients.md").read_text("utf-8")))
-    existing = {
-        name
-        for path in (ROOT / "tests").rglob("test_*.py")
-        for name in re.findall(r"^(?:async )?def (test_\w+)", path.read_text("utf-8"), re.MULTILINE)
-    }
-    assert len(named) > 3
-    assert named <= existing, named - existing
+    page = (ROOT / "docs" / "clients.md").read_text("utf-8")
+    cited_tests = set(re.findall(r"`(test_\w+)`", page))
+
+    assert len(cited_tests) > 3, "the page cites several tests, so the pattern must have missed them"
+    assert cited_tests - list_defined_tests() == set()

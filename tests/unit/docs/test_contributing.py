@@ -54,7 +54,7 @@ def test_named_files_exist(page):
 
     missing = [path for path in paths if not (ROOT / path).exists() and not (MOCK / path).exists()]
 
-    assert len(paths) > 10
+    assert len(paths) > 10, "each page names many files, so the pattern must have missed them"
     assert missing == []
 
 

@@ -1,4 +1,4 @@
-"""Builds images and contexts for feature validation."""
+"""Builds images and contexts for feature validation, and validates updates in them."""
 
 from __future__ import annotations
 
@@ -11,20 +11,23 @@ from kafkaproto.messages.base import Message
 from kafkaproto.messages.register_broker_record import BrokerFeature
 from kafkaproto.messages.register_controller_record import ControllerFeature
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, METADATA_VERSION, release_facts
-from mockcontroller.decisions.features.validation import (
-    FeatureContext,
-)
+from mockcontroller.decisions.features.validation import Cause, FeatureContext, Rejection, Update, find_rejections
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.log import InMemoryLog, PendingBatch
 
 ACTIVE = 3000
+"""The id of the active controller."""
+LEVEL_3_9_IV0 = 21
 ELR = "eligible.leader.replicas.version"
 Ranges = dict[str, tuple[int, int]]
+"""The lowest and highest supported level of each feature."""
+UpdateFields = tuple[str, int] | tuple[str, int, int]
+"""A feature, a level and optionally an upgrade type."""
 RANGES_4_0: Ranges = release_facts("4.0").feature_ranges()
 RANGES_4_4: Ranges = release_facts("4.4").feature_ranges()
 
 
-def build_image(*messages: Message, metadata_version: int = 21, **levels: int) -> Image:
+def build_image(*messages: Message, metadata_version: int = LEVEL_3_9_IV0, **levels: int) -> Image:
     """Replay feature levels and then ``messages`` into an image. ``share=1`` sets share.version to 1."""
     log = InMemoryLog()
     finalized = [FeatureLevelRecord(name=METADATA_VERSION, feature_level=metadata_version)]
@@ -37,7 +40,7 @@ def build_image(*messages: Message, metadata_version: int = 21, **levels: int) -
 
 
 def build_controller(controller_id: int, ranges: Ranges, *, marker: bool = False) -> RegisterControllerRecord:
-    """Build a controller's registration, with the decommission marker if ``marker`` is set."""
+    """Build a controller's registration. ``marker`` adds the pseudo-feature that marks it as decommissioned."""
     features = [
         ControllerFeature(name=name, min_supported_version=low, max_supported_version=high)
         for name, (low, high) in ranges.items()
@@ -61,5 +64,16 @@ def build_broker(broker_id: int, ranges: Ranges, *, fenced: bool = True) -> Regi
 def build_context(
     image: Image, release: str = "4.4", *, patched: bool = True, static_voters: tuple[int, ...] = ()
 ) -> FeatureContext:
-    """Build the context in which the controller ``ACTIVE`` validates updates."""
+    """Build the context in which ``ACTIVE`` validates updates. If ``patched``, it skips decommissioned controllers."""
     return FeatureContext(image, release_facts(release), ACTIVE, static_voters, patched=patched)
+
+
+def list_rejections(context: FeatureContext, *updates: UpdateFields) -> list[Rejection]:
+    """Validate the updates as one request."""
+    return list(find_rejections(context, [Update(*update) for update in updates]))
+
+
+def list_causes(context: FeatureContext, *updates: UpdateFields) -> list[tuple[str, Cause, int | None]]:
+    """Validate the updates, and return the feature, cause and node id of each rejection."""
+    rejections = list_rejections(context, *updates)
+    return [(rejection.update.feature, rejection.cause, rejection.node_id) for rejection in rejections]

@@ -1,4 +1,4 @@
-"""Tests copied clusters, and partition events that are too large for one batch."""
+"""Tests events, such as the loss of a broker, that change more partitions than fit into one batch."""
 
 import pytest
 import trio
@@ -6,48 +6,65 @@ import trio
 from kafkaproto import messages
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import arunning
+from mockcontroller.broker_role.registration import MOVES_PER_BATCH
 from mockcontroller.decisions.partitions.events import BATCH_SIZE, handle_broker_fenced, iter_partitions
-from mockcontroller.failure_points.cluster_state import capture_state
 from mockcontroller.state.raft import NO_LEADER
-from tests.large_cluster import PARTITIONS_PER_TOPIC, build_registration, write_cluster
+from tests.large_cluster import build_registration, write_cluster
 from tests.unit.controller.harness import Peer
 from tests.unit.handlers.broker_requests import register_broker, send_heartbeat
 
 PARTITION_COUNT = 2500
-CONFIGS_PER_TOPIC = 2
+DEFAULT_NODE_ID = 3000
+PAST_SESSION_TIMEOUT_S = 10
+"""broker.session.timeout.ms is 9 s by default."""
+HOUR_S = 3600
 
 
 @pytest.fixture
 async def mock(tmp_path):
+    """A mock that starts from a copy of a cluster's metadata. Brokers 1 to 3 have a replica of every partition."""
     async with arunning(from_=write_cluster(tmp_path, PARTITION_COUNT, brokers=3)) as mock:
         yield mock
 
 
-def collect_leaders_and_isrs(peer):
-    """Return the distinct ``(leader, *isr)`` tuples of all partitions."""
-    return {(entry.partition.leader, *entry.partition.isr) for entry in iter_partitions(peer.controller.state)}
+def assert_every_partition_has(peer, *, leader, isr):
+    partitions = [entry.partition for entry in iter_partitions(peer.controller.state)]
+    assert {partition.leader for partition in partitions} == {leader}
+    assert {tuple(partition.isr) for partition in partitions} == {tuple(isr)}
 
 
-async def test_copied_brokers_are_fenced_in_batches_only_after_a_broker_registers(mock, autojump_clock):
-    peer = Peer(mock._node.controller)
-    record_count = len(peer.records)
-    await trio.sleep(3600)
-    assert len(peer.records) == record_count
-
-    # Broker 1 registers, and takes over every partition.
-    _, epoch = await register_broker(peer, build_registration(1))
-    await send_heartbeat(peer, broker_id=1, epoch=epoch)
-    assert [broker.fenced for broker in peer.controller.state.committed.brokers.values()] == [False, True, True]
-    assert collect_leaders_and_isrs(peer) == {(1, 1)}
-
-    # Its session expires, which changes every partition again.
-    await trio.sleep(10)
-    assert collect_leaders_and_isrs(peer) == {(NO_LEADER, 1)}
-    assert max(len(batch.records) for batch in peer.controller.log) == BATCH_SIZE
+async def start_broker(peer, broker_id):
+    _, epoch = await register_broker(peer, build_registration(broker_id))
+    await send_heartbeat(peer, broker_id, epoch)
 
 
 def list_partition_changes(peer):
     return [record for record in peer.records if record.NAME == "PartitionChangeRecord"]
+
+
+async def test_copied_brokers_are_fenced_only_after_a_broker_registers(mock, autojump_clock):
+    peer = Peer(mock._node.controller)
+    record_count = len(peer.records)
+    await trio.sleep(HOUR_S)
+    assert len(peer.records) == record_count
+
+    await start_broker(peer, broker_id=1)
+
+    brokers = peer.controller.state.committed.brokers
+    assert [broker_id for broker_id, broker in brokers.items() if broker.fenced] == [2, 3]
+    assert_every_partition_has(peer, leader=1, isr=[1])
+
+
+async def test_expired_session_changes_every_partition_in_bounded_batches(mock, autojump_clock):
+    peer = Peer(mock._node.controller)
+    # Once the sessions of the copied brokers are overdue, broker 1 takes over all partitions.
+    await trio.sleep(HOUR_S)
+    await start_broker(peer, broker_id=1)
+
+    await trio.sleep(PAST_SESSION_TIMEOUT_S)
+
+    assert_every_partition_has(peer, leader=NO_LEADER, isr=[1])
+    assert max(len(batch.records) for batch in peer.controller.log) == BATCH_SIZE
 
 
 async def test_event_split_into_batches_writes_each_change_once(mock):
@@ -86,20 +103,9 @@ async def test_large_election_has_a_result_for_each_partition(mock):
     assert codes == [ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE] * len(led_partitions)
 
 
-async def test_state_relative_to_a_clone_holds_only_the_difference(mock):
-    base = mock._cluster.state.committed.clone()
-    before = capture_state(mock._cluster)
-    request = messages.DeleteTopicsRequest(topic_names=["topic-7"], timeout_ms=1000)
-    await Peer(mock._node.controller).reply(request, version=5)
-    difference = capture_state(mock._cluster, base)
-    # The topic's own record, its partitions and its configs.
-    assert len(difference) == 1 + PARTITIONS_PER_TOPIC + CONFIGS_PER_TOPIC
-    assert before + difference == capture_state(mock._cluster)
-
-
 async def test_many_initial_partitions_all_have_a_leader_when_the_mock_is_ready():
     async with arunning(topic=[f"t{number}:900" for number in range(12)], broker_listen="127.0.0.1:0") as mock:
         peer = Peer(mock._node.controller)
         assert len(peer.controller.state.committed.topics) == 12
-        assert collect_leaders_and_isrs(peer) == {(3000, 3000)}
-        assert max(len(batch.records) for batch in peer.controller.log) <= 5000
+        assert_every_partition_has(peer, leader=DEFAULT_NODE_ID, isr=[DEFAULT_NODE_ID])
+        assert max(len(batch.records) for batch in peer.controller.log) <= MOVES_PER_BATCH
