@@ -10,6 +10,7 @@ import pytest
 from scripts import github_action
 
 ECHO_ARGUMENTS = "print(json.dumps({'arguments': json.dumps(sys.argv[3:])}))"
+"""A program that reports its arguments, without the ``--listen ADDRESS`` that the script puts first."""
 
 
 def run_action(directory, options, mock_source):

@@ -1,4 +1,7 @@
-"""K2: the importer reads definitions, writes them in canonical form, and reports what has changed."""
+"""The release importer reads definitions, writes them in canonical form, and reports what has changed.
+
+It replaces Kafka's descriptions (the ``about`` keys) with this project's. See K2 in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -16,11 +19,15 @@ from scripts.import_release.facts import Api, ReleaseFacts
 from scripts.import_release.jars import iter_definition_texts
 
 SCHEMAS = Path(__file__).resolve().parents[2] / "schemas"
+MIN_BUNDLED_FILES = 291
+"""A lower bound on the definitions and overlays in that directory, to detect a search that misses some."""
+NO_VERSION = -1
+"""The highest stable version of an API that has none."""
 
 SOURCE = """
 // A comment with a "quote".
 {
-  "apiKey": 55, "type": "response", "name": "Sample", // behind a line
+  "apiKey": 55, "type": "response", "name": "Sample", // a trailing comment
   "validVersions": "0-1", "flexibleVersions": "0+",
   "about": "prose",
   "fields": [
@@ -63,8 +70,8 @@ ABOUT_TEXTS = {
     "": "Ours.",
     "Topics": "Our topics.",
     "State.Offset": "Our offset.",
-    "Topics.Gone": "Of a field that went.",
 }
+"""This project's descriptions by field path. The empty path stands for the message itself."""
 
 
 def parse_sample() -> definitions.Definition:
@@ -76,12 +83,19 @@ def test_import_drops_the_prose_of_a_definition() -> None:
     assert '"prose"' not in definitions.render(parse_sample())
 
 
-def test_own_texts_are_put_in_and_read_back() -> None:
+def test_descriptions_are_rendered_at_their_fields() -> None:
     described = definitions.replace_abouts(parse_sample(), ABOUT_TEXTS)
     assert definitions.render(described) == RENDERED
-    assert definitions.collect_abouts(described) == {
-        path: text for path, text in ABOUT_TEXTS.items() if path != "Topics.Gone"
-    }
+
+
+def test_description_of_a_removed_field_is_dropped() -> None:
+    described = definitions.replace_abouts(parse_sample(), ABOUT_TEXTS | {"Topics.Removed": "Outdated."})
+    assert definitions.collect_abouts(described) == ABOUT_TEXTS
+    assert definitions.render(described) == RENDERED
+
+
+def test_stripping_the_descriptions_restores_the_definition() -> None:
+    described = definitions.replace_abouts(parse_sample(), ABOUT_TEXTS)
     assert definitions.strip_abouts(described) == parse_sample()
 
 
@@ -98,7 +112,7 @@ def iter_bundled_files() -> Iterator[Path]:
 
 def test_every_bundled_definition_is_in_canonical_form() -> None:
     files = list(iter_bundled_files())
-    assert len(files) >= 291
+    assert len(files) >= MIN_BUNDLED_FILES
     for file in files:
         text = file.read_text(encoding="utf-8")
         definition = load_object(text, file.name)
@@ -200,11 +214,11 @@ def build_facts(*apis: Api, version: str = "4.4.0") -> ReleaseFacts:
 
 def test_comparison_lists_changed_apis() -> None:
     before = build_facts(
-        build_api(key=1, max_version=2), build_api(key=2, max_version=0), build_api(key=3, max_version=-1)
+        build_api(key=1, max_version=2), build_api(key=2, max_version=0), build_api(key=3, max_version=NO_VERSION)
     )
     after = build_facts(
         build_api(key=1, max_version=3),
-        build_api(key=3, max_version=-1, max_unstable=0),
+        build_api(key=3, max_version=NO_VERSION, max_unstable=0),
         build_api(key=4, max_version=0),
     )
     assert list(changes.compare_facts(before, before)) == []
@@ -230,34 +244,61 @@ def write_release(schemas: Path, version: str, text: str) -> None:
     )
 
 
-def test_import_builds_on_the_same_release_or_else_the_newest(tmp_path: Path) -> None:
+@pytest.fixture
+def two_releases(tmp_path: Path) -> Path:
+    """A schemas directory with two releases whose alphabetical order is not their numerical order."""
+    write_release(tmp_path, version="4.9.0", text="of 4.9")
+    write_release(tmp_path, version="4.10.0", text="of 4.10")
+    return tmp_path
+
+
+def test_first_import_has_no_base(tmp_path: Path) -> None:
     assert release.choose_base(tmp_path, "4.4.0") is None
-    write_release(tmp_path, "4.9.0", "of 4.9")
-    write_release(tmp_path, "4.10.0", "of 4.10")
-    assert release.list_present_releases(tmp_path) == ["4.9.0", "4.10.0"]
-    assert release.choose_base(tmp_path, "4.9.0") == "4.9.0"
-    assert release.choose_base(tmp_path, "4.11.0") == "4.10.0"
-    assert release.collect_own_texts(tmp_path, "4.11.0")["Sample"] == {"": "of 4.10", "State": "of 4.10"}
-    assert release.collect_own_texts(tmp_path, "4.9.0")["Sample"] == {"": "of 4.9", "State": "of 4.9"}
 
 
-def test_writing_deletes_the_definitions_that_the_release_removed(tmp_path: Path) -> None:
-    write_release(tmp_path, "4.9.0", "ours")
-    imported = release.Import(
+def test_releases_are_listed_in_numerical_order(two_releases: Path) -> None:
+    assert release.list_present_releases(two_releases) == ["4.9.0", "4.10.0"]
+
+
+def test_repeated_import_builds_on_the_same_release(two_releases: Path) -> None:
+    assert release.choose_base(two_releases, "4.9.0") == "4.9.0"
+    assert release.collect_own_texts(two_releases, "4.9.0")["Sample"] == {"": "of 4.9", "State": "of 4.9"}
+
+
+def test_import_of_a_new_release_builds_on_the_newest(two_releases: Path) -> None:
+    assert release.choose_base(two_releases, "4.11.0") == "4.10.0"
+    assert release.collect_own_texts(two_releases, "4.11.0")["Sample"] == {"": "of 4.10", "State": "of 4.10"}
+
+
+@pytest.fixture
+def imported(tmp_path: Path) -> release.Import:
+    """An import, not yet written, that replaces the definition Sample with Other."""
+    write_release(tmp_path, version="4.9.0", text="ours")
+    return release.Import(
         tmp_path,
         release="4.9.0",
         definitions={"raft/Other.json": parse_sample()},
         facts=build_facts(build_api(key=1, max_version=0), version="4.9.0"),
         base="4.9.0",
     )
+
+
+def test_import_reports_its_changes_before_it_is_written(imported: release.Import) -> None:
     assert list(imported.describe_changes()) == [
         "Definitions, against those of 4.9.0 in schemas: as below",
         "  - message/Sample",
         "  + raft/Other (versions 0-1)",
     ]
+
+
+def test_writing_replaces_the_definitions_and_stores_the_facts(imported: release.Import) -> None:
     imported.write()
     assert list(definitions.read_directory(imported.directory)) == ["raft/Other.json"]
     assert facts.read(imported.facts_file) == build_facts(build_api(key=1, max_version=0), version="4.9.0")
+
+
+def test_written_import_reports_no_changes(imported: release.Import) -> None:
+    imported.write()
     assert list(imported.describe_changes()) == [
         "Definitions, against those of 4.9.0 in schemas: no changes",
         "Facts, against those of 4.9.0 in schemas: no changes",

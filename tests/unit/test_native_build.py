@@ -38,6 +38,16 @@ PyMODINIT_FUNC PyInit__native(void) { return PyModule_Create(&module); }
 
 _PICK_PROGRAM = "from kafkaproto.native._native import pick; print(pick({index}))"
 _OUT_OF_BOUNDS_INDEX = 4
+_INVALID_READ_LINE = _SOURCE.splitlines().index("    long picked = numbers[PyLong_AsLong(index)];") + 1
+
+_WITHOUT_COMPILER = pytest.mark.parametrize(
+    ("environment", "compiler"),
+    [
+        pytest.param({"CC": "no-such-compiler"}, "no-such-compiler", id="CC does not exist"),
+        pytest.param({"CC": "false"}, "false", id="CC always fails"),
+        pytest.param({"PATH": "/nowhere"}, "cc", id="default compiler is not on the path"),
+    ],
+)
 
 
 class Checkout:
@@ -99,31 +109,31 @@ def test_extension_is_rebuilt_only_after_a_source_changes(checkout: Checkout) ->
     assert checkout.read_compiled_constant() == "42\n"
 
 
-WITHOUT_COMPILER = [{"CC": "no-such-compiler"}, {"CC": "false"}, {"PATH": "/nowhere"}]
-
-
-@pytest.mark.parametrize("environment", WITHOUT_COMPILER)
-def test_missing_compiler_is_reported_in_one_line(checkout: Checkout, environment: dict[str, str]) -> None:
-    """An outdated binary is removed."""
+@_WITHOUT_COMPILER
+def test_missing_compiler_is_reported_and_the_outdated_binary_removed(checkout, environment, compiler):
     checkout.binary.touch()
     build = [sys.executable, "-m", "scripts.native"]
     result = checkout.run(*build, **environment)
     assert result.returncode == 0
     assert result.stdout == ""
-    reason = f"{environment.get('CC', 'cc')} can't compile C (on Debian: apt-get install gcc python3-dev)"
+    reason = f"{compiler} can't compile C (on Debian: apt-get install gcc python3-dev)"
     assert result.stderr == f"make: the codec is the pure Python one: {reason}\n"
     assert not checkout.binary.exists()
 
 
-@pytest.mark.parametrize("environment", WITHOUT_COMPILER)
-def test_missing_compiler_is_an_error_in_ci(checkout: Checkout, environment: dict[str, str]) -> None:
+@_WITHOUT_COMPILER
+def test_missing_compiler_is_an_error_in_ci(checkout, environment, compiler):
     assert checkout.run(sys.executable, "-m", "scripts.native", **environment, CI="true").returncode == 1
 
 
-def test_make_continues_without_a_compiler_except_in_ci(checkout: Checkout) -> None:
+def test_make_continues_without_a_compiler(checkout: Checkout) -> None:
     result = checkout.make("setup", CC="no-such-compiler")
     assert result.returncode == 0
     assert result.stderr.count("\n") == 1
+
+
+def test_make_fails_without_a_compiler_in_ci_even_after_an_earlier_setup(checkout: Checkout) -> None:
+    checkout.make("setup", CC="no-such-compiler")
     assert checkout.make("setup", CC="no-such-compiler", CI="true").returncode != 0
 
 
@@ -162,4 +172,4 @@ def test_sanitizer_report_of_an_unchecked_subprocess_fails_the_run(checkout: Che
     )
     assert "1 passed" in result.stdout, result.stderr
     assert result.returncode == 1
-    assert "source.c:10 in pick" in result.stderr
+    assert f"source.c:{_INVALID_READ_LINE} in pick" in result.stderr

@@ -1,7 +1,11 @@
-"""The wheel is complete: the codec and the commands run from it, with the definitions inside the package (K2)."""
+"""The wheel is complete: the codec and the commands run from it, and its metadata links to the release's files.
+
+The message definitions are inside the package (K2 in docs/requirements.md).
+"""
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import subprocess
@@ -19,15 +23,21 @@ _DEFINITION_COUNT = 286
 """The number of definitions in the bundled schema set with the decommission overlay."""
 
 _CODEC_PROGRAM = """
-import pathlib, sys
+import json, pathlib, sys
 import kafkaproto
 from kafkaproto.schema.directories import data_folder
 home = pathlib.Path(sys.argv[1])
 assert home in pathlib.Path(kafkaproto.__file__).parents, kafkaproto.__file__
 assert home in data_folder().parents, data_folder()
+# The controller id 9990, and no tagged fields.
 message = kafkaproto.decode("UnregisterControllerRequest", 0, bytes.fromhex("0000270600"))
 overlaid = kafkaproto.SchemaSet.bundled("decommission")
-print(message.controller_id, kafkaproto.encode(message, 0).hex(), len(overlaid.names), kafkaproto.backend)
+print(json.dumps({
+    "controller_id": message.controller_id,
+    "encoded": kafkaproto.encode(message, version=0).hex(),
+    "definition_count": len(overlaid.names),
+    "backend": kafkaproto.backend,
+}))
 """
 
 
@@ -79,7 +89,12 @@ def test_the_codec_runs_from_the_wheel(backend: str, installed: Path) -> None:
     """Definitions come from inside the package, and so does the codec in C."""
     result = _run(installed, "-c", _CODEC_PROGRAM, str(installed))
     assert result.returncode == 0, result.stderr
-    assert result.stdout.split() == ["9990", "0000270600", str(_DEFINITION_COUNT), backend], result.stderr
+    assert json.loads(result.stdout) == {
+        "controller_id": 9990,
+        "encoded": "0000270600",
+        "definition_count": _DEFINITION_COUNT,
+        "backend": backend,
+    }, result.stderr
 
 
 def test_only_the_native_wheel_is_tied_to_a_platform(backend: str, wheel: Path) -> None:
@@ -93,7 +108,11 @@ def test_the_commands_are_in_the_wheel(installed: Path) -> None:
     text = entry_points.read_text(encoding="utf-8")
     assert "[pytest11]\nmockcontroller = mockcontroller.testing.plugin" in text
     modules = re.findall(r" = ([\w.]+)", text)
-    assert len(modules) >= 3
+    assert {
+        "kafkaproto.tools.kafka.kafka_cluster",
+        "kafkaproto.tools.kafka.kafka_features",
+        "mockcontroller.testing.plugin",
+    } <= set(modules)
     for module in modules:
         assert (installed / Path(*module.split("."))).with_suffix(".py").is_file(), module
     assert _run(installed, "-m", "mockcontroller", "--version").returncode == 0
@@ -110,9 +129,9 @@ def test_links_on_a_package_index_lead_to_the_files_of_the_release(installed: Pa
     assert [file for file in files if not (_ROOT / file.partition("#")[0]).exists()] == []
 
 
-def test_without_an_address_there_are_no_links(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_metadata_has_no_links_without_a_project_url(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("KAFKAPROTO_URL", raising=False)
     metadata = {"version": "1.0"}
-    IndexHook(str(_ROOT), {}).update(metadata)
+    IndexHook(root=str(_ROOT), config={}).update(metadata)
     assert metadata.keys() == {"version", "readme"}
     assert "](" not in str(metadata["readme"])

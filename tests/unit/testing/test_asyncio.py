@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-from typing import Any
 from unittest.mock import MagicMock
 
 import pytest
@@ -45,7 +44,24 @@ ASYNCIO_TESTS = """
         mock_controller.fault("UnregisterController", drop="after")
 """
 
-ADMIN_CALLS = [name for name, _ in inspect.getmembers(AdminClient, inspect.iscoroutinefunction) if name[0] != "_"]
+ADMIN_CALLS = [
+    name for name, _ in inspect.getmembers(AdminClient, inspect.iscoroutinefunction) if not name.startswith("_")
+]
+
+CHECKED_ARGUMENTS = {
+    "mechanism": "SCRAM-SHA-256",
+    "password": "secret",
+    "message": MetadataRequest(),
+    "answer": MetadataResponse,
+    "topics": ["orders"],
+    "names": ["orders"],
+    "counts": {"orders": 2},
+    "acls": AclBinding("TOPIC", "orders", "User:alice", "READ"),
+    "filters": AclBindingFilter(),
+}
+"""Valid values for the arguments that a call checks before it needs an event loop."""
+
+TIMEOUT_WITHOUT_REMEDY = r"\(after 0 s\)$"
 
 
 @pytest.mark.parametrize(("mode", "mark"), [("strict", "@pytest.mark.asyncio"), ("auto", "")], ids=["strict", "auto"])
@@ -61,21 +77,28 @@ def test_a_wait_that_blocks_asyncio_names_the_remedy(mock_controller: MockContro
 
     async def wait() -> None:
         with pytest.raises(TimeoutError, match=r"blocked the asyncio event loop.*asyncio\.to_thread"):
-            fault.wait(0)
+            fault.wait(timeout=0)
         with pytest.raises(TimeoutError, match=r"blocked the asyncio event loop.*asyncio\.to_thread"):
             mock_controller.wait_for("DescribeCluster", timeout=0)
-        with pytest.raises(TimeoutError, match=r"\(after 0 s\)$"):
-            await asyncio.to_thread(fault.wait, 0)
 
     asyncio.run(wait())
 
 
+def test_a_wait_in_an_asyncio_worker_thread_names_no_remedy(mock_controller: MockController) -> None:
+    fault = mock_controller.fault("DescribeCluster", hold=True, optional=True)
+    with pytest.raises(TimeoutError, match=TIMEOUT_WITHOUT_REMEDY):
+        asyncio.run(asyncio.to_thread(fault.wait, timeout=0))
+
+
 async def test_a_wait_that_blocks_trio_names_the_remedy() -> None:
-    with running() as mock:
-        with pytest.raises(TimeoutError, match=r"blocked the trio event loop.*trio\.to_thread\.run_sync"):
-            mock.wait_for("DescribeCluster", timeout=0)
-        with pytest.raises(TimeoutError, match=r"\(after 0 s\)$"):
-            await trio.to_thread.run_sync(mock.wait_for, "DescribeCluster", 0)
+    remedy = r"blocked the trio event loop.*trio\.to_thread\.run_sync"
+    with running() as mock, pytest.raises(TimeoutError, match=remedy):
+        mock.wait_for("DescribeCluster", timeout=0)
+
+
+async def test_a_wait_in_a_trio_worker_thread_names_no_remedy() -> None:
+    with running() as mock, pytest.raises(TimeoutError, match=TIMEOUT_WITHOUT_REMEDY):
+        await trio.to_thread.run_sync(lambda: mock.wait_for("DescribeCluster", timeout=0))
 
 
 @pytest.mark.parametrize(
@@ -86,7 +109,7 @@ async def test_a_wait_that_blocks_trio_names_the_remedy() -> None:
         (lambda: AdminClient(bootstrap_controllers="127.0.0.1:1"), "kafkaproto.client.asyncio.AdminClient"),
     ],
 )
-def test_a_trio_context_manager_names_its_replacement(make_context: Any, remedy: str) -> None:
+def test_a_trio_context_manager_names_its_replacement(make_context, remedy):
     with pytest.raises(RuntimeError, match="requires trio") as raised:
         asyncio.run(make_context().__aenter__())
     assert remedy in str(raised.value)
@@ -95,20 +118,6 @@ def test_a_trio_context_manager_names_its_replacement(make_context: Any, remedy:
 def test_aevery_fault_names_its_replacement() -> None:
     with pytest.raises(RuntimeError, match=r"asyncio\.to_thread\(every_fault"):
         asyncio.run(aevery_fault(print))
-
-
-CHECKED_ARGUMENTS = {
-    "mechanism": "SCRAM-SHA-256",
-    "password": "secret",
-    "message": MetadataRequest(),
-    "answer": MetadataResponse,
-    "topics": ["orders"],
-    "names": ["orders"],
-    "counts": {"orders": 2},
-    "acls": AclBinding("TOPIC", "orders", "User:alice", "READ"),
-    "filters": AclBindingFilter(),
-}
-"""Valid values for the arguments that a call checks before it needs an event loop."""
 
 
 @pytest.mark.parametrize("name", ADMIN_CALLS)

@@ -9,6 +9,7 @@ import pytest
 
 from kafkaproto.tools.inspect.kafkaproto_command import main
 
+# Calls the program's completion function for the command line in $1, and prints its suggestions and errors.
 _COMPLETE = """
 source ./script
 COMP_WORDS=($1) COMP_CWORD=$((${#COMP_WORDS[@]} - 1))

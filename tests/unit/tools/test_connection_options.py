@@ -1,26 +1,59 @@
-"""``--connect-to``, ``--expect-cluster-id`` and ``--fallback``, and the commands that reports generate with them."""
+"""The connection options of the tools, and the commands that ``explain-upgrade`` generates with them.
+
+``--connect-to ADVERTISED=LOCAL`` maps an address, and ``--expect-cluster-id`` rejects any other cluster. ``--fallback``
+makes the next option a default, so that a script can redirect a generated command (see docs/connecting.md).
+
+A JSON report has commands in two lists: ``plan`` includes manual work, and ``steps`` has only the commands.
+"""
 
 import json
 import shutil
 
 import pytest
 
+from kafkaproto.tools.arguments import FAILURE, USAGE
 from mockcontroller import running
 from tests.unit.tools.command_lines import run_line
 
 pytestmark = pytest.mark.usefixtures("short_guard_waits")
 
+STALE_ID = 9
+DEFAULT_NODE_ID = 3000
+METADATA_LEVEL_OF_4_4 = 33
+
 
 @pytest.fixture
-def clusters(tmp_path):
-    """A mock with a stale controller 9, a second mock on a copy of its files, and the JSON report on that copy."""
+def original(tmp_path):
+    """A mock in which a stale 4.0 controller blocks any upgrade."""
     with running(
-        cluster_id="original", data_dir=tmp_path / "original", metadata_version="4.0", register="9=4.0"
-    ) as original:
-        copy = shutil.copytree(tmp_path / "original", tmp_path / "copy")
-        with running(from_=copy) as rehearsal:
-            _, out, _ = run_line(f"explain-upgrade --from {copy} --release-version 4.4 --plan --format json")
-            yield original, rehearsal, json.loads(out)
+        cluster_id="original", data_dir=tmp_path / "original", metadata_version="4.0", register=f"{STALE_ID}=4.0"
+    ) as mock:
+        yield mock
+
+
+@pytest.fixture
+def copied_directory(original, tmp_path):
+    return shutil.copytree(tmp_path / "original", tmp_path / "copy")
+
+
+@pytest.fixture
+def rehearsal(copied_directory):
+    """A second mock, started from a copy of the original's files."""
+    with running(from_=copied_directory) as mock:
+        yield mock
+
+
+@pytest.fixture
+def report(copied_directory):
+    """The JSON report on the copy. Its commands have the original's address, and remove the stale controller."""
+    result = run_line(f"explain-upgrade --from {copied_directory} --release-version 4.4 --plan --format json")
+    return json.loads(result.out)
+
+
+def extract_remedy_command(obstacle):
+    """Return the command in a remedy, which has the form ``if it is gone: COMMAND; ...``."""
+    command, _, _ = obstacle["remedy"].removeprefix("if it is gone: ").partition(";")
+    return command
 
 
 def find_start_of_fallbacks(arguments):
@@ -33,29 +66,27 @@ def find_end_of_fallbacks(arguments):
 
 
 @pytest.mark.parametrize("find_position", [find_start_of_fallbacks, find_end_of_fallbacks])
-def test_inserted_address_overrides_that_of_a_step(clusters, find_position):
-    original, rehearsal, report = clusters
-    remedy = report["obstacles"][0]["remedy"].removeprefix("if it is gone: ").partition(";")[0]
-    for command in (remedy, *(step["command"] for step in report["steps"])):
+def test_inserted_address_overrides_that_of_a_step(original, rehearsal, report, find_position):
+    remedy_command = extract_remedy_command(report["obstacles"][0])
+    step_commands = [step["command"] for step in report["steps"]]
+    for command in (remedy_command, *step_commands):
         arguments = command.split()
         arguments.insert(find_position(arguments), f"--bootstrap-controller {rehearsal.bootstrap}")
         assert run_line(" ".join(arguments)).code == 0
-    assert 9 not in rehearsal.registrations
+    assert STALE_ID not in rehearsal.registrations
     assert not original.received
 
 
-@pytest.mark.parametrize("key", ["steps", "plan"])
-def test_unchanged_command_goes_to_the_original_and_pins_it(clusters, key):
-    original, rehearsal, report = clusters
-    for step in report[key]:
+@pytest.mark.parametrize("list_name", ["steps", "plan"])
+def test_unchanged_command_goes_to_the_original_and_expects_its_cluster_id(original, rehearsal, report, list_name):
+    for step in report[list_name]:
         assert original.cluster_id in step["command"]
         assert run_line(step["command"]).code == 0
-    assert 9 not in original.registrations
+    assert STALE_ID not in original.registrations
     assert not rehearsal.received
 
 
-def test_script_can_replace_the_address_with_its_option(clusters):
-    original, rehearsal, report = clusters
+def test_script_can_replace_the_address_with_its_option(original, rehearsal, report):
     old_option = f"--bootstrap-controller {original.bootstrap}"
     new_option = f"--bootstrap-controller {rehearsal.bootstrap}"
     assert report["steps"]
@@ -64,40 +95,59 @@ def test_script_can_replace_the_address_with_its_option(clusters):
     assert not original.received
 
 
-def test_fallback_mapping_yields_only_to_options_for_the_same_address():
-    with running() as original, running() as rehearsal:
-        connection = f"--bootstrap-controller {rehearsal.bootstrap}"
-        mapping = f"{rehearsal.bootstrap}={original.bootstrap}"
-        command = f"kafka-cluster cluster-id --fallback {connection} --fallback --connect-to {mapping}"
-        assert original.cluster_id in run_line(f"{command} --connect-to a.invalid:1=b.invalid:1").out
-        assert rehearsal.cluster_id in run_line(f"{command} {connection}").out
+def build_command_with_fallback_mapping(*, advertised, local):
+    return (
+        f"kafka-cluster cluster-id --fallback --bootstrap-controller {advertised.bootstrap} "
+        f"--fallback --connect-to {advertised.bootstrap}={local.bootstrap}"
+    )
 
 
-def test_explicit_address_drops_the_rest_of_the_fallback_unless_it_is_the_same():
-    with running() as mock:
-        command = f"kafka-cluster cluster-id -C {mock.bootstrap} --fallback --expect-cluster-id another"
-        other_address = run_line(
-            f"{command} --fallback --bootstrap-server HOST:PORT --fallback --command-config missing"
-        )
-        same_address = run_line(f"{command} --fallback --bootstrap-controller {mock.bootstrap}")
-    assert other_address.code == 0
-    assert "the expected cluster another" in same_address.err
+def test_fallback_mapping_survives_a_mapping_of_another_address():
+    with running() as advertised, running() as local:
+        command = build_command_with_fallback_mapping(advertised=advertised, local=local)
+        assert local.cluster_id in run_line(f"{command} --connect-to a.invalid:1=b.invalid:1").out
 
 
-@pytest.mark.parametrize("key", ["steps", "plan"])
-def test_generated_commands_carry_the_mappings(key):
+def test_fallback_mapping_does_not_apply_to_an_explicit_address():
+    with running() as advertised, running() as local:
+        command = build_command_with_fallback_mapping(advertised=advertised, local=local)
+        assert advertised.cluster_id in run_line(f"{command} --bootstrap-controller {advertised.bootstrap}").out
+
+
+def test_explicit_address_discards_all_fallbacks_for_another_address(mock_controller):
+    result = run_line(
+        f"kafka-cluster cluster-id -C {mock_controller.bootstrap} --fallback --expect-cluster-id another "
+        "--fallback --bootstrap-server HOST:PORT --fallback --command-config missing"
+    )
+    assert result.code == 0
+
+
+def test_explicit_address_keeps_the_fallbacks_for_the_same_address(mock_controller):
+    result = run_line(
+        f"kafka-cluster cluster-id -C {mock_controller.bootstrap} --fallback --expect-cluster-id another "
+        f"--fallback --bootstrap-controller {mock_controller.bootstrap}"
+    )
+    assert "the expected cluster another" in result.err
+
+
+@pytest.mark.parametrize("list_name", ["steps", "plan"])
+def test_generated_commands_carry_the_mappings(list_name):
     with running(metadata_version="4.3", advertise="controller.invalid:9090") as mock:
         connection = f"-C controller.invalid:9090 --connect-to Controller.invalid:9090=127.0.0.1:{mock.port}"
         report = json.loads(run_line(f"explain-upgrade {connection} --release-version 4.4 --plan --format json").out)
-        (step,) = report[key]
-        assert "metadata.version was upgraded to 33" in run_line(step["command"]).out
+        (step,) = report[list_name]
+        assert f"metadata.version was upgraded to {METADATA_LEVEL_OF_4_4}" in run_line(step["command"]).out
 
 
 @pytest.fixture
 def explain_copy(tmp_path):
     """The command that plans an upgrade from files in which voter 1 is registered at 0.0.0.0."""
     with running(
-        data_dir=tmp_path, quorum="static", metadata_version="4.3", voters=[3000, 1], register="1=4.4@0.0.0.0:9090"
+        data_dir=tmp_path,
+        quorum="static",
+        metadata_version="4.3",
+        voters=[DEFAULT_NODE_ID, 1],
+        register="1=4.4@0.0.0.0:9090",
     ):
         pass
     return f"explain-upgrade --from {tmp_path} --release-version 4.4 --plan"
@@ -105,12 +155,15 @@ def explain_copy(tmp_path):
 
 def test_commands_for_a_copy_never_have_a_wildcard(explain_copy):
     assert "0.0.0.0" not in run_line(explain_copy).out
+
+
+def test_commands_for_a_copy_use_the_address_in_the_static_voters(explain_copy):
     assert "kafka:9090" in run_line(f"{explain_copy} --static-voters 3000,1@kafka:9090").out
 
 
 def test_copy_with_an_unexpected_cluster_id_is_rejected(explain_copy):
     mismatch = run_line(f"{explain_copy} --expect-cluster-id another")
-    assert mismatch.code == 2
+    assert mismatch.code == USAGE
     assert mismatch.out == ""
 
 
@@ -127,5 +180,5 @@ def test_copy_with_an_unexpected_cluster_id_is_rejected(explain_copy):
 )
 def test_invalid_option_is_named(options, reason):
     code, _, err = run_line(f"kafka-features --bootstrap-controller 127.0.0.1:1 {options} describe")
-    assert code == 1
+    assert code == FAILURE
     assert reason in err

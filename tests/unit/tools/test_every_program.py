@@ -62,6 +62,7 @@ def test_kafka_tool_is_also_a_subcommand_that_its_help_mentions(tool: str, capsy
     assert run("kafkaproto", tool, "--help") == run(tool, "--help")
     help_text = capsys.readouterr().out
     assert help_text.startswith(f"usage: {tool} ")
+    # Each of the two runs prints the note once.
     assert help_text.count(f"not Kafka's own. It is also there as: kafkaproto {tool}\n") == 2
 
 

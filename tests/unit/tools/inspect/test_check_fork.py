@@ -1,4 +1,11 @@
-"""``kafkaproto check-fork`` passes servers that implement API key 94, and names the defects of others."""
+"""``kafkaproto check-fork`` passes servers that implement UnregisterController (API key 94), and names defects.
+
+The fork is a patched Kafka, which the mock simulates unless its behaviour is "vanilla". Below metadata.version 4.4-IV2
+(level 33) it marks a registration instead of deleting it. Encoding A only adds the marker feature. Encoding A+G, the
+default, also widens the feature ranges.
+
+The command registers a stale controller, removes it, and raises a feature by one level to see that nothing blocks it.
+"""
 
 from typing import NamedTuple
 
@@ -16,6 +23,16 @@ from tests.unit.tools.in_process import run
 
 FORK = {"release": "4.2", "metadata_version": "4.0"}
 THREE_FORKS = {"nodes": "1=4.2,2=4.2,3=4.2", "metadata_version": "4.0"}
+"""Node 1 is the active controller, and node 2 is the voter that the command tries to remove."""
+LOWEST_LEVEL = 7
+"""The lowest metadata.version level that release 4.2 supports."""
+NEXT_LEVEL = 26
+"""The metadata.version level after that of release 4.0."""
+DEFAULT_NODE_ID = 3000
+STALE_ID = 9990
+"""The id that the command chooses for its stale controller, if no node has it."""
+REMOVAL_REQUEST_COUNT = 9
+"""The number of UnregisterController requests in a complete run against THREE_FORKS."""
 STATUS_WIDTH = 12
 """Each line of the report but the last is a status padded to this width, a space, and ``name: detail``."""
 
@@ -80,9 +97,10 @@ def test_fork_passes_and_its_encoding_is_named(options, record):
 
 
 def test_upgrade_is_not_checked_where_no_feature_can_be_raised():
-    with running(behaviour="vanilla", register="9990=4.0") as mock:
+    """The mock starts at the latest levels. The existing registration of STALE_ID must survive the run."""
+    with running(behaviour="vanilla", register=f"{STALE_ID}=4.0") as mock:
         code, results = check_fork(mock)
-        assert sorted(mock.registrations) == [3000, 9990]
+        assert sorted(mock.registrations) == [DEFAULT_NODE_ID, STALE_ID]
     assert code == 0
     assert "UnregisterControllerRecord" in results["record"].detail
     assert {"upgrade is blocked", "upgrade is unblocked"} <= set(list_checks(results, "not checked"))
@@ -91,15 +109,18 @@ def test_upgrade_is_not_checked_where_no_feature_can_be_raised():
 @pytest.mark.parametrize(
     ("quorum", "guards", "detail"),
     [
-        ("static", "static", "INVALID_REQUEST (42) for 2"),
-        ("dynamic", "live", "INVALID_REQUEST (42) for 2"),
-        ("dynamic", "static", "2 was accepted, as in the fork's published change"),
+        pytest.param("static", "static", "INVALID_REQUEST (42) for 2", id="static voter is protected"),
+        pytest.param("dynamic", "live", "INVALID_REQUEST (42) for 2", id="dynamic voter is protected"),
+        pytest.param(
+            "dynamic", "static", "2 was accepted, as in the fork's published change", id="dynamic voter is unprotected"
+        ),
     ],
 )
 def test_server_that_guards_at_least_its_static_voters_passes(quorum, guards, detail):
+    """``guards`` selects the voters that the mock protects: those in controller.quorum.voters, or the current ones."""
     with running_cluster(**THREE_FORKS, quorum=quorum, guards=guards) as cluster:
         code, results = check_fork(cluster)
-    assert results["not the active controller"] == ("ok", "NOT_CONTROLLER (41) for 9990 and 1")
+    assert results["not the active controller"] == ("ok", f"NOT_CONTROLLER (41) for {STALE_ID} and 1")
     assert results["voter"].status == "ok"
     assert detail in results["voter"].detail
     assert code == 0
@@ -108,14 +129,20 @@ def test_server_that_guards_at_least_its_static_voters_passes(quorum, guards, de
 def test_server_that_removes_a_static_voter_fails():
     with running_cluster(**THREE_FORKS, quorum="static", guards="none") as cluster:
         code, results = check_fork(cluster)
-    assert results["not the active controller"] == ("ok", "NOT_CONTROLLER (41) for 9990 and 1")
+    assert results["not the active controller"] == ("ok", f"NOT_CONTROLLER (41) for {STALE_ID} and 1")
     assert results["voter"].status == "FAILED"
     assert "although it is in controller.quorum.voters" in results["voter"].detail
     assert code == 1
 
 
-@pytest.mark.parametrize(("super_users", "status"), [("User:admin", "ok"), ("User:admin;User:guest", "FAILED")])
-def test_principal_without_permission_must_be_rejected(tmp_path, super_users, status):
+@pytest.mark.parametrize(
+    ("super_users", "status"),
+    [
+        pytest.param("User:admin", "ok", id="guest is rejected"),
+        pytest.param("User:admin;User:guest", "FAILED", id="guest is accepted"),
+    ],
+)
+def test_authorization_check_passes_only_if_the_guest_is_rejected(tmp_path, super_users, status):
     for user in ("admin", "guest"):
         (tmp_path / user).write_text(
             "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config="
@@ -133,13 +160,14 @@ def test_principal_without_permission_must_be_rejected(tmp_path, super_users, st
 @pytest.mark.parametrize("times", [1, "always"])
 def test_server_that_acknowledges_an_unknown_id_fails(times):
     with running(**FORK) as mock:
+        # The injected error keeps the request from being handled, and the edit turns the response into a success.
         mock.fault("UnregisterController", error="INVALID_REQUEST", edit={"errorCode": 0}, times=times)
         code, results = check_fork(mock)
-        assert list(mock.registrations) == [3000]
+        assert list(mock.registrations) == [DEFAULT_NODE_ID]
     assert code == 1
     assert results["unknown id"] == (
         "FAILED",
-        "removing 9990 gave NONE (0) instead of CONTROLLER_ID_NOT_REGISTERED (136)",
+        f"removing {STALE_ID} gave NONE (0) instead of CONTROLLER_ID_NOT_REGISTERED (136)",
     )
     assert results["record"] == ("not checked", "it depends on the check 'unknown id'")
 
@@ -160,7 +188,7 @@ def test_second_run_accepts_a_voter_that_the_first_one_marked():
     assert second_code == 0
 
 
-@pytest.mark.parametrize("skip", range(9))
+@pytest.mark.parametrize("skip", range(REMOVAL_REQUEST_COUNT))
 @pytest.mark.parametrize("disturbance", [{"elect": True}, {"drop": "before"}, {"drop": "after"}], ids=str)
 def test_election_or_lost_response_interrupts_without_failing_a_check(disturbance, skip):
     with running_cluster(**THREE_FORKS) as cluster:
@@ -174,6 +202,7 @@ def test_election_or_lost_response_interrupts_without_failing_a_check(disturbanc
 @pytest.mark.parametrize("api", ["Fetch", "DescribeQuorum"])
 def test_lost_read_is_retried_and_does_not_interrupt(api):
     with running(**FORK) as mock:
+        # The first reads succeed, so that the response is lost in the middle of the run.
         fault = mock.fault(api, drop="after", skip=4)
         code, _ = check_fork(mock)
     assert code == 0
@@ -195,7 +224,9 @@ def test_unexpected_error_of_update_features_fails():
         mock.fault("UpdateFeatures", error="CLUSTER_AUTHORIZATION_FAILED")
         code, results = check_fork(mock)
     assert code == 1
-    assert "metadata.version=26 gave CLUSTER_AUTHORIZATION_FAILED (31)" in results["stale registration"].detail
+    assert (
+        f"metadata.version={NEXT_LEVEL} gave CLUSTER_AUTHORIZATION_FAILED (31)" in results["stale registration"].detail
+    )
 
 
 def test_unusable_unauthorized_config_stops_before_any_change(tmp_path):
@@ -203,40 +234,63 @@ def test_unusable_unauthorized_config_stops_before_any_change(tmp_path):
     with running(**FORK) as mock:
         connection = ["--bootstrap-controller", mock.bootstrap, f"--disposable-cluster-id={mock.cluster_id}"]
         code, stdout, stderr = run(main, "check-fork", *connection, "--unauthorized-config", tmp_path / "tls")
-        assert list(mock.registrations) == [3000]
+        assert list(mock.registrations) == [DEFAULT_NODE_ID]
     assert code == 1
     assert stdout == ""
     assert stderr.startswith("kafkaproto: --unauthorized-config: ")
 
 
-def mark(registration, facts):
-    return decommission.mark_decommissioned(registration, "A+G", facts)
+def use_removal_record(monkeypatch, build_record):
+    """Make the mock write ``build_record(registration, facts)`` when it removes a controller."""
+
+    def build_removal_record(registration, _behaviour, _metadata_version, facts):
+        return build_record(registration, facts)
+
+    monkeypatch.setattr(handler, "build_removal_record", build_removal_record)
 
 
-def widen_by_one_level(registration):
+def build_marked_record(registration, facts):
+    return decommission.mark_decommissioned(registration, "A+G", facts).record()
+
+
+def build_no_record(_registration, _facts):
+    return None
+
+
+def build_unmarked_record(registration, _facts):
+    return registration.record()
+
+
+def build_record_without_endpoints(registration, facts):
+    return build_marked_record(registration._replace(endpoints=()), facts)
+
+
+def build_deletion_record(registration, _facts):
+    return UnregisterControllerRecord(controller_id=registration.controller_id)
+
+
+def build_record_widened_by_one_level(registration, _facts):
     features = [FeatureRange(name, lowest, highest + 1) for name, lowest, highest in registration.features]
-    return registration._replace(features=(*features, decommission.MARKER))
+    return registration._replace(features=(*features, decommission.MARKER)).record()
 
 
-# The text that the report must contain, and a function that builds the record with that defect.
-DEFECTIVE_RECORDS = {
-    "nothing was written": lambda registration, facts: None,
-    "without __decommissioned_controller": lambda registration, facts: registration.record(),
-    "another incarnation id or other endpoints": (
-        lambda registration, facts: mark(registration, facts)._replace(endpoints=()).record()
-    ),
-    "below 4.4-IV2": lambda registration, facts: UnregisterControllerRecord(controller_id=registration.controller_id),
-    "metadata.version is 7-26": lambda registration, facts: widen_by_one_level(registration).record(),
-    "metadata.version is 0-0": (
-        lambda registration, facts: registration._replace(features=(decommission.MARKER,)).record()
-    ),
-}
+def build_record_with_only_the_marker(registration, _facts):
+    return registration._replace(features=(decommission.MARKER,)).record()
 
 
-@pytest.mark.parametrize("detail", DEFECTIVE_RECORDS)
-def test_defective_record_fails(monkeypatch, detail):
-    build_record = DEFECTIVE_RECORDS[detail]
-    monkeypatch.setattr(handler, "build_removal_record", lambda old, _, __, facts: build_record(old, facts))
+@pytest.mark.parametrize(
+    ("build_record", "detail"),
+    [
+        (build_no_record, "nothing was written"),
+        (build_unmarked_record, "without __decommissioned_controller"),
+        (build_record_without_endpoints, "another incarnation id or other endpoints"),
+        (build_deletion_record, "below 4.4-IV2"),
+        (build_record_widened_by_one_level, f"metadata.version is {LOWEST_LEVEL}-{NEXT_LEVEL}"),
+        (build_record_with_only_the_marker, "metadata.version is 0-0"),
+    ],
+)
+def test_defective_record_fails(monkeypatch, build_record, detail):
+    use_removal_record(monkeypatch, build_record)
     with running(**FORK) as mock:
         code, results = check_fork(mock)
     assert code == 1
@@ -245,7 +299,7 @@ def test_defective_record_fails(monkeypatch, detail):
 
 
 def test_repeat_that_writes_the_same_record_fails(monkeypatch):
-    monkeypatch.setattr(handler, "build_removal_record", lambda old, _, __, facts: mark(old, facts).record())
+    use_removal_record(monkeypatch, build_marked_record)
     with running(**FORK) as mock:
         code, results = check_fork(mock)
     assert code == 1
@@ -270,7 +324,7 @@ def test_marker_that_does_not_unblock_the_upgrade_fails(monkeypatch):
 def test_cluster_that_cannot_serve_key_94_fails_unchanged(options, check, detail):
     with running(behaviour="vanilla", **options) as mock:
         code, results = check_fork(mock)
-        assert list(mock.registrations) == [3000]
+        assert list(mock.registrations) == [DEFAULT_NODE_ID]
     assert code == 1
     assert list_checks(results, "FAILED") == [check]
     assert detail in results[check].detail
@@ -281,7 +335,7 @@ def test_cluster_with_another_id_gets_no_change():
         code, stdout, stderr = run(
             main, "check-fork", "--bootstrap-controller", mock.bootstrap, "--disposable-cluster-id", "another"
         )
-        assert list(mock.registrations) == [3000]
+        assert list(mock.registrations) == [DEFAULT_NODE_ID]
     assert code == 1
     assert stdout == ""
     assert f"belongs to cluster {mock.cluster_id}" in stderr

@@ -1,4 +1,8 @@
-"""``kafkaproto fixtures`` writes complete, deterministic files in the documented format."""
+"""``kafkaproto fixtures`` writes complete, deterministic files in the documented format.
+
+Each file is a JSON document with the valid and invalid test vectors of one message. The directory ``key-94`` has
+additional files for UnregisterController, whose API key is 94.
+"""
 
 import json
 import os
@@ -10,14 +14,18 @@ import pytest
 
 from kafkaproto import SchemaSet
 from kafkaproto.fixtures.files import JSON_SCHEMA, KEY_94
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.schema.directories import data_directory
 from kafkaproto.schema.model import MessageKind
+from kafkaproto.tools.arguments import FAILURE, USAGE
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.golden.fixture_files import list_vectors, read_documents
 from tests.unit.tools.in_process import run
 
 BUNDLED = SchemaSet.bundled()
 MAX_SAFE_INTEGER = 2**53 - 1
+MIN_MESSAGE_VERSIONS = 600
+"""A lower bound on the versions of all bundled messages together, to detect a filter that misses vectors."""
 
 
 def export(directory, *arguments):
@@ -28,7 +36,7 @@ def export(directory, *arguments):
     return read_documents(directory)
 
 
-def read_bytes(directory):
+def read_json_files(directory):
     return {path.relative_to(directory): path.read_bytes() for path in directory.rglob("*.json")}
 
 
@@ -96,30 +104,35 @@ def test_json_schema_lists_every_category(full_export):
 
 
 def test_no_number_exceeds_what_javascript_holds_exactly(full_export):
-    def parse_safe_integer(text):
+    def assert_safe_integer(text):
         assert abs(int(text)) <= MAX_SAFE_INTEGER
 
-    for text in read_bytes(full_export).values():
-        json.loads(text, parse_int=parse_safe_integer, parse_constant=pytest.fail)
+    for text in read_json_files(full_export).values():
+        json.loads(text, parse_int=assert_safe_integer, parse_constant=pytest.fail)
+
+
+def test_largest_int64_is_written_as_a_string(full_export):
     assert f'"{2**63 - 1}"' in (full_export / "requests/FetchRequest.json").read_text("ascii")
 
 
-def test_vector_with_all_fields_leaves_none_at_its_default(generated):
-    def list_default_fields(struct, value):
-        blank = type(struct)()
-        json_names = {name.lower() for name in value}
-        for attribute in struct.FIELDS:
-            is_in_version = attribute.replace("_", "").lower() in json_names
-            if is_in_version and getattr(struct, attribute) == getattr(blank, attribute):
-                yield attribute
+def iter_default_fields(message, json_value):
+    """Yield the fields that are at their default. ``json_value`` shows which fields the message's version has."""
+    defaults = type(message)()
+    json_names = {name.lower() for name in json_value}
+    for attribute in message.FIELDS:
+        is_in_version = attribute.replace("_", "").lower() in json_names
+        if is_in_version and getattr(message, attribute) == getattr(defaults, attribute):
+            yield attribute
 
+
+def test_vector_with_all_fields_leaves_none_at_its_default(generated):
     vectors = [
         (document, vector) for document, vector in list_vectors(generated, "valid") if vector["name"] == "all-fields"
     ]
-    assert len(vectors) > 600
+    assert len(vectors) > MIN_MESSAGE_VERSIONS
     for document, vector in vectors:
         message = BUNDLED.decode(document["name"], vector["version"], bytes.fromhex(vector["body"]))
-        assert list(list_default_fields(message, vector["value"])) == []
+        assert list(iter_default_fields(message, vector["value"])) == []
 
 
 def test_export_without_the_c_extension_is_identical(full_export, tmp_path):
@@ -128,15 +141,25 @@ def test_export_without_the_c_extension_is_identical(full_export, tmp_path):
     version = subprocess.run([*command, "--version"], env=environment, capture_output=True, text=True, check=True)
     assert "(pure)" in version.stdout
     subprocess.run([*command, "fixtures", "--out", tmp_path], env=environment, capture_output=True, check=True)
-    assert read_bytes(tmp_path) == read_bytes(full_export)
+    assert read_json_files(tmp_path) == read_json_files(full_export)
 
 
 @pytest.mark.parametrize(
     ("arguments", "paths"),
     [
-        (["Heartbeat"], ["requests/HeartbeatRequest.json", "responses/HeartbeatResponse.json"]),
-        (["12", "HEARTBEAT"], ["requests/HeartbeatRequest.json", "responses/HeartbeatResponse.json"]),
-        (["END_TXN_REQUEST", "TopicRecord"], ["metadata-records/TopicRecord.json", "requests/EndTxnRequest.json"]),
+        pytest.param(
+            ["Heartbeat"], ["requests/HeartbeatRequest.json", "responses/HeartbeatResponse.json"], id="API name"
+        ),
+        pytest.param(
+            [ApiKey.HEARTBEAT.value, "HEARTBEAT"],
+            ["requests/HeartbeatRequest.json", "responses/HeartbeatResponse.json"],
+            id="same API by key and by name",
+        ),
+        pytest.param(
+            ["END_TXN_REQUEST", "TopicRecord"],
+            ["metadata-records/TopicRecord.json", "requests/EndTxnRequest.json"],
+            id="single messages",
+        ),
     ],
 )
 def test_selection_has_the_same_files_as_the_full_export(generated, tmp_path, arguments, paths):
@@ -145,10 +168,11 @@ def test_selection_has_the_same_files_as_the_full_export(generated, tmp_path, ar
 
 def test_key_94_comes_with_the_committed_files(tmp_path):
     export(tmp_path, "94")
-    assert read_bytes(tmp_path / "key-94") == read_bytes(KEY_94)
+    assert read_json_files(tmp_path / "key-94") == read_json_files(KEY_94)
 
 
 def test_only_vectors_of_the_bundled_definitions_claim_kafkas_confirmation(tmp_path):
+    """The overlay changes BrokerRegistrationRequest, and leaves HeartbeatRequest as it is."""
     documents = export(tmp_path, "--overlay", "static-configs", "BrokerRegistrationRequest", "HeartbeatRequest")
     confirmations = {
         (document["name"], vector["confirmedBy"])
@@ -161,6 +185,7 @@ def test_only_vectors_of_the_bundled_definitions_claim_kafkas_confirmation(tmp_p
 def test_schemas_exports_the_versions_that_kafka_4_removed(tmp_path):
     documents = export(tmp_path, "--schemas", data_directory() / "removed-in-4.0", "ControlledShutdown")
     vectors = documents["requests/ControlledShutdownRequest.json"]["valid"]
+    # Version 0 has the header without a client id, and version 3 is the first flexible one.
     assert {(vector["version"], vector["headerVersion"]) for vector in vectors} == {(0, 0), (1, 1), (2, 1), (3, 2)}
 
 
@@ -196,7 +221,7 @@ def test_version_that_cannot_be_encoded_is_reported(tmp_path):
 )
 def test_api_without_fixtures_is_rejected_before_anything_is_written(tmp_path, arguments, error):
     code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "Heartbeat", *arguments)
-    assert code == 2
+    assert code == USAGE
     assert error in stderr
     assert not (tmp_path / "out").exists()
 
@@ -214,16 +239,16 @@ def test_foreign_file_of_the_same_name_stops_the_export(tmp_path):
     foreign.parent.mkdir()
     foreign.write_text('{"apiKey": 12}')
     code, _, stderr = run(main, "fixtures", "--out", tmp_path, "Heartbeat")
-    assert code == 1
+    assert code == FAILURE
     assert f"{foreign} exists and is not a fixture file" in stderr
-    assert read_bytes(tmp_path) == {foreign.relative_to(tmp_path): b'{"apiKey": 12}'}
+    assert read_json_files(tmp_path) == {foreign.relative_to(tmp_path): b'{"apiKey": 12}'}
 
 
 def test_dangling_link_is_not_followed(tmp_path):
     (tmp_path / "out").mkdir()
     (tmp_path / "out" / JSON_SCHEMA.name).symlink_to(tmp_path / "elsewhere")
     code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "Heartbeat")
-    assert code == 1
+    assert code == FAILURE
     assert not (tmp_path / "elsewhere").exists()
     assert "is a link to a missing file" in stderr
 
@@ -231,7 +256,7 @@ def test_dangling_link_is_not_followed(tmp_path):
 @pytest.mark.parametrize("directory", ["", "~no-such-user/out"])
 def test_unusable_directory_name_is_a_usage_error(directory):
     code, _, stderr = run(main, "fixtures", "--out", directory, "Heartbeat")
-    assert code == 2
+    assert code == USAGE
     assert stderr.startswith("kafkaproto: --out:")
 
 
@@ -239,7 +264,7 @@ def test_request_without_an_api_key_is_reported(tmp_path):
     definition = {"type": "request", "validVersions": "0", "flexibleVersions": "none", "fields": []}
     write_definition(tmp_path / "overlay", name="ProbeRequest", **definition)
     code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "--overlay", tmp_path / "overlay", "Probe")
-    assert code == 1
+    assert code == FAILURE
     assert not (tmp_path / "out").exists()
     assert stderr.startswith("kafkaproto: skipped ProbeRequest: overlay/ProbeRequest.json has no apiKey")
 
@@ -248,18 +273,22 @@ def test_open_range_of_versions_is_rejected(tmp_path):
     definition = {"type": "request", "apiKey": 999, "validVersions": "0+", "flexibleVersions": "none", "fields": []}
     write_definition(tmp_path / "overlay", name="ProbeRequest", **definition)
     code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "--overlay", tmp_path / "overlay", "Probe")
-    assert code == 1
+    assert code == FAILURE
     assert "ProbeRequest.json: validVersions is 0+" in stderr
 
 
 def test_tagged_struct_with_only_unknown_tags_has_a_vector(generated):
     value = find_valid_vector(generated["requests/FetchRequest.json"], "only-unknown-tags", version=15)["value"]
-    assert value["replicaState"].pop("_unknownTaggedFields")
-    assert value["replicaState"] == {"replicaId": -1, "replicaEpoch": "-1"}
+    replica_state = dict(value["replicaState"])
+    unknown_tags = replica_state.pop("_unknownTaggedFields")
+    default_fields = {"replicaId": -1, "replicaEpoch": "-1"}
+    assert unknown_tags
+    assert replica_state == default_fields
 
 
 @pytest.mark.parametrize("length", [126, 127])
 def test_records_have_vectors_on_both_sides_of_a_two_byte_length(generated, length):
+    """A compact length is the varint of length + 1, so 127 is the first that takes two bytes."""
     body = find_valid_vector(generated["requests/ProduceRequest.json"], f"length-{length}", version=9)["body"]
     request = BUNDLED.decode("ProduceRequest", version=9, data=bytes.fromhex(body))
     assert len(request.topic_data[0].partition_data[0].records) == length
@@ -268,5 +297,5 @@ def test_records_have_vectors_on_both_sides_of_a_two_byte_length(generated, leng
 def test_file_in_place_of_the_directory_is_an_error_that_names_it(tmp_path):
     (tmp_path / "out").write_text("")
     code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "Heartbeat")
-    assert code == 1
+    assert code == FAILURE
     assert stderr.startswith(f"kafkaproto: --out: cannot write {tmp_path / 'out'}")

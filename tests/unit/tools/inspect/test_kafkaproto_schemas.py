@@ -1,4 +1,8 @@
-"""Tests ``kafkaproto schemas``, and the options that select other definitions for any subcommand (K2)."""
+"""``kafkaproto schemas``, and the options that select other definitions (K2 in docs/requirements.md).
+
+``build_definition`` defines a flexible data message Sample with versions 0 to 2, whose fields are int32 by default.
+NAME is UnregisterControllerRequest (API key 94), and FRAME is such a request.
+"""
 
 from __future__ import annotations
 
@@ -11,14 +15,16 @@ import pytest
 
 import kafkaproto
 from kafkaproto.schema.directories import bundled_directory
+from kafkaproto.tools.arguments import FAILURE, USAGE
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.codec.samples import build_definition, build_field, dump_definition
 from tests.unit.tools.inspect.command_runs import FRAME, NAME, Capture, run_failing
 
 DEFINITION_COUNT = 286
+"""The number of bundled definitions, which are those of Kafka 4.4.0."""
 HEADER_LINES = 1
-FAILURE = 1
-USAGE_ERROR = 2
+SETS_DIFFER = 1
+"""The exit code of ``schemas diff`` if it finds differences."""
 
 
 @pytest.fixture
@@ -37,6 +43,9 @@ def test_list_has_an_entry_for_each_definition(capsys: Capture) -> None:
     lines = capsys.readouterr().out.splitlines()
     assert len(lines) == HEADER_LINES + DEFINITION_COUNT
     assert [line.split() for line in lines if line.startswith(NAME)] == [[NAME, "request", "94", "0", "0+"]]
+
+
+def test_json_list_has_an_entry_for_each_definition(capsys: Capture) -> None:
     assert main(["schemas", "list", "--format", "json"]) == 0
     assert len(json.loads(capsys.readouterr().out)) == DEFINITION_COUNT
 
@@ -95,7 +104,7 @@ def test_diff_of_equal_sets_is_empty(capsys: Capture) -> None:
 
 
 def test_diff_lists_the_additions_of_an_overlay(capsys: Capture) -> None:
-    assert main(["schemas", "diff", "bundled", "bundled+static-configs"]) == 1
+    assert main(["schemas", "diff", "bundled", "bundled+static-configs"]) == SETS_DIFFER
     assert capsys.readouterr().out.splitlines()[:6] == [
         "~ BrokerRegistrationRequest",
         "    validVersions: 0-4 → 0-6",
@@ -121,7 +130,7 @@ def revisions(tmp_path: Path) -> tuple[Path, Path]:
         build_field("Second"),
         build_field("First"),
         build_field("Kind", "int16"),
-        build_field("New", "bool", "1+", default="true"),
+        build_field("New", "bool", versions="1+", default="true"),
     ]
     for directory, fields in ((before, old_fields), (after, new_fields)):
         directory.mkdir()
@@ -132,7 +141,7 @@ def revisions(tmp_path: Path) -> tuple[Path, Path]:
 
 def test_diff_reports_added_removed_changed_and_reordered_fields(capsys: Capture, revisions: tuple[Path, Path]) -> None:
     before, after = revisions
-    assert main(["schemas", "diff", str(before), str(after)]) == 1
+    assert main(["schemas", "diff", str(before), str(after)]) == SETS_DIFFER
     assert capsys.readouterr().out.splitlines() == [
         "+ More  data, versions 0-2",
         "~ Sample",
@@ -145,7 +154,7 @@ def test_diff_reports_added_removed_changed_and_reordered_fields(capsys: Capture
 
 def test_json_diff_reports_removed_messages_and_added_fields(capsys: Capture, revisions: tuple[Path, Path]) -> None:
     before, after = revisions
-    assert main(["schemas", "diff", str(after), str(before), "--format", "json"]) == 1
+    assert main(["schemas", "diff", str(after), str(before), "--format", "json"]) == SETS_DIFFER
     output = json.loads(capsys.readouterr().out)
     assert [entry["name"] for entry in output["removed"]] == ["More"]
     added = {"path": "gone", "before": None, "after": "compact string", "versions": [0, 1, 2], "newVersions": False}
@@ -153,19 +162,25 @@ def test_json_diff_reports_removed_messages_and_added_fields(capsys: Capture, re
     assert added in sample["fields"]
 
 
-def test_diff_of_an_unknown_source_is_a_usage_error(capsys: Capture, tmp_path: Path) -> None:
+def test_diff_of_a_missing_path_is_a_usage_error(capsys: Capture, tmp_path: Path) -> None:
     missing_path = str(tmp_path / "none")
-    assert 'a path, or "bundled"' in run_failing(capsys, USAGE_ERROR, "schemas", "diff", "bundled", missing_path)
-    assert "no overlay 'none'" in run_failing(capsys, USAGE_ERROR, "schemas", "diff", "bundled", "bundled+none")
+    assert 'a path, or "bundled"' in run_failing(capsys, USAGE, "schemas", "diff", "bundled", missing_path)
 
 
-@pytest.mark.parametrize("option_first", [True, False])
-def test_schemas_option_works_before_or_after_the_command(
-    capsys: Capture, definitions: Path, option_first: bool
-) -> None:
-    option = ["--schemas", str(definitions)]
-    rest = ["Sample", "1", "00000001 00000002 00", "--compact"]
-    arguments = [*option, "decode", *rest] if option_first else ["decode", *rest, *option]
+def test_diff_of_an_unknown_overlay_is_a_usage_error(capsys: Capture) -> None:
+    assert "no overlay 'none'" in run_failing(capsys, USAGE, "schemas", "diff", "bundled", "bundled+none")
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "--schemas {directory} decode Sample 1 {body} --compact",
+        "decode Sample 1 {body} --compact --schemas {directory}",
+    ],
+)
+def test_schemas_option_works_before_or_after_the_command(capsys: Capture, definitions: Path, command: str) -> None:
+    body = "00000001 00000002 00"  # Number, Added, and no tagged fields.
+    arguments = [argument.format(directory=definitions, body=body) for argument in command.split()]
     assert main(arguments) == 0
     assert json.loads(capsys.readouterr().out) == {"number": 1, "added": 2}
 
@@ -190,15 +205,19 @@ def test_several_sources_are_one_set(capsys: Capture, definitions: Path) -> None
     assert len(capsys.readouterr().out.splitlines()) == HEADER_LINES + DEFINITION_COUNT + 1
 
 
-def test_overlay_option_applies_a_bundled_overlay(capsys: Capture) -> None:
+def test_overlay_before_the_command_renames_a_message(capsys: Capture) -> None:
     assert main(["--overlay", "decommission", "explain", "--request-frame", FRAME]) == 0
     assert capsys.readouterr().out.startswith("request frame of DecommissionControllerRequest")
+
+
+def test_overlay_after_the_command_adds_a_field(capsys: Capture) -> None:
     assert main(["schemas", "show", "RegisterBrokerRecord", "5", "--overlay", "static-configs"]) == 0
     assert "static_configs" in capsys.readouterr().out
 
 
 def test_invalid_definition_reports_file_line_field_and_rule(capsys: Capture, definitions: Path) -> None:
     (definitions / "Sample.json").write_text(dump_definition(build_definition(build_field("Number", "int33"))))
+    # The file has one key per line, and its field begins after the five keys of the message.
     assert run_failing(capsys, FAILURE, "--schemas", str(definitions), "schemas", "list") == (
         "definitions/Sample.json:8: Sample.Number: unknown type 'int33', int32 is meant?"
     )

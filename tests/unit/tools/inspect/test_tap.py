@@ -1,4 +1,4 @@
-"""Tests that ``kafkaproto tap`` forwards traffic between clients and nodes, and reports each exchange (K4)."""
+"""``kafkaproto tap`` forwards traffic to the nodes, and reports each exchange (K4 in docs/requirements.md)."""
 
 from __future__ import annotations
 
@@ -21,6 +21,7 @@ from kafkaproto.messages import HeartbeatRequest, HeartbeatResponse, MetadataReq
 from kafkaproto.messages.metadata_response import MetadataResponseBroker
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.tools.arguments import FAILURE, USAGE
 from kafkaproto.tools.inspect.proxy import Tap
 from tests.unit.captures.builders import PROXY_HEADERS
 from tests.unit.captures.conversations import encode_request, list_frame_pairs
@@ -183,9 +184,9 @@ async def test_pending_request_is_reported_when_the_tap_stops(nursery: trio.Nurs
 @pytest.mark.parametrize(
     ("data", "note"),
     [
-        (bytes.fromhex("16030100050100000100"), "is encrypted by TLS"),
-        (b"GET / HTTP/1.1\r\n\r\n", "does not use the Kafka protocol"),
-        (b"\xff" * 20, "does not use the Kafka protocol"),
+        pytest.param(bytes.fromhex("16030100050100000100"), "is encrypted by TLS", id="TLS ClientHello"),
+        pytest.param(b"GET / HTTP/1.1\r\n\r\n", "does not use the Kafka protocol", id="HTTP"),
+        pytest.param(b"\xff" * 20, "does not use the Kafka protocol", id="negative length"),
         pytest.param(bytes(1000), "does not use the Kafka protocol", id="zeros"),
         pytest.param(b"PROXY UNKNOWN\r\n" * 1000, "more than 16 headers in a row", id="chain of PROXY headers"),
     ],
@@ -212,10 +213,10 @@ async def test_unreachable_node_is_reported(nursery: trio.Nursery) -> None:
 @pytest.mark.parametrize(
     ("code", "arguments", "text"),
     [
-        (2, ["--listen", "x", "--to", "127.0.0.1:1"], "--listen: 'x' has no port"),
-        (2, ["--listen", ":0", "--to", ":1"], "--to: ':1': an address to connect to needs a host"),
-        (1, ["--listen", "192.0.2.1:0", "--to", "127.0.0.1:1"], "--listen 192.0.2.1:0: "),
-        (1, ["--listen", ":0", "--to", "127.0.0.1:1", "--save", "/nowhere/x"], "/nowhere/x: No such file"),
+        (USAGE, ["--listen", "x", "--to", "127.0.0.1:1"], "--listen: 'x' has no port"),
+        (USAGE, ["--listen", ":0", "--to", ":1"], "--to: ':1': an address to connect to needs a host"),
+        (FAILURE, ["--listen", "192.0.2.1:0", "--to", "127.0.0.1:1"], "--listen 192.0.2.1:0: "),
+        (FAILURE, ["--listen", ":0", "--to", "127.0.0.1:1", "--save", "/nowhere/x"], "/nowhere/x: No such file"),
     ],
 )
 def test_invalid_argument_reports_reason(capsys: Capture, code: int, arguments: list[str], text: str) -> None:
@@ -228,10 +229,12 @@ def list_live_conversations():
 
 
 async def test_finished_requests_do_not_stay_pending(nursery):
-    """The client sends 50 pairs of a Produce request without a response and a Heartbeat request with one."""
+    """The client sends pairs of a Produce request without a response and a Heartbeat request with one."""
+    pair_count = 50
+    request_count = 2 * pair_count
 
     async def respond(stream):
-        for _ in range(50):
+        for _ in range(pair_count):
             await receive_frame(stream)
             correlation_id = kafkaproto.decode_request(await receive_frame(stream)).correlation_id
             await stream.send_all(
@@ -242,7 +245,7 @@ async def test_finished_requests_do_not_stay_pending(nursery):
     tapped = RecordingTap(nursery)
     earlier = list_live_conversations()
     async with tapped.connect(await start_node(nursery, respond)) as client:
-        for correlation_id in range(0, 100, 2):
+        for correlation_id in range(0, request_count, 2):
             await client.send_all(
                 encode_request(ProduceRequest(acks=0), version=9, correlation_id=correlation_id)
                 + encode_request(HeartbeatRequest(), version=4, correlation_id=correlation_id + 1)
@@ -250,13 +253,15 @@ async def test_finished_requests_do_not_stay_pending(nursery):
             await receive_frame(client)
         await trio.testing.wait_all_tasks_blocked()
         (conversation,) = [live for live in list_live_conversations() if live not in earlier]
-        assert len(tapped.exchanges) == 100
+        assert len(tapped.exchanges) == request_count
         assert conversation._pending == {}
 
 
-@pytest.mark.parametrize("name", PROXY_HEADERS)
-async def test_proxy_protocol_header_is_forwarded_and_names_the_client(nursery: trio.Nursery, name: str) -> None:
-    header, original_client = PROXY_HEADERS[name]
+async def send_after_proxy_header(nursery: trio.Nursery, header: bytes) -> tuple[Address, Address]:
+    """Send a PROXY protocol header and a request through a tap, and check that it forwards and captures the exchange.
+
+    Return the client address that the tap reports, and the address of the client's socket.
+    """
     sent = header + encode_request(HeartbeatRequest(), version=4, correlation_id=7)
     response = kafkaproto.encode_response(HeartbeatResponse(), version=4, correlation_id=7)
 
@@ -272,14 +277,35 @@ async def test_proxy_protocol_header_is_forwarded_and_names_the_client(nursery: 
         await client.send_all(sent)
         assert await receive_frame(client) == response
         assert await client.receive_some() == b""
-        assert reported == [(original_client or Address(*client.socket.getsockname()), ApiKey.HEARTBEAT)]
+        socket_address = Address(*client.socket.getsockname())
+        ((reported_address, api_key),) = reported
+    assert api_key == ApiKey.HEARTBEAT
     assert tapped.notes == []
     assert list_frame_pairs(read_input(BUNDLED, [tapped.file.getvalue()])) == [(sent.removeprefix(header), response)]
+    return reported_address, socket_address
+
+
+@pytest.mark.parametrize(
+    ("header", "original_client"),
+    [pytest.param(header, client, id=name) for name, (header, client) in PROXY_HEADERS.items() if client is not None],
+)
+async def test_client_named_by_a_proxy_header_is_reported(nursery, header, original_client):
+    reported_address, _ = await send_after_proxy_header(nursery, header)
+    assert reported_address == original_client
+
+
+@pytest.mark.parametrize(
+    "header", [pytest.param(header, id=name) for name, (header, client) in PROXY_HEADERS.items() if client is None]
+)
+async def test_socket_address_is_reported_if_a_proxy_header_names_no_client(nursery, header):
+    reported_address, socket_address = await send_after_proxy_header(nursery, header)
+    assert reported_address == socket_address
 
 
 @pytest.mark.parametrize("chunk_size", [1, len(PROBE), 1000], ids=["bytewise", "separate", "pipelined"])
 @pytest.mark.parametrize("probe_count", [1, 3])
 async def test_addresses_are_rewritten_after_an_unrecognized_request(nursery, probe_count, chunk_size):
+    """PROBE is an ApiVersions request of an unknown version, to which this node does not respond."""
     sent = PROBE * probe_count + encode_request(MetadataRequest(topics=[]), version=1, correlation_id=2)
 
     async def respond(stream):

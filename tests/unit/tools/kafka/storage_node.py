@@ -11,8 +11,8 @@ from kafkaproto.tools.kafka.kafka_storage import main
 from tests.unit.tools import in_process
 
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
-OTHER_DIRECTORY = "MvDxzVmcRsaTz33bUuRU6A"
-OWN_DIRECTORY = "JEXY6aqzQY-32P5TStzaFg"
+OTHER_DIRECTORY_ID = "MvDxzVmcRsaTz33bUuRU6A"
+OWN_DIRECTORY_ID = "JEXY6aqzQY-32P5TStzaFg"
 
 
 def run_storage_tool(*arguments: object) -> in_process.RunResult:
@@ -20,7 +20,11 @@ def run_storage_tool(*arguments: object) -> in_process.RunResult:
 
 
 class Node:
-    """A server.properties file and its two log directories."""
+    """A node's server.properties file and its two log directories.
+
+    Creating it writes the file, for a combined broker and controller in a dynamic quorum. Formatting creates the
+    directories.
+    """
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
@@ -44,17 +48,18 @@ class Node:
 
     def format_arguments(self, *options: str) -> tuple[object, ...]:
         """Return the arguments that format this node."""
-        return ("format", "-c", self.file, "-t", CLUSTER_ID, *options)
+        return ("format", "--config", self.file, "--cluster-id", CLUSTER_ID, *options)
 
     def read_snapshot(self) -> list[Message]:
+        """Return the records of the snapshot that formatting writes to the first log directory."""
         path = self.first_log_dir / "__cluster_metadata-0" / "00000000000000000000-0000000000.checkpoint"
         with SnapshotReader(path) as reader:
             return [entry.message for entry in reader if entry.message is not None]
 
-    def hash_files(self) -> dict[str, str]:
-        """Return a hash for every file and an empty string for every directory, to detect any change."""
+    def hash_files(self) -> dict[str, str | None]:
+        """Return the hash of each file by its path, to detect any change. Directories are listed without a hash."""
         hashes = {}
         for path in self.directory.rglob("*"):
             name = str(path.relative_to(self.directory))
-            hashes[name] = hashlib.sha256(path.read_bytes()).hexdigest() if path.is_file() else ""
+            hashes[name] = hashlib.sha256(path.read_bytes()).hexdigest() if path.is_file() else None
         return hashes

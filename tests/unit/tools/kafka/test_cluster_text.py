@@ -33,13 +33,18 @@ def test_broker_table_shows_rack_and_state() -> None:
 
 
 def test_empty_table_has_a_wide_host_column() -> None:
+    """Kafka's tool uses a width of 100 if there is no host to measure."""
     (header,) = endpoints_table([], controllers=True)
     assert header == f"ID         {'HOST':<100} PORT       RACK       ENDPOINT_TYPE  "
 
 
 def format_api_versions(apis: Mapping[int, tuple[int, int]]) -> list[str]:
+    """Format the report of a node that supports these APIs, each from its lowest to its highest version."""
     versions = NodeApiVersions(
-        {key: ApiRange(*version_range) for key, version_range in apis.items()}, {}, {}, finalized_features_epoch=-1
+        apis={key: ApiRange(*version_range) for key, version_range in apis.items()},
+        supported_features={},
+        finalized_features={},
+        finalized_features_epoch=-1,
     )
     return list(api_versions_lines(Node(id=1, host="h", port=9, rack="r", is_fenced=True), versions))
 
@@ -50,6 +55,10 @@ def list_api_keys(lines: list[str]) -> list[int]:
 
 
 def test_api_versions_are_listed_by_key_with_their_usable_version() -> None:
+    """The usable version is the highest that both the node and Kafka 4.4.0 support.
+
+    That release has Produce from version 3, Metadata up to version 13, and ApiVersions up to version 5.
+    """
     known_apis = {
         ApiKey.UNREGISTER_CONTROLLER: (0, 0),
         ApiKey.API_VERSIONS: (0, 9),

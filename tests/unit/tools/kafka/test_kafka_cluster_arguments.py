@@ -1,4 +1,4 @@
-"""Tests the usage errors, options and help of ``kafka-cluster``."""
+"""The usage errors, options and help of ``kafka-cluster``. Ids such as D18 refer to docs/requirements.md."""
 
 from __future__ import annotations
 
@@ -10,6 +10,19 @@ import pytest
 from kafkaproto.tools.kafka.kafka_cluster import main
 
 Capture = pytest.CaptureFixture[str]
+
+UPSTREAM_COMMON_OPTIONS = {
+    "-h",
+    "--help",
+    "--bootstrap-server",
+    "-b",
+    "--bootstrap-controller",
+    "-C",
+    "--command-config",
+    "-c",
+    "--config",
+}
+ADDED_CONNECTION_OPTIONS = {"--connect-to", "--expect-cluster-id", "--fallback"}
 
 
 @pytest.mark.parametrize(
@@ -33,7 +46,7 @@ Capture = pytest.CaptureFixture[str]
     ],
 )
 def test_usage_error_exits_with_1(capsys: Capture, arguments: list[str], text: str) -> None:
-    """As Kafka's tool, not with the 2 of most Python programs."""
+    """Kafka's tool exits with 1, whereas most Python programs exit with 2."""
     with pytest.raises(SystemExit) as caught:
         main(arguments)
     out, err = capsys.readouterr()
@@ -44,17 +57,29 @@ def test_usage_error_exits_with_1(capsys: Capture, arguments: list[str], text: s
     assert text in err
 
 
-@pytest.mark.parametrize("command", ["unregister-controller", "decommission-controller"])
-def test_d18_help_states_precondition_and_lifecycle(capsys: Capture, command: str) -> None:
+def read_help(capsys: Capture, *arguments: str) -> str:
+    """Return the help that the arguments request, and check that the tool exits with 1, as Kafka's does."""
     with pytest.raises(SystemExit) as caught:
-        main([command, "--help"])
+        main(arguments)
     out, err = capsys.readouterr()
-    text = " ".join(out.split())
     assert caught.value.code == 1
     assert err == ""
+    return out
+
+
+@pytest.mark.parametrize("command", ["unregister-controller", "decommission-controller"])
+def test_help_lists_the_states_of_a_controller_in_order(capsys: Capture, command: str) -> None:
+    text = " ".join(read_help(capsys, command, "--help").split())
+    # Each state is followed by its description, which begins with "It".
+    positions = [text.index(f"{state} It ") for state in ("active", "decommissioned", "unregistered")]
+    assert positions == sorted(positions)
+
+
+@pytest.mark.parametrize("command", ["unregister-controller", "decommission-controller"])
+def test_help_says_when_to_use_each_command(capsys: Capture, command: str) -> None:
+    """The help promises only what happens (D18)."""
+    text = " ".join(read_help(capsys, command, "--help").split())
     assert "stopped and not coming back" in text
-    states = [text.index(f"{state} ") for state in ("active It", "decommissioned It", "unregistered It")]
-    assert states == sorted(states)
     assert "may still be listed" in text
     assert "unregister-controller Where metadata.version is 4.4-IV2 or later" in text
     assert "decommission-controller Where metadata.version is below 4.4-IV2" in text
@@ -70,33 +95,20 @@ def parse_options(help_text: str) -> set[str]:
     return flags
 
 
-def test_upstream_commands_have_the_upstream_options(capsys: Capture) -> None:
-    """D15: none is missing, and only the connection options are added."""
-    common = {
-        "-h",
-        "--help",
-        "--bootstrap-server",
-        "-b",
-        "--bootstrap-controller",
-        "-C",
-        "--command-config",
-        "-c",
-        "--config",
-        "--connect-to",
-        "--expect-cluster-id",
-        "--fallback",
-    }
-    expected = {
-        "cluster-id": set(),
-        "api-versions": set(),
-        "list-endpoints": {"--include-fenced-brokers"},
-        "unregister": {"--id", "-i"},
-        "unregister-controller": {"--id", "-i"},
-    }
-    for command, specific in expected.items():
-        with pytest.raises(SystemExit):
-            main([command, "-h"])
-        assert parse_options(capsys.readouterr().out) == common | specific, command
+@pytest.mark.parametrize(
+    ("command", "specific_options"),
+    [
+        ("cluster-id", set()),
+        ("api-versions", set()),
+        ("list-endpoints", {"--include-fenced-brokers"}),
+        ("unregister", {"--id", "-i"}),
+        ("unregister-controller", {"--id", "-i"}),
+    ],
+)
+def test_upstream_command_gains_only_the_connection_options(capsys, command, specific_options):
+    """Kafka's own commands are otherwise unchanged (D15)."""
+    options = parse_options(read_help(capsys, command, "-h"))
+    assert options == UPSTREAM_COMMON_OPTIONS | specific_options | ADDED_CONNECTION_OPTIONS
 
 
 def test_help_imports_neither_trio_nor_the_codec() -> None:

@@ -1,6 +1,6 @@
-"""Tests the output and exit codes of ``kafka-features``, mostly against the mock (S1).
+"""The output and exit codes of the ``kafka-features`` commands that describe or update a cluster.
 
-``tests/interop`` compares the output with that of Kafka's own tool.
+See S1 and D2 in docs/requirements.md. ``tests/interop`` compares the output with that of Kafka's own tool.
 """
 
 from __future__ import annotations
@@ -19,8 +19,17 @@ from kafkaproto.tools.kafka import kafka_cluster
 from kafkaproto.tools.kafka.kafka_features import description_lines, main
 from mockcontroller import MockController
 from mockcontroller.testing.plugin import MakeMockController
-from tests.unit.client.scripted import CONTROLLER_APIS, ScriptedNode, build_cluster_response, serve_over_tcp
+from tests.unit.client.scripted import CONTROLLER_APIS, ScriptedNode
 from tests.unit.tools import in_process
+from tests.unit.tools.kafka.served_node import serve_as_only_node
+
+DEFAULT_NODE_ID = 3000
+FEATURE_COUNT = 7
+"""The number of features in Kafka 4.2, including metadata.version."""
+METADATA_LEVELS = {"3.3": 7, "3.9": 21, "4.0": 25, "4.2": 29}
+"""The metadata.version level of each release. A 4.0 controller supports those from 3.3 to its own."""
+MAX_READABLE_LENGTH = 1000
+"""The number of characters that the report of a rejected upgrade must stay below."""
 
 
 def run(*arguments: str) -> in_process.RunResult:
@@ -37,77 +46,6 @@ def run_at(mock: MockController, *arguments: str) -> in_process.RunResult:
     return run("--bootstrap-controller", mock.bootstrap, *arguments)
 
 
-def test_version_mapping_defaults_to_the_latest_release() -> None:
-    code, out, err = run("version-mapping")
-    assert code == 0
-    assert err == ""
-    assert out.splitlines() == [
-        "metadata.version=33 (4.4-IV2)",
-        "kraft.version=1",
-        "transaction.version=2",
-        "group.version=1",
-        "eligible.leader.replicas.version=1",
-        "share.version=2",
-        "streams.version=1",
-    ]
-
-
-def test_version_mapping_lists_the_default_levels_of_a_release() -> None:
-    code, out, _ = run("version-mapping", "--release-version", "3.9")
-    assert code == 0
-    assert out.splitlines()[:3] == ["metadata.version=21 (3.9)", "kraft.version=1", "transaction.version=0"]
-
-
-@pytest.mark.parametrize(
-    ("text", "level"), [("3.3-IV3", 7), ("3.7", 19), ("4.4.0", 33), ("4.4.7", 33), ("4.5-IV0", 34), ("3.7-IV0", 15)]
-)
-def test_release_version_resolves_to_its_level(text: str, level: int) -> None:
-    code, out, _ = run("version-mapping", "--release-version", text)
-    assert code == 0
-    assert out.splitlines()[0] == f"metadata.version={level} ({text})"
-
-
-@pytest.mark.parametrize("text", ["33", "3.2", "4.5", "4", "4.4-IV9", "x", ""])
-def test_unknown_release_version_lists_the_valid_ones(text: str) -> None:
-    code, out, err = run("version-mapping", "--release-version", text)
-    assert code == 1
-    assert out == ""
-    assert err.count("\n") == 1
-    assert "3.3-IV3" in err
-
-
-def test_feature_dependencies_are_printed_up_to_an_unknown_feature() -> None:
-    features = (
-        "eligible.leader.replicas.version=1",
-        "metadata.version=34",
-        "share.version=0",
-        "nope=1",
-        "group.version=0",
-    )
-    arguments = []
-    for feature in features:
-        arguments += ["--feature", feature]
-    code, out, err = run("feature-dependencies", *arguments)
-    assert code == 1
-    assert out.splitlines() == (
-        [
-            "eligible.leader.replicas.version=1 requires:",
-            "    metadata.version=23 (4.0-IV1)",
-            "metadata.version=34 (4.5-IV0) has no dependencies.",
-            "share.version=0 has no dependencies.",
-        ]
-    )
-    assert "'nope'" in err
-
-
-@pytest.mark.parametrize("entry", ["group.version=9", "metadata.version=99", "group.version", "group.version=x"])
-def test_feature_dependencies_rejects_an_invalid_level(entry: str) -> None:
-    code, out, err = run("feature-dependencies", "--feature", entry)
-    assert code == 1
-    assert out == ""
-    assert err.count("\n") == 1
-
-
 def test_describe_lists_the_features_by_name(mock: MockController) -> None:
     code, out, err = run_at(mock, "describe")
     assert code == 0
@@ -115,7 +53,7 @@ def test_describe_lists_the_features_by_name(mock: MockController) -> None:
     lines = out.splitlines()
     names = [line.split()[1] for line in lines]
     assert names == sorted(names)
-    assert len(lines) == 7
+    assert len(lines) == FEATURE_COUNT
     (line,) = (line for line in lines if "metadata.version" in line)
     assert line == (
         "Feature: metadata.version                          SupportedMinVersion: 3.3-IV3          "
@@ -126,11 +64,11 @@ def test_describe_lists_the_features_by_name(mock: MockController) -> None:
 
 def test_describe_with_the_only_nodes_id_prints_the_same(mock: MockController) -> None:
     out = run_at(mock, "describe").out
-    assert run_at(mock, "describe", "--node-id", "3000") == (0, out, "")
+    assert run_at(mock, "describe", "--node-id", str(DEFAULT_NODE_ID)) == (0, out, "")
 
 
 def test_describe_fails_for_an_unknown_node(mock: MockController, tmp_path: Path) -> None:
-    one_retry = tmp_path / "hurry.properties"
+    one_retry = tmp_path / "one-retry.properties"
     one_retry.write_text("retries=1\nretry.backoff.ms=1\n")
     code, out, err = run_at(mock, "--command-config", str(one_retry), "describe", "--node-id", "77")
     assert code == 1
@@ -139,21 +77,27 @@ def test_describe_fails_for_an_unknown_node(mock: MockController, tmp_path: Path
 
 
 def test_unknown_levels_are_shown_by_number() -> None:
-    (line,) = description_lines(NodeApiVersions({}, {"metadata.version": (7, 99)}, {}, finalized_features_epoch=-1))
+    versions = NodeApiVersions(
+        apis={},
+        supported_features={"metadata.version": (METADATA_LEVELS["3.3"], 99)},
+        finalized_features={},
+        finalized_features_epoch=-1,
+    )
+    (line,) = description_lines(versions)
     assert "SupportedMinVersion: 3.3-IV3 " in line
     assert "SupportedMaxVersion: UNKNOWN 99 " in line
     assert line.endswith("FinalizedVersionLevel: UNKNOWN 0        Epoch: -")
 
 
 @pytest.mark.parametrize(("options", "verb"), [(["--dry-run"], "Can not"), ([], "Could not")])
-def test_d2_blocked_upgrade_names_the_stale_controller(mock: MockController, options: list[str], verb: str) -> None:
+def test_blocked_upgrade_names_the_stale_controller(mock: MockController, options: list[str], verb: str) -> None:
     code, out, err = run_at(mock, "upgrade", "--release-version", "4.2", *options)
     assert code == 1
-    assert err == "7 out of 7 operation(s) failed.\n"
+    assert err == f"{FEATURE_COUNT} out of {FEATURE_COUNT} operation(s) failed.\n"
     *feature_lines, reason = out.splitlines()
     assert feature_lines == sorted(feature_lines)
-    assert f"{verb} upgrade metadata.version to 29." in feature_lines
-    assert "controller 9990 supports only level 7 to 25" in reason
+    assert f"{verb} upgrade metadata.version to {METADATA_LEVELS['4.2']}." in feature_lines
+    assert f"controller 9990 supports only level {METADATA_LEVELS['3.3']} to {METADATA_LEVELS['4.0']}" in reason
     assert "kafka-cluster decommission-controller --controller-id 9990" in reason
 
 
@@ -168,57 +112,80 @@ def test_successful_dry_run_writes_nothing(mock: MockController) -> None:
     code, out, err = run_at(mock, "upgrade", "--release-version", "4.2", "--dry-run")
     assert code == 0
     assert err == ""
-    assert "metadata.version can be upgraded to 29." in out.splitlines()
+    assert f"metadata.version can be upgraded to {METADATA_LEVELS['4.2']}." in out.splitlines()
     assert mock.records == before
 
 
-def test_d2_blocked_upgrade_succeeds_after_decommissioning(mock: MockController) -> None:
+def test_blocked_upgrade_succeeds_after_decommissioning(mock: MockController) -> None:
     assert run_at(mock, "upgrade", "--release-version", "4.2").code == 1
     decommission_stale_controller(mock)
     code, out, err = run_at(mock, "upgrade", "--release-version", "4.2")
     assert code == 0
     assert err == ""
-    assert "metadata.version was upgraded to 29." in out.splitlines()
+    assert f"metadata.version was upgraded to {METADATA_LEVELS['4.2']}." in out.splitlines()
     assert "__decommissioned_controller" not in run_at(mock, "describe").out
 
 
 def test_reason_shared_by_all_features_is_printed_once(make_mock_controller: MakeMockController) -> None:
     mock = make_mock_controller(
-        release="4.2", metadata_version="3.9", voters=[3000, 9991], register=["9990=4.0", "9991=4.1"]
+        release="4.2", metadata_version="3.9", voters=[DEFAULT_NODE_ID, 9991], register=["9990=4.0", "9991=4.1"]
     )
     _, out, _ = run_at(mock, "upgrade", "--release-version", "4.2", "--dry-run")
     assert out.count("controller 9990 supports") == out.count("controller 9991 supports") == 1
-    assert len(out) < 1000
+    assert len(out) < MAX_READABLE_LENGTH
 
 
-def test_upgrade_downgrade_and_disable_send_their_upgrade_types(mock: MockController) -> None:
-    upgrade = run_at(mock, "upgrade", "--feature", "group.version=1", "--feature", " transaction.version = 2")
-    downgrade = run_at(mock, "downgrade", "--feature", "transaction.version=1")
-    disable = run_at(mock, "disable", "--feature", "transaction.version", "--feature", "group.version", "--dry-run")
-    unsafe_disable = run_at(mock, "disable", "--feature", "group.version", "--unsafe")
-
-    assert upgrade == (0, "group.version was upgraded to 1.\ntransaction.version was upgraded to 2.\n", "")
-    assert downgrade == (0, "transaction.version was downgraded to 1.\n", "")
-    assert disable == (0, "group.version can be disabled.\ntransaction.version can be disabled.\n", "")
-    assert unsafe_disable.code == 0
-    types = []
+def list_upgrade_types(mock: MockController) -> list[int]:
+    """Return the upgrade type of each feature update that the mock has received."""
+    upgrade_types = []
     for request in mock.received:
         if isinstance(request.body, UpdateFeaturesRequest):
-            types += [update.upgrade_type for update in request.body.feature_updates]
-    assert types == [UpgradeType.UPGRADE] * 2 + [UpgradeType.SAFE_DOWNGRADE] * 3 + [UpgradeType.UNSAFE_DOWNGRADE]
+            upgrade_types += [update.upgrade_type for update in request.body.feature_updates]
+    return upgrade_types
+
+
+def test_upgrade_sends_each_feature_without_surrounding_spaces(mock: MockController) -> None:
+    result = run_at(mock, "upgrade", "--feature", "group.version=1", "--feature", " transaction.version = 2")
+    assert result == (0, "group.version was upgraded to 1.\ntransaction.version was upgraded to 2.\n", "")
+    assert list_upgrade_types(mock) == [UpgradeType.UPGRADE, UpgradeType.UPGRADE]
+
+
+@pytest.fixture
+def upgraded_mock(make_mock_controller: MakeMockController) -> MockController:
+    """A controller with the default levels of release 4.0, which include group.version 1 and transaction.version 2."""
+    return make_mock_controller(release="4.2", metadata_version="4.0")
+
+
+def test_downgrade_is_safe_by_default(upgraded_mock: MockController) -> None:
+    result = run_at(upgraded_mock, "downgrade", "--feature", "transaction.version=1")
+    assert result == (0, "transaction.version was downgraded to 1.\n", "")
+    assert list_upgrade_types(upgraded_mock) == [UpgradeType.SAFE_DOWNGRADE]
+
+
+def test_disable_is_a_safe_downgrade_by_default(upgraded_mock: MockController) -> None:
+    result = run_at(
+        upgraded_mock, "disable", "--feature", "transaction.version", "--feature", "group.version", "--dry-run"
+    )
+    assert result == (0, "group.version can be disabled.\ntransaction.version can be disabled.\n", "")
+    assert list_upgrade_types(upgraded_mock) == [UpgradeType.SAFE_DOWNGRADE, UpgradeType.SAFE_DOWNGRADE]
+
+
+def test_unsafe_option_sends_an_unsafe_downgrade(upgraded_mock: MockController) -> None:
+    assert run_at(upgraded_mock, "disable", "--feature", "group.version", "--unsafe").code == 0
+    assert list_upgrade_types(upgraded_mock) == [UpgradeType.UNSAFE_DOWNGRADE]
 
 
 def test_rejected_release_downgrade_fails_every_feature(mock: MockController) -> None:
     code, out, err = run_at(mock, "downgrade", "--release-version", "3.7", "--dry-run")
     assert code == 1
-    assert err == "7 out of 7 operation(s) failed.\n"
+    assert err == f"{FEATURE_COUNT} out of {FEATURE_COUNT} operation(s) failed.\n"
     assert out.startswith("Can not downgrade eligible.leader.replicas.version to 0.\n")
 
 
 def test_deprecated_metadata_option_works_with_a_warning(mock: MockController) -> None:
     code, out, err = run_at(mock, "upgrade", "--metadata", "3.9-IV0")
     assert code == 0
-    assert out.splitlines()[-1] == "metadata.version was upgraded to 21."
+    assert out.splitlines()[-1] == f"metadata.version was upgraded to {METADATA_LEVELS['3.9']}."
     assert err == ""
     assert "deprecated" in out
 
@@ -229,9 +196,8 @@ def make_controller(max_version: int, response: UpdateFeaturesResponse) -> Scrip
 
 
 def upgrade_at(node: ScriptedNode, *options: str) -> in_process.RunResult:
-    with serve_over_tcp(node) as (address,):
-        node.handlers[ApiKey.DESCRIBE_CLUSTER] = build_cluster_response(3000, (3000, address))
-        return run("--bootstrap-controller", str(address), "upgrade", *options)
+    with serve_as_only_node(node) as served:
+        return run("--bootstrap-controller", served.bootstrap, "upgrade", *options)
 
 
 def test_top_level_error_is_reported_for_every_feature() -> None:
@@ -272,56 +238,3 @@ def test_no_update_is_sent_in_version_0() -> None:
     assert code == 1
     assert "can't tell an upgrade from a downgrade" in out
     assert set(node.keys()) == {ApiKey.DESCRIBE_CLUSTER}
-
-
-@pytest.mark.parametrize(
-    "arguments",
-    [
-        [],
-        ["nope"],
-        ["describe"],
-        ["upgrade", "--feature", "a=1"],
-        ["--bootstrap-controller", "a:1", "--bootstrap-server", "b:1", "describe"],
-        ["describe", "--bootstrap-controller", "a:1"],
-        ["feature-dependencies"],
-        ["--bootstrap-controller", "a:1", "describe", "--node-id", "x"],
-    ],
-)
-def test_usage_error_exits_with_1(arguments: list[str]) -> None:
-    code, out, err = run(*arguments)
-    assert code == 1
-    assert out == ""
-    assert err.splitlines()[-1].startswith("kafka-features: error: ")
-
-
-@pytest.mark.parametrize(
-    "arguments",
-    [
-        ["upgrade"],
-        ["downgrade", "--dry-run"],
-        ["disable"],
-        ["upgrade", "--feature", "a=1", "--feature", "a=2"],
-        ["disable", "--feature", "a", "--feature", "a"],
-        ["upgrade", "--feature", "a=-1"],
-        ["upgrade", "--feature", "a=99999"],
-        ["upgrade", "--feature", "a"],
-        ["upgrade", "--feature", "a=b=c"],
-        ["upgrade", "--release-version", "4.0", "--feature", "a=1"],
-        ["upgrade", "--release-version", "4.0", "--metadata", "4.0"],
-        ["upgrade", "--release-version", "nope"],
-    ],
-)
-def test_invalid_levels_are_rejected_before_connecting(arguments: list[str]) -> None:
-    code, out, err = run("--bootstrap-controller", "127.0.0.1:1", *arguments)
-    assert code == 1
-    assert out == ""
-    assert err.count("\n") == 1
-    assert err.startswith("kafka-features: ")
-
-
-def test_f2_help_succeeds_and_gives_the_remedy_for_each_kind_of_node() -> None:
-    assert run("--help").code == 0
-    code, out, _ = run("upgrade", "--help")
-    assert code == 0
-    for phrase in ("kafka-cluster unregister --id", "decommission-controller", "controller.quorum.voters", "--dry-run"):
-        assert phrase in out

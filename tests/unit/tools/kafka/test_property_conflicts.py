@@ -1,5 +1,13 @@
 """Tests that ``kafka-storage format`` reports conflicting properties, and then formats nothing.
 
+Each case changes these properties of ``node``. In a change, ``_`` stands for a dot, and ``None`` omits the property::
+
+    node.id=1
+    process.roles=broker,controller
+    listeners=PLAINTEXT://127.0.0.1:19092,CONTROLLER://127.0.0.1:19093
+    controller.listener.names=CONTROLLER
+    controller.quorum.bootstrap.servers=127.0.0.1:19093
+
 ``tests/interop`` checks that Kafka's own tool rejects and accepts the same files.
 """
 
@@ -9,8 +17,18 @@ import pytest
 
 from tests.unit.tools.kafka.storage_node import Node, run_storage_tool
 
-BROKER = {"process_roles": "broker", "listeners": "PLAINTEXT://h:1"}
-STATIC = {"controller_quorum_bootstrap_servers": None, "controller_quorum_voters": "1@h:1"}
+BROKER_ONLY = {"process_roles": "broker", "listeners": "PLAINTEXT://h:1"}
+
+
+def assert_format_is_rejected(node: Node, *options: str, reason: str) -> None:
+    """Check that formatting fails with the reason in one line, and changes no file."""
+    before = node.hash_files()
+    code, out, err = run_storage_tool(*node.format_arguments(*options))
+    assert code == 1
+    assert out == ""
+    assert node.hash_files() == before
+    assert reason in err
+    assert err.count("\n") == 1
 
 
 @pytest.mark.parametrize(
@@ -21,9 +39,6 @@ STATIC = {"controller_quorum_bootstrap_servers": None, "controller_quorum_voters
             {"controller_quorum_bootstrap_servers": "x"},
             "controller.quorum.bootstrap.servers: each entry must be HOST:PORT",
         ),
-        ({**STATIC, "controller_quorum_voters": "x@h:1"}, "controller.quorum.voters: each entry must be ID@HOST:PORT"),
-        ({**STATIC, "controller_quorum_voters": "2@h:1"}, "controller.quorum.voters: must have 1"),
-        ({**STATIC, **BROKER}, "controller.quorum.voters: must not have 1"),
         ({"listeners": "CONTROLLER://h:1,PLAINTEXT://h:1"}, "listeners: must not have the port 1 more than once"),
         ({"listeners": "CONTROLLER://h:1,PLAINTEXT://h:2,PLAINTEXT://h:3"}, "the name PLAINTEXT more than once"),
         ({"listeners": "CONTROLLER://h:1"}, "broker advertises, which PLAINTEXT is not"),
@@ -44,28 +59,38 @@ STATIC = {"controller_quorum_bootstrap_servers": None, "controller_quorum_voters
 )
 def test_conflicting_properties_are_rejected(node: Node, changes: dict[str, str | None], reason: str) -> None:
     node.write(**changes)
-    before = node.hash_files()
-    # A static quorum does not allow -N (--no-initial-controllers).
-    option = "-g" if "controller_quorum_voters" in changes else "-N"
-    code, out, err = run_storage_tool(*node.format_arguments(option))
-    assert code == 1
-    assert out == ""
-    assert node.hash_files() == before
-    assert reason in err
-    assert err.count("\n") == 1
+    assert_format_is_rejected(node, "--no-initial-controllers", reason=reason)
+
+
+@pytest.mark.parametrize(
+    ("changes", "reason"),
+    [
+        pytest.param({"controller_quorum_voters": "x@h:1"}, "each entry must be ID@HOST:PORT", id="id is not a number"),
+        pytest.param({"controller_quorum_voters": "2@h:1"}, "must have 1", id="controller is not a voter"),
+        pytest.param({"controller_quorum_voters": "1@h:1", **BROKER_ONLY}, "must not have 1", id="broker is a voter"),
+    ],
+)
+def test_invalid_static_voters_are_rejected(node: Node, changes: dict[str, str], reason: str) -> None:
+    node.write(controller_quorum_bootstrap_servers=None, **changes)
+    assert_format_is_rejected(node, reason=f"controller.quorum.voters: {reason}")
 
 
 @pytest.mark.parametrize(
     "changes",
     [
-        {"broker_id": "1"},
-        {"listeners": "PLAINTEXT://127.0.0.1:1,CONTROLLER://[::1]:1"},
-        {"listeners": "CONTROLLER://h:0,PLAINTEXT://h:0"},
-        {"listener_security_protocol_map": "controller:ssl,PLAINTEXT:SASL_SSL,MORE:SSL"},
-        {"log_retention_ms": "-1", "log_retention_hours": "0"},
-        {"cordoned_log_dirs": "*"},
+        pytest.param({"broker_id": "1"}, id="broker.id equals node.id"),
+        pytest.param({"listeners": "PLAINTEXT://127.0.0.1:1,CONTROLLER://[::1]:1"}, id="same port on IPv4 and IPv6"),
+        pytest.param({"listeners": "CONTROLLER://h:0,PLAINTEXT://h:0"}, id="port 0 twice"),
+        pytest.param(
+            {"listener_security_protocol_map": "controller:ssl,PLAINTEXT:SASL_SSL,MORE:SSL"},
+            id="protocol map with lower case and an unused name",
+        ),
+        pytest.param(
+            {"log_retention_ms": "-1", "log_retention_hours": "0"}, id="retention in ms overrides invalid hours"
+        ),
+        pytest.param({"cordoned_log_dirs": "*"}, id="all directories cordoned"),
     ],
 )
 def test_compatible_properties_are_accepted(node: Node, changes: dict[str, str | None]) -> None:
     node.write(**changes)
-    assert run_storage_tool(*node.format_arguments("-N")).code == 0
+    assert run_storage_tool(*node.format_arguments("--no-initial-controllers")).code == 0

@@ -1,0 +1,144 @@
+"""``kafka-metadata-quorum remove-controller`` removes a voter, and with --unregister then deletes its registration.
+
+See U4 in docs/requirements.md. ``-i`` is --controller-id, and ``-d`` is --controller-directory-id.
+"""
+
+from __future__ import annotations
+
+import uuid
+
+import pytest
+
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.uuids import uuid_to_text
+from mockcontroller.testing.plugin import MakeMockCluster
+from tests.unit.tools.kafka.quorum_runs import (
+    expect_error_line,
+    find_directory_id,
+    find_last_voters,
+    list_received_keys,
+    run_at,
+)
+
+THREE_NODES = "3000=4.4/vanilla,3001=4.4/vanilla,3002=4.4/vanilla"
+"""Three unpatched 4.4 controllers. By default all are voters of a dynamic quorum, and 3000 is the leader."""
+DIRECTORY_ID_A = uuid.UUID(int=1)
+DIRECTORY_ID_B = uuid.UUID(int=2**127)
+UNREGISTER_HINT = "kafka-cluster unregister-controller --id"
+
+
+def test_removed_voter_stays_registered(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes=THREE_NODES)
+    directory_id = find_directory_id(cluster, voter_id=3001)
+    code, out, _ = run_at(cluster, "remove-controller", "-i", "3001", "-d", directory_id)
+    assert code == 0
+    assert out == f"Removed KRaft controller 3001 with directory id {directory_id}\n"
+    assert 3001 in cluster.registrations
+
+
+def test_repeated_removal_fails_without_the_hint_to_unregister(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes=THREE_NODES)
+    directory_id = find_directory_id(cluster, voter_id=3001)
+    assert run_at(cluster, "remove-controller", "-i", "3001", "-d", directory_id).code == 0
+    repeat_error = expect_error_line(run_at(cluster, "remove-controller", "-i", "3001", "-d", directory_id))
+    assert "VOTER_NOT_FOUND (127)" in repeat_error
+    assert UNREGISTER_HINT not in repeat_error
+    assert 3001 in cluster.registrations
+
+
+def test_unregister_option_unregisters_after_the_removal_on_the_same_connection(
+    make_mock_cluster: MakeMockCluster,
+) -> None:
+    cluster = make_mock_cluster(nodes=THREE_NODES, register=["3003=4.4"], voters="3000,3001,3003")
+    directory_id = find_directory_id(cluster, voter_id=3003)
+    code, out, err = run_at(cluster, "remove-controller", "-i", "3003", "-d", directory_id, "--unregister")
+    assert code == 0
+    assert err == ""
+    assert (
+        out == f"Removed KRaft controller 3003 with directory id {directory_id}\nUnregistered KRaft controller 3003\n"
+    )
+    assert list_received_keys(cluster, node_id=3000) == [
+        ApiKey.API_VERSIONS,
+        ApiKey.DESCRIBE_CLUSTER,
+        ApiKey.DESCRIBE_QUORUM,
+        ApiKey.REMOVE_RAFT_VOTER,
+        ApiKey.DESCRIBE_CLUSTER,
+        ApiKey.UNREGISTER_CONTROLLER,
+    ]
+    peers = [
+        request.peer
+        for request in cluster.nodes[3000].received
+        if request.api_key in (ApiKey.REMOVE_RAFT_VOTER, ApiKey.UNREGISTER_CONTROLLER)
+    ]
+    assert len(set(peers)) == 1
+    assert [record.NAME for record in cluster.records[-2:]] == ["VotersRecord", "UnregisterControllerRecord"]
+
+
+@pytest.mark.parametrize(
+    ("options", "node_id", "error"),
+    [
+        pytest.param({"register": ["9990=4.4"]}, "9990", "VOTER_NOT_FOUND (127)", id="not a voter"),
+        pytest.param({"quorum": "static"}, "3001", "UNSUPPORTED_VERSION (35)", id="static quorum"),
+    ],
+)
+def test_failed_removal_skips_the_unregistration_and_gives_a_hint(make_mock_cluster, options, node_id, error):
+    cluster = make_mock_cluster(nodes=THREE_NODES, **options)
+    result = run_at(cluster, "remove-controller", "-i", node_id, "-d", uuid_to_text(DIRECTORY_ID_A), "--unregister")
+    line = expect_error_line(result)
+    assert error in line
+    assert f"{UNREGISTER_HINT} {node_id}" in line
+    assert ApiKey.UNREGISTER_CONTROLLER not in list_received_keys(cluster, node_id=3000)
+
+
+def test_voter_stays_removed_if_it_was_not_registered(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes=THREE_NODES, voters="3000,3001,3003")
+    directory_id = find_directory_id(cluster, voter_id=3003)
+    result = run_at(cluster, "remove-controller", "-i", "3003", "-d", directory_id, "--unregister")
+    text = expect_error_line(result)
+    assert result.out == f"Removed KRaft controller 3003 with directory id {directory_id}\n"
+    for phrase in (
+        "is removed from the voters and stays so",
+        "CONTROLLER_ID_NOT_REGISTERED (136)",
+        f"{UNREGISTER_HINT} 3003",
+    ):
+        assert phrase in text
+    assert [voter.voter_id for voter in find_last_voters(cluster).voters] == [3000, 3001]
+
+
+@pytest.mark.parametrize(
+    ("options", "error"),
+    [
+        pytest.param({"nodes": THREE_NODES, "metadata_version": 32}, "UNSUPPORTED_VERSION (35)", id="old level"),
+        pytest.param(
+            {"nodes": THREE_NODES.replace("4.4", "4.2")}, "does not support UnregisterController", id="old release"
+        ),
+    ],
+)
+def test_voter_stays_removed_if_unregistration_is_unsupported(make_mock_cluster, options, error):
+    """Unpatched Kafka unregisters controllers from release 4.4 and metadata.version 33 on."""
+    cluster = make_mock_cluster(**options)
+    directory_id = find_directory_id(cluster, voter_id=3001)
+    result = run_at(cluster, "remove-controller", "-i", "3001", "-d", directory_id, "--unregister")
+    assert error in expect_error_line(result)
+    assert result.out.startswith("Removed KRaft controller 3001")
+    assert 3001 in cluster.registrations
+
+
+def test_active_controller_is_removed_but_stays_registered(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes=THREE_NODES)
+    directory_id = find_directory_id(cluster, voter_id=3000)
+    result = run_at(cluster, "remove-controller", "-i", "3000", "-d", directory_id, "--unregister")
+    assert "INVALID_REQUEST (42)" in expect_error_line(result)
+    assert result.out.startswith("Removed KRaft controller 3000")
+    assert 3000 in cluster.registrations
+
+
+def test_dry_run_prints_both_steps_and_sends_nothing(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes=THREE_NODES)
+    remove = ("remove-controller", "-i", "3001", "-d", uuid_to_text(DIRECTORY_ID_B), "--dry-run")
+    removal_line = f"DRY RUN of removing KRaft controller 3001 with directory id {uuid_to_text(DIRECTORY_ID_B)}\n"
+    assert run_at(cluster, *remove) == (0, removal_line, "")
+    code, out, _ = run_at(cluster, *remove, "--unregister")
+    assert code == 0
+    assert out == f"{removal_line}DRY RUN of unregistering KRaft controller 3001\n"
+    assert list_received_keys(cluster, node_id=3000) == []
