@@ -1,5 +1,7 @@
 """Changes of topics and ACLs never report a wrong result, whichever fault is injected at whichever request."""
 
+from functools import partial
+
 import pytest
 
 from kafkaproto.client import (
@@ -15,16 +17,22 @@ from kafkaproto.client import (
 from mockcontroller import every_fault
 
 ACL = AclBinding(AclResourceType.TOPIC, "orders", "User:alice", AclOperation.READ)
+EXISTING_TOPIC = "old"
+MISSING_TOPIC = "none"
+MOCK_OPTIONS = {
+    "broker_listen": "127.0.0.1:0",
+    "topic": f"{EXISTING_TOPIC}:1:3",  # One partition with three replicas.
+    "authorizer": "standard",
+    "super_users": "User:ANONYMOUS",
+}
 
 
-async def change_topics(admin, through_brokers):
+async def change_topics(admin, tolerated_errors):
+    """Create, grow and delete topics, and assert that each result is either correct or a tolerated error."""
     new_topic = NewTopic("a", num_partitions=2, replication_factor=1, configs={"retention.ms": 5})
-    created = await admin.create_topics([new_topic, "old"])
+    created = await admin.create_topics([new_topic, EXISTING_TOPIC])
     grown = await admin.create_partitions({"a": 3})
-    deleted = await admin.delete_topics(["old", "none"])
-
-    # A broker's metadata may be stale, so only a controller can prove the outcome after a lost response.
-    tolerated_errors = (OutcomeUnknownError,) if through_brokers else ()
+    deleted = await admin.delete_topics([EXISTING_TOPIC, MISSING_TOPIC])
 
     def assert_succeeded(error):
         assert isinstance(error, tolerated_errors) or error is None
@@ -33,32 +41,46 @@ async def change_topics(admin, through_brokers):
         assert isinstance(error, tolerated_errors) or error.code == code
 
     assert_succeeded(created["a"])
-    assert_rejected(created["old"], ErrorCode.TOPIC_ALREADY_EXISTS)
+    assert_rejected(created[EXISTING_TOPIC], ErrorCode.TOPIC_ALREADY_EXISTS)
     assert_succeeded(grown["a"])
-    assert_succeeded(deleted["old"])
-    assert_rejected(deleted["none"], ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    assert_succeeded(deleted[EXISTING_TOPIC])
+    assert_rejected(deleted[MISSING_TOPIC], ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
 
 
-async def change_acls(admin, through_brokers):
+async def change_acls(admin):
     assert await admin.create_acls([ACL]) == {ACL: None}
     deleted = (await admin.delete_acls([ACL]))[ACL]
     # No node can repeat a lost list of deleted ACLs.
     assert deleted == [ACL] or isinstance(deleted, OutcomeUnknownError)
 
 
-@pytest.mark.parametrize("change", [change_topics, change_acls])
-@pytest.mark.parametrize("through_brokers", [True, False])
-def test_every_fault_is_survived(change, through_brokers):
+def assert_survives_every_fault(change, connect):
     async def run(mock):
-        if through_brokers:
-            bootstrap = {"bootstrap_servers": mock.bootstrap_server}
-        else:
-            bootstrap = {"bootstrap_controllers": mock.bootstrap}
-        async with AdminClient(**bootstrap, config=ClientConfig(retry_backoff_ms=10)) as admin:
-            await change(admin, through_brokers)
+        async with connect(mock) as admin:
+            await change(admin)
 
-    report = every_fault(
-        run, broker_listen="127.0.0.1:0", topic="old:1:3", authorizer="standard", super_users="User:ANONYMOUS"
-    )
-    assert len(report.results) > 10
+    report = every_fault(run, **MOCK_OPTIONS)
+    assert len(report.results) > 10, "too few faults were injected to prove anything"
     assert not report.wrong, str(report)
+
+
+def connect_to_brokers(mock):
+    return AdminClient(bootstrap_servers=mock.bootstrap_server, config=ClientConfig(retry_backoff_ms=10))
+
+
+def connect_to_controllers(mock):
+    return AdminClient(bootstrap_controllers=mock.bootstrap, config=ClientConfig(retry_backoff_ms=10))
+
+
+def test_topic_results_from_controllers_are_correct():
+    assert_survives_every_fault(partial(change_topics, tolerated_errors=()), connect_to_controllers)
+
+
+def test_topic_results_from_brokers_are_correct_or_unknown():
+    """A broker's metadata may be stale, so only a controller can prove the outcome after a lost response."""
+    assert_survives_every_fault(partial(change_topics, tolerated_errors=(OutcomeUnknownError,)), connect_to_brokers)
+
+
+@pytest.mark.parametrize("connect", [connect_to_brokers, connect_to_controllers])
+def test_acl_results_are_correct_or_unknown(connect):
+    assert_survives_every_fault(change_acls, connect)

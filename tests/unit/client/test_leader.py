@@ -1,4 +1,9 @@
-"""Tests at which address the client reaches the active controller."""
+"""Tests at which address the client reaches the active controller.
+
+The ``cluster`` fixture has three voters, which advertise the addresses LEADER, FOLLOWER and THIRD, and one broker.
+FORWARD is a port-forward: no node advertises it, and ``add_node`` decides which node it leads to.
+The positional arguments of ``make_client`` are the bootstrap addresses.
+"""
 
 import pytest
 
@@ -43,13 +48,13 @@ async def test_broker_among_the_bootstrap_controllers_is_not_taken_for_the_leade
     assert await find_leader_address(cluster.make_client(FOLLOWER, FORWARD)) == LEADER
 
 
-async def test_shared_address_is_trusted_until_it_denies_leading(cluster):
+async def test_address_that_the_leader_shares_with_a_follower_is_used_without_verification(cluster):
     cluster.controllers[FOLLOWER_ID] = LEADER
     assert await find_leader_address(cluster.make_client(LEADER)) == LEADER
     assert cluster.endpoints[LEADER].keys() == [ApiKey.DESCRIBE_CLUSTER]
 
 
-async def test_slow_forward_is_tried_again_after_the_advertised_address_fails(cluster, autojump_clock):
+async def test_slow_port_forward_is_tried_again_after_the_advertised_address_fails(cluster, autojump_clock):
     del cluster.endpoints[LEADER]
     cluster.add_node(LEADER_ID, FORWARD)
     default_handler = cluster.endpoints[FORWARD].handlers[ApiKey.DESCRIBE_QUORUM]

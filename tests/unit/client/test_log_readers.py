@@ -46,6 +46,7 @@ async def read_registrations(cluster):
 
 
 async def read_topics(cluster, offset):
+    """Return the topics that existed before ``offset``, and those that have existed since, each by name."""
     return await cluster.make_client(LEADER, client_class=TopicLogReader).read_topics([TOPIC.name], offset)
 
 
@@ -95,7 +96,8 @@ async def test_registration_reader_rejects_an_invalid_controller(cluster):
 
 async def test_topic_reader_skips_unrelated_records(cluster):
     write_truncated_record(cluster, RegisterControllerRecord)
-    assert await read_topics(cluster, offset=0) == ({}, {})
+    before, after = await read_topics(cluster, offset=0)
+    assert before == after == {}
 
 
 async def test_topic_reader_rejects_an_invalid_topic(cluster):
@@ -113,4 +115,5 @@ async def test_topic_created_at_the_offset_is_only_in_the_later_state(cluster):
 
 async def test_topic_deleted_before_the_offset_is_in_neither_state(cluster):
     cluster.commit(TOPIC, RemoveTopicRecord(topic_id=TOPIC_ID))
-    assert await read_topics(cluster, offset=2) == ({}, {})
+    before, after = await read_topics(cluster, offset=cluster.high_watermark)
+    assert before == after == {}

@@ -1,4 +1,8 @@
-"""Tests how changes to nodes and voters are validated, retried, and verified after a lost response."""
+"""Tests how changes to nodes and voters are validated, retried, and verified after a lost response.
+
+The ``cluster`` fixture has three voters, which advertise the addresses LEADER, FOLLOWER and THIRD, and one broker.
+A node returns its scripted responses in turn. CLOSE loses a response by closing the connection.
+"""
 
 from functools import partial
 from uuid import UUID
@@ -21,6 +25,10 @@ from tests.unit.client.scripted import CLOSE
 from tests.unit.client.scripted_cluster import BROKER_ADDRESS, BROKER_ID, FOLLOWER, LEADER, THIRD_ID, UNREACHABLE
 
 TARGET_ID = 9
+"""A broker id that the cluster does not list unless a test adds it."""
+MIN_PUBLISH_WAIT_S = 2
+"""A broker publishes a committed change with a delay, so the client must keep checking for longer than this."""
+UNKNOWN_HIGH_WATERMARK = -1
 BROKER_NOT_REGISTERED = UnregisterBrokerResponse(error_code=ErrorCode.BROKER_ID_NOT_REGISTERED)
 CONTROLLER_NOT_REGISTERED = UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED)
 
@@ -38,12 +46,15 @@ async def test_broker_that_stays_listed_for_seconds_leaves_the_outcome_unknown(c
     cluster.script(BROKER_ADDRESS, ApiKey.UNREGISTER_BROKER, CLOSE, BROKER_NOT_REGISTERED)
     with pytest.raises(OutcomeUnknownError, match="still listed"):
         await cluster.make_client(BROKER_ADDRESS, retries=1).unregister_broker(BROKER_ID)
-    assert trio.current_time() > 2
+    assert trio.current_time() > MIN_PUBLISH_WAIT_S
 
 
 @pytest.mark.parametrize(
     ("version", "error_class"),
-    [(FENCED_BROKERS_FIRST_VERSION, AdminError), (FENCED_BROKERS_FIRST_VERSION - 1, OutcomeUnknownError)],
+    [
+        pytest.param(FENCED_BROKERS_FIRST_VERSION, AdminError, id="broker was not registered"),
+        pytest.param(FENCED_BROKERS_FIRST_VERSION - 1, OutcomeUnknownError, id="broker may have been fenced"),
+    ],
 )
 async def test_absent_broker_explains_a_rejection_only_if_fenced_brokers_are_listed(
     cluster, autojump_clock, version, error_class
@@ -71,7 +82,7 @@ async def test_snapshot_after_a_lost_unregistration_leaves_the_outcome_unknown(c
 
 
 async def test_missing_high_watermark_before_the_change_leaves_the_outcome_unknown(cluster, autojump_clock):
-    cluster.high_watermark = -1
+    cluster.high_watermark = UNKNOWN_HIGH_WATERMARK
     advance_log = partial(cluster.commit, NoOpRecord())
     cluster.lose_response(LEADER, ApiKey.UNREGISTER_BROKER, change=advance_log, retry_response=BROKER_NOT_REGISTERED)
     with pytest.raises(OutcomeUnknownError, match="no high watermark"):
@@ -111,6 +122,7 @@ async def test_decommission_option_names_its_requirement(cluster, option, requir
 
 @pytest.mark.parametrize(("directory_id", "attempts"), [(UUID(int=7), 2), (NO_DIRECTORY, 1)], ids=["new", "existing"])
 async def test_timed_out_addition_is_retried_once_if_the_voter_is_new(cluster, autojump_clock, directory_id, attempts):
+    """A voter is identified by its node id and directory id. The cluster's voters have NO_DIRECTORY."""
     cluster.script(LEADER, ApiKey.ADD_RAFT_VOTER, AddRaftVoterResponse(error_code=ErrorCode.REQUEST_TIMED_OUT))
     with pytest.raises(AdminError, match="REQUEST_TIMED_OUT"):
         await cluster.make_client(LEADER, retries=5).add_raft_voter(THIRD_ID, directory_id, endpoints=[])

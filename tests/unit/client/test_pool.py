@@ -9,27 +9,35 @@ import trio
 
 from kafkaproto.client import ClientConfig, NodeUnreachableError
 from kafkaproto.client.pool import ConnectionPool
-from tests.unit.client.scripted import SCHEMAS, ScriptedNode
+from tests.unit.client.scripted import HANG, SCHEMAS, ScriptedNode
 from tests.unit.client.scripted_cluster import FOLLOWER, LEADER, NO_DEADLINE
+
+SETUP_TIMEOUT_S = 4
+SETUP_TIMEOUT_MS = SETUP_TIMEOUT_S * 1000
 
 
 async def test_node_deadline_allows_two_attempts_to_connect(cluster, mock_clock):
-    pool = cluster.make_discovery(LEADER, connection_setup_timeout_ms=4_000).pool
-    assert pool.make_node_deadline() == 8
+    pool = cluster.make_discovery(LEADER, connection_setup_timeout_ms=SETUP_TIMEOUT_MS).pool
+    assert pool.make_node_deadline() == 2 * SETUP_TIMEOUT_S
 
 
-@pytest.mark.parametrize(("deadline", "shortened"), [(106, 102), (160, 104)])
-async def test_optional_node_gets_a_third_of_the_time_up_to_the_setup_timeout(cluster, mock_clock, deadline, shortened):
-    mock_clock.jump(100)
-    pool = cluster.make_discovery(LEADER, connection_setup_timeout_ms=4_000).pool
-    assert pool.shorten_deadline(deadline) == shortened
+@pytest.mark.parametrize(
+    ("remaining_s", "granted_s"), [pytest.param(6, 2, id="a third"), pytest.param(60, SETUP_TIMEOUT_S, id="capped")]
+)
+async def test_shortened_deadline_grants_a_third_of_the_time_up_to_the_setup_timeout(
+    cluster, mock_clock, remaining_s, granted_s
+):
+    now = 100
+    mock_clock.jump(now)
+    pool = cluster.make_discovery(LEADER, connection_setup_timeout_ms=SETUP_TIMEOUT_MS).pool
+    assert pool.shorten_deadline(now + remaining_s) == now + granted_s
 
 
 async def test_dialling_ends_at_the_setup_timeout(cluster, autojump_clock):
-    cluster.endpoints[LEADER] = None
+    cluster.endpoints[LEADER] = HANG
     with pytest.raises(NodeUnreachableError, match="no connection in time"):
-        await cluster.open_connection(LEADER, connection_setup_timeout_ms=4_000)
-    assert trio.current_time() == 4
+        await cluster.open_connection(LEADER, connection_setup_timeout_ms=SETUP_TIMEOUT_MS)
+    assert trio.current_time() == SETUP_TIMEOUT_S
 
 
 async def test_failure_to_dial_has_the_message_of_the_operating_system(cluster):

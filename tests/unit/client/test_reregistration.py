@@ -1,4 +1,10 @@
-"""Tests the progress, timing and written record of ``decommission_controller(..., reregister=True)``."""
+"""Tests the progress, timing and written record of ``decommission_controller(..., reregister=True)``.
+
+The call checks that the target controller has stopped. It then unregisters the target or, if the leader lacks that
+API, writes a replacement registration that supports every feature level and ends with a marker feature.
+
+The ``cluster`` fixture has the voters 1 (LEADER), 2 (FOLLOWER) and 3 (THIRD).
+"""
 
 from functools import partial
 from uuid import UUID
@@ -36,6 +42,8 @@ from tests.unit.client.scripted_cluster import (
 
 TARGET_ID = 9
 MAX_LEVEL = 32767
+"""Feature levels are int16."""
+VERSIONS_UNKNOWN_TO_THE_CLIENT = (98, 99)
 TARGET = RegisterControllerRecord(
     controller_id=TARGET_ID,
     end_points=[ControllerEndpoint(name="CONTROLLER", host=UNREACHABLE.host, port=UNREACHABLE.port)],
@@ -89,13 +97,13 @@ async def test_progress_has_a_line_for_each_check(cluster, autojump_clock):
     await register_and_decommission(cluster, dry_run=True, on_progress=lines.append)
     assert lines == [
         f"Cluster ID: {CLUSTER_ID}",
-        "Checks of controller 9:",
+        f"Checks of controller {TARGET_ID}:",
         "  ok: not the active controller (that is 1)",
         "  ok: registered",
         "  ok: not a voter (the voters are 1, 2, 3)",
         "  ok: not in controller.quorum.voters of controller 1, 2, 3",
         (
-            "  ok: not fetching during 10 s under leader 1 "
+            f"  ok: not fetching during {SILENCE_S:g} s under leader 1 "
             f"(its last fetch was 3600 s ago; its endpoint {UNREACHABLE} is unreachable)"
         ),
     ]
@@ -116,6 +124,7 @@ async def test_voter_with_a_shared_address_is_checked_at_its_static_address(clus
 
 
 async def test_leader_change_discards_the_results_of_earlier_checks(cluster, autojump_clock):
+    """The unreachable voter makes each round of checks add one entry to ``not_checked``."""
     del cluster.endpoints[THIRD]
     lines = []
 
@@ -142,7 +151,7 @@ async def test_fetching_broker_without_a_usable_listener_may_be_a_combined_node(
         await register_and_decommission(cluster, on_progress=keep_fetching(cluster, TARGET_ID))
 
 
-async def test_lost_unregistration_is_read_back_after_both_waits(cluster, autojump_clock):
+async def test_lost_unregistration_is_verified_after_the_silence_check_and_the_read_back_delay(cluster, autojump_clock):
     unregister = partial(cluster.commit, UnregisterControllerRecord(controller_id=TARGET_ID))
     cluster.lose_response(LEADER, ApiKey.UNREGISTER_CONTROLLER, change=unregister, retry_response=NOT_REGISTERED)
     result = await register_and_decommission(cluster)
@@ -158,7 +167,7 @@ async def test_rejection_of_the_first_attempt_is_raised(cluster, autojump_clock)
 
 
 async def test_registration_is_the_fallback_without_a_common_unregistration_version(cluster, autojump_clock):
-    cluster.endpoints[LEADER].apis[ApiKey.UNREGISTER_CONTROLLER] = (98, 99)
+    cluster.endpoints[LEADER].apis[ApiKey.UNREGISTER_CONTROLLER] = VERSIONS_UNKNOWN_TO_THE_CLIENT
     cluster.script(LEADER, ApiKey.CONTROLLER_REGISTRATION, ControllerRegistrationResponse(error_code=DENIED))
     with pytest.raises(AdminError) as raised:
         await register_and_decommission(cluster)

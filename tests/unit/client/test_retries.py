@@ -1,4 +1,8 @@
-"""Tests when a call is retried, and what its error says about the earlier attempts."""
+"""Tests when a call is retried, and what its error says about the earlier attempts.
+
+A node returns its scripted responses in turn, and repeats the last. CLOSE closes the connection instead of responding,
+and SILENCE never responds. ``make_client`` disables retries unless they are given.
+"""
 
 from functools import partial
 from uuid import UUID
@@ -30,6 +34,7 @@ from tests.unit.client.scripted_cluster import (
     UNREACHABLE,
 )
 
+API_TIMEOUT_MS = 60_000
 NOT_CONTROLLER = UnregisterBrokerResponse(error_code=ErrorCode.NOT_CONTROLLER)
 REJECTION = UnregisterBrokerResponse(error_code=DENIED)
 
@@ -50,7 +55,9 @@ async def test_backoff_doubles_up_to_its_maximum_and_ends_before_the_deadline(cl
         return NOT_CONTROLLER
 
     cluster.script(LEADER, ApiKey.UNREGISTER_BROKER, reject)
-    admin = cluster.make_client(LEADER, retries=10, retry_backoff_ms=5_000, retry_backoff_max_ms=15_000)
+    admin = cluster.make_client(
+        LEADER, retries=10, retry_backoff_ms=5_000, retry_backoff_max_ms=15_000, default_api_timeout_ms=API_TIMEOUT_MS
+    )
     with pytest.raises(DeadlineError, match="gave up after 60 s"):
         await send_change(admin)
     assert attempt_times == [0, 5, 15, 30, 45]
@@ -72,6 +79,7 @@ async def test_silent_node_holds_a_call_until_the_api_timeout(cluster, autojump_
 async def test_final_error_describes_the_first_attempt(
     cluster, autojump_clock, first_response, outcome_unknown, after_lost_connection
 ):
+    """A leader that resigned, or whose response was lost, may have applied the change before the retry failed."""
     cluster.script(LEADER, ApiKey.UNREGISTER_BROKER, first_response, REJECTION)
     with pytest.raises(AdminError) as raised:
         await send_change(cluster.make_client(LEADER, retries=1))
@@ -112,7 +120,7 @@ async def test_log_proves_a_lost_topic_creation_with_assignments(cluster, autoju
         (ApiKey.METADATA, lambda admin: admin.describe_topics("orders")),
     ],
 )
-async def test_lost_response_of_a_read_or_dry_run_leaves_no_doubt(cluster, api_key, send):
+async def test_lost_response_of_a_read_or_dry_run_is_not_an_unknown_outcome(cluster, api_key, send):
     cluster.script(BROKER_ADDRESS, api_key, CLOSE)
     with pytest.raises(ConnectionLostError) as raised:
         await send(cluster.make_client(BROKER_ADDRESS))
@@ -132,7 +140,13 @@ async def test_retry_asks_the_next_bootstrap_node(cluster, autojump_clock):
 
 
 async def test_deadline_error_names_the_mapped_address(cluster):
-    admin = cluster.make_client(LEADER, retries=1, retry_backoff_ms=60_000, connect_to=[f"{LEADER}={UNREACHABLE}"])
+    admin = cluster.make_client(
+        LEADER,
+        retries=1,
+        retry_backoff_ms=API_TIMEOUT_MS,
+        default_api_timeout_ms=API_TIMEOUT_MS,
+        connect_to=[f"{LEADER}={UNREACHABLE}"],
+    )
     with pytest.raises(DeadlineError, match=f"dialled at {UNREACHABLE}"):
         await admin.describe_cluster()
 

@@ -1,9 +1,13 @@
-"""Tests the client's SASL authentication, re-authentication and authentication errors (L3)."""
+"""Tests the client's SASL authentication, re-authentication and authentication errors.
+
+See L3 in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
 import hashlib
 import hmac
+import itertools
 from collections.abc import Mapping
 
 import pytest
@@ -41,6 +45,7 @@ from tests.unit.client.scripted import (
     build_unregister_controller_response,
 )
 
+NODE_ID = 1
 ADDRESS = Address("a", 1)
 APIS: Mapping[int, tuple[int, int]] = {
     **CONTROLLER_APIS,
@@ -51,6 +56,7 @@ SECRET = "canary-51ab"
 SCRAM_PASSWORD = "½"
 """SASLprep would change this password, but Kafka does not apply SASLprep."""
 SCRAM_CREDENTIALS = PasswordCredentials("carol", SCRAM_PASSWORD, "SCRAM-SHA-256")
+REJECTION = SaslAuthenticateResponse(error_code=ErrorCode.SASL_AUTHENTICATION_FAILED, error_message="no such user")
 
 
 def get_auth_bytes(request: Request) -> bytes:
@@ -60,12 +66,10 @@ def get_auth_bytes(request: Request) -> bytes:
 
 def make_sasl_node(*steps: SaslAuthenticateResponse) -> ScriptedNode:
     """Build a node that returns these SaslAuthenticate responses in a cycle."""
-    remaining: list[SaslAuthenticateResponse] = []
+    responses = itertools.cycle(steps)
 
     def authenticate(_: Request) -> ScriptedResponse:
-        if not remaining:
-            remaining.extend(steps)
-        return remaining.pop(0)
+        return next(responses)
 
     handshake = SaslHandshakeResponse(mechanisms=["PLAIN", "SCRAM-SHA-256"])
     return ScriptedNode(
@@ -87,6 +91,7 @@ async def connect(nursery: trio.Nursery, node: ScriptedNode, credentials: Login)
 
 
 async def test_authentication_follows_the_first_api_versions_request(nursery: trio.Nursery) -> None:
+    """``connect`` performs the first handshake. A second one must not authenticate again."""
     node = make_sasl_node(SaslAuthenticateResponse())
     connection = await connect(nursery, node, PasswordCredentials("älice", SECRET, "PLAIN"))
     await connection.handshake()
@@ -97,15 +102,15 @@ async def test_authentication_follows_the_first_api_versions_request(nursery: tr
         ApiKey.API_VERSIONS,
     ]
     _, handshake, authentication, _ = node.received
-    assert handshake.api_version == 1
-    assert authentication.api_version == 2
+    assert handshake.api_version == max(APIS[ApiKey.SASL_HANDSHAKE])
+    assert authentication.api_version == max(APIS[ApiKey.SASL_AUTHENTICATE])
     assert get_auth_bytes(authentication) == f"\0älice\0{SECRET}".encode()
 
 
 async def test_client_reauthenticates_before_the_session_expires(
     nursery: trio.Nursery, autojump_clock: trio.testing.MockClock
 ) -> None:
-    """KIP-368. Concurrent requests share one re-authentication."""
+    """The session is renewed at 85% of its lifetime, here 8.5 s (KIP-368). Concurrent requests share one renewal."""
     node = make_sasl_node(SaslAuthenticateResponse(session_lifetime_ms=10_000))
     connection = await connect(nursery, node, PasswordCredentials("alice", SECRET, "PLAIN"))
     request = UnregisterControllerRequest(controller_id=1)
@@ -158,9 +163,6 @@ async def test_scram_accepts_a_valid_server_signature(nursery: trio.Nursery) -> 
 async def test_scram_rejects_an_invalid_server_signature(nursery: trio.Nursery) -> None:
     with pytest.raises(AuthenticationError, match="its SCRAM-SHA-256 message is invalid"):
         await connect(nursery, make_scram_node(server_key_label=b"?"), SCRAM_CREDENTIALS)
-
-
-REJECTION = SaslAuthenticateResponse(error_code=ErrorCode.SASL_AUTHENTICATION_FAILED, error_message="no such user")
 
 
 @pytest.mark.parametrize(
@@ -233,9 +235,9 @@ async def test_closed_connection_is_retried_if_the_node_does_not_use_sasl(nurser
         apis=APIS,
         handlers={
             ApiKey.SASL_HANDSHAKE: SaslHandshakeResponse(error_code=ErrorCode.ILLEGAL_SASL_STATE),
-            ApiKey.DESCRIBE_CLUSTER: [CLOSE, build_cluster_response(1, (1, ADDRESS))],
+            ApiKey.DESCRIBE_CLUSTER: [CLOSE, build_cluster_response(NODE_ID, (NODE_ID, ADDRESS))],
         },
     )
     network = Network(nursery, {ADDRESS: restarted})
     async with AdminClient(bootstrap_controllers=str(ADDRESS), connect=network.connect) as admin:
-        assert (await admin.describe_cluster()).controller_id == 1
+        assert (await admin.describe_cluster()).controller_id == NODE_ID

@@ -1,13 +1,8 @@
-"""Tests the validation of address mappings and SASL settings, and overrides of a caller's config."""
-
-import copy
-from types import SimpleNamespace
+"""Tests the validation of client settings."""
 
 import pytest
 
-from kafkaproto.client import ClientConfig, ConfigError, SecurityProtocol
-from kafkaproto.client.config_overlay import amend_config
-from tests.unit.client.scripted_cluster import LOGIN
+from kafkaproto.client import ClientConfig, ConfigError
 
 PLAIN = {"sasl.mechanism": "PLAIN"}
 LOGIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"
@@ -40,13 +35,3 @@ def test_unusable_sasl_setting_reports_reason(monkeypatch, settings, reason):
     monkeypatch.delenv("KAFKA_OPTS", raising=False)
     with pytest.raises(ConfigError, match=reason):
         ClientConfig.from_properties({"security.protocol": "SASL_PLAINTEXT"} | settings)
-
-
-@pytest.mark.parametrize("config", [ClientConfig(), SimpleNamespace(login=None, tls=None)], ids=["config", "wrapper"])
-def test_security_protocol_follows_amended_credentials(config):
-    assert amend_config(config, login=LOGIN).security_protocol is SecurityProtocol.SASL_PLAINTEXT
-
-
-def test_amended_wrapper_can_be_copied():
-    amended = amend_config(SimpleNamespace(retries=3))
-    assert copy.copy(amended).retries == 3

@@ -1,4 +1,7 @@
-"""Tests the blocking and asyncio clients, which run the trio client in a thread (L3)."""
+"""Tests the blocking and asyncio clients, which run the trio client in a thread.
+
+See L3 in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -22,12 +25,14 @@ from mockcontroller import MockController
 from mockcontroller.testing.plugin import MakeMockController
 from tests.unit.client.scripted import SILENCE, ScriptedNode, ScriptedResponse, serve_over_tcp
 
-REQUEST = UnregisterControllerRequest(controller_id=9990)
+UNREGISTERED_ID = 9990
+REQUEST = UnregisterControllerRequest(controller_id=UNREGISTERED_ID)
 
 
 def test_signatures_match_the_trio_client() -> None:
-    calls = [name for name, value in inspect.getmembers(AdminClient, inspect.iscoroutinefunction) if name[0] != "_"]
-    assert len(calls) > 10
+    async_methods = inspect.getmembers(AdminClient, inspect.iscoroutinefunction)
+    calls = [name for name, _ in async_methods if not name.startswith("_")]
+    assert len(calls) > 10, "the inspection missed the admin calls"
     for name in calls:
         trio_signature = inspect.signature(getattr(AdminClient, name))
         assert trio_signature == inspect.signature(getattr(blocking.AdminClient, name))
@@ -66,7 +71,7 @@ def test_constructor_rejects_an_invalid_address(client: Callable[..., object]) -
         client(bootstrap_servers="nowhere")
 
 
-def test_threads_share_a_client(mock_controller: MockController) -> None:
+def test_threads_share_a_client_and_its_connection(mock_controller: MockController) -> None:
     descriptions: list[object] = []
     with blocking.AdminClient(bootstrap_controllers=mock_controller.bootstrap) as admin:
         threads = [threading.Thread(target=lambda: descriptions.append(admin.describe_cluster())) for _ in range(5)]
@@ -106,12 +111,13 @@ def test_cancelled_asyncio_call_closes_its_connection() -> None:
             async with for_asyncio.AdminClient(bootstrap_controllers=str(addresses[0])) as admin:
                 await cancel_call_in_flight(admin, request_received)
                 await cancel_call_in_flight(admin, request_received)
+        # The second call could not reuse the connection of the first.
         assert node.connections == 2, node.keys()
 
     asyncio.run(main())
 
 
-def test_ctrl_c_ends_a_call_that_blocks(make_mock_controller: MakeMockController) -> None:
+def test_ctrl_c_ends_a_blocking_call(make_mock_controller: MakeMockController) -> None:
     """The client runs in a subprocess, because a late signal would interrupt pytest."""
     mock = make_mock_controller()
     fault = mock.fault("DescribeCluster", hold=True, times=None)
@@ -130,7 +136,8 @@ with AdminClient(bootstrap_controllers={mock.bootstrap!r}) as admin:
             process.send_signal(signal.SIGINT)
             assert process.stdout is not None
             assert process.stdout.readline() == "ended\n"
-        assert process.wait(30) == 0
+        assert process.wait(timeout=30) == 0
+    # Each interrupted call closed its connection.
     assert len({request.peer for request in mock.received}) == 2
 
 

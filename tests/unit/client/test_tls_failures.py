@@ -15,6 +15,8 @@ from tests.unit.client.scripted import SCHEMAS
 from tests.unit.client.scripted_cluster import LEADER, NO_DEADLINE
 
 CANONICAL = Address("canonical.invalid", LEADER.port)
+LEADER_IP = "127.0.0.1"
+OTHER_IP = "127.0.0.2"
 
 
 def build_tls_failure(reason):
@@ -40,7 +42,7 @@ async def connect_over(*streams):
 
 def install_resolver(canonical_ip):
     """Give the leader's IP address the name `CANONICAL`, which resolves to ``canonical_ip``."""
-    ips = {LEADER.host: "127.0.0.1", CANONICAL.host: canonical_ip}
+    ips = {LEADER.host: LEADER_IP, CANONICAL.host: canonical_ip}
 
     async def getaddrinfo(host, *options):
         socket_address = (ips[host.decode()], LEADER.port)
@@ -85,9 +87,9 @@ async def test_handshake_that_times_out_closes_the_stream(autojump_clock):
 @pytest.mark.parametrize(
     ("cause", "canonical_ip", "dialled"),
     [
-        (ssl.SSLCertVerificationError(), "127.0.0.1", [LEADER, CANONICAL]),
-        (ssl.SSLCertVerificationError(), "127.0.0.2", [LEADER]),
-        (ssl.SSLError(), "127.0.0.1", [LEADER]),
+        pytest.param(ssl.SSLCertVerificationError(), LEADER_IP, [LEADER, CANONICAL], id="name resolves back"),
+        pytest.param(ssl.SSLCertVerificationError(), OTHER_IP, [LEADER], id="name resolves elsewhere"),
+        pytest.param(ssl.SSLError(), LEADER_IP, [LEADER], id="not a certificate error"),
     ],
 )
 async def test_canonical_name_is_tried_after_a_certificate_error_if_it_resolves_back(cause, canonical_ip, dialled):

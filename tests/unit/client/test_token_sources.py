@@ -66,17 +66,48 @@ def create_claims(options):
 @pytest.mark.parametrize(
     ("settings", "options", "reason"),
     [
-        ({HANDLER: "com.example.OAuthBearerLoginCallbackHandler"}, SUBJECT, "other classes can't be used"),
-        ({HANDLER: f"{KAFKA_PACKAGE}.OtherHandler"}, SUBJECT, "other classes can't be used"),
-        ({ENDPOINT: "http://["}, CLIENT, "is not a URL"),
-        ({ENDPOINT: "ftp://issuer.invalid"}, CLIENT, "begins with https:"),
-        ({ENDPOINT: URL}, {"clientId": "app"}, "must have clientId and clientSecret"),
-        ({ENDPOINT: URL, "sasl.login.read.timeout.ms": str(2**31)}, CLIENT, "32-bit integer"),
-        ({ENDPOINT: URL}, CLIENT | {"extension_auth": "x"}, "not a valid SASL extension"),
-        ({ENDPOINT: URL}, CLIENT | {"extension_pool1": "x"}, "not a valid SASL extension"),
-        ({ENDPOINT: URL}, CLIENT | {"extension_pool": ""}, "not a valid SASL extension"),
-        ({}, {}, "must have unsecuredLoginStringClaim_sub"),
-        ({}, SUBJECT | {"unsecuredLoginLifetimeSeconds": "long"}, "must be a number"),
+        pytest.param(
+            {HANDLER: "com.example.OAuthBearerLoginCallbackHandler"},
+            SUBJECT,
+            "other classes can't be used",
+            id="handler of another package",
+        ),
+        pytest.param(
+            {HANDLER: f"{KAFKA_PACKAGE}.OtherHandler"},
+            SUBJECT,
+            "other classes can't be used",
+            id="unknown Kafka handler",
+        ),
+        pytest.param({ENDPOINT: "http://["}, CLIENT, "is not a URL", id="malformed URL"),
+        pytest.param({ENDPOINT: "ftp://issuer.invalid"}, CLIENT, "begins with https:", id="unsupported scheme"),
+        pytest.param(
+            {ENDPOINT: URL}, {"clientId": "app"}, "must have clientId and clientSecret", id="no client secret"
+        ),
+        pytest.param(
+            {ENDPOINT: URL, "sasl.login.read.timeout.ms": str(2**31)},
+            CLIENT,
+            "32-bit integer",
+            id="timeout beyond int32",
+        ),
+        pytest.param(
+            {ENDPOINT: URL},
+            CLIENT | {"extension_auth": "x"},
+            "not a valid SASL extension",
+            id="reserved extension name",
+        ),
+        pytest.param(
+            {ENDPOINT: URL},
+            CLIENT | {"extension_pool1": "x"},
+            "not a valid SASL extension",
+            id="digit in an extension name",
+        ),
+        pytest.param(
+            {ENDPOINT: URL}, CLIENT | {"extension_pool": ""}, "not a valid SASL extension", id="empty extension value"
+        ),
+        pytest.param({}, {}, "must have unsecuredLoginStringClaim_sub", id="no subject"),
+        pytest.param(
+            {}, SUBJECT | {"unsecuredLoginLifetimeSeconds": "long"}, "must be a number", id="non-numeric lifetime"
+        ),
     ],
 )
 def test_invalid_setting_reports_reason(settings, options, reason):
@@ -148,4 +179,5 @@ def test_backoff_doubles_until_the_time_limit(endpoint, monkeypatch):
     endpoint.status = HTTPStatus.SERVICE_UNAVAILABLE
     with pytest.raises(SaslError, match="returned 503"):
         retrieve_token({"sasl.login.retry.backoff.ms": "1000", "sasl.login.retry.backoff.max.ms": "10000"})
+    # The last delay is cut from 8 s to what remains of the 10 s.
     assert delays == [1, 2, 4, 3]

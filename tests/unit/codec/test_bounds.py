@@ -1,8 +1,12 @@
-"""Tests that decoding uses memory in proportion to the size of the input, not to the lengths that it declares (K5)."""
+"""Tests that decoding uses memory in proportion to the size of the input, not to the lengths that it declares.
+
+See K5 in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
 from functools import partial
+from typing import NamedTuple
 
 import pytest
 
@@ -28,28 +32,70 @@ FIXED_OVERHEAD = 64 * 1024
 MEMORY_PER_INPUT_BYTE = 400
 """The worst case is an array of two-byte elements, each of which becomes an object with fields."""
 
-
-# The message, its version, and its bytes in hex up to the oversized length.
-OVERSIZED_LENGTHS = {
-    "an array of 2**31 - 1": ("MetadataRequest", 0, "7fffffff"),
-    "a compact array of 2**32 - 2": ("MetadataRequest", 12, "ffffffff0f"),
-    "a compact array of 2**31 - 2": ("MetadataRequest", 12, "ffffffff07"),
-    "Metadata v0": ("MetadataRequest", 0, "033c0c00b6"),
-    "a string of 32,767": ("MetadataRequest", 0, "00000001 7fff"),
-    "a compact string of 2**31 - 2": ("AbortTransactionRecord", 0, "01 00 05 ffffffff07"),
-    "bytes of 2**31 - 1": ("SaslAuthenticateRequest", 0, "7fffffff"),
-    "records of 2**31 - 1": ("ProduceRequest", 3, "ffff 0001 00000000 00000001 0001 61 00000001 00000000 7fffffff"),
-    "2**32 - 1 tags": ("UnregisterControllerRequest", 0, "00000000 ffffffff0f"),
-    "a tag of 2**31 - 1 bytes": ("UnregisterControllerRequest", 0, "00000000 01 05 ffffffff07"),
-    "a tag of 2**32 - 1 bytes": ("UnregisterControllerRequest", 0, "00000000 01 05 ffffffff0f"),
-    "a varint without end": ("UnregisterControllerRequest", 0, "00000000" + "80" * 64),
-}
+NO_TAGS = b"\0"
+EMPTY_COMPACT_STRING = b"\x01"
+EMPTY_COMPACT_ARRAY = b"\x01"
+EMPTY_STRING = b"\0\0"
+INT32_ZERO = bytes(4)
 
 
-@pytest.mark.parametrize(("name", "version", "data"), OVERSIZED_LENGTHS.values(), ids=list(OVERSIZED_LENGTHS))
-def test_declared_length_is_not_allocated(name: str, version: int, data: str) -> None:
+class OversizedLength(NamedTuple):
+    """A message that ends shortly after a length that it declares."""
+
+    name: str
+    version: int
+    hex_data: str
+
+
+@pytest.mark.parametrize(
+    "case",
+    [
+        pytest.param(OversizedLength("MetadataRequest", version=0, hex_data="7fffffff"), id="an array of 2**31 - 1"),
+        pytest.param(
+            OversizedLength("MetadataRequest", version=12, hex_data="ffffffff0f"), id="a compact array of 2**32 - 2"
+        ),
+        pytest.param(
+            OversizedLength("MetadataRequest", version=12, hex_data="ffffffff07"), id="a compact array of 2**31 - 2"
+        ),
+        pytest.param(
+            OversizedLength("MetadataRequest", version=0, hex_data="033c0c00b6"),
+            id="an array of 54 million with one byte left",
+        ),
+        pytest.param(OversizedLength("MetadataRequest", version=0, hex_data="00000001 7fff"), id="a string of 32,767"),
+        pytest.param(
+            OversizedLength("AbortTransactionRecord", version=0, hex_data="01 00 05 ffffffff07"),
+            id="a compact string of 2**31 - 2",
+        ),
+        pytest.param(
+            OversizedLength("SaslAuthenticateRequest", version=0, hex_data="7fffffff"), id="bytes of 2**31 - 1"
+        ),
+        pytest.param(
+            OversizedLength(
+                "ProduceRequest", version=3, hex_data="ffff 0001 00000000 00000001 0001 61 00000001 00000000 7fffffff"
+            ),
+            id="records of 2**31 - 1",
+        ),
+        pytest.param(
+            OversizedLength("UnregisterControllerRequest", version=0, hex_data="00000000 ffffffff0f"),
+            id="2**32 - 1 tags",
+        ),
+        pytest.param(
+            OversizedLength("UnregisterControllerRequest", version=0, hex_data="00000000 01 05 ffffffff07"),
+            id="a tag of 2**31 - 1 bytes",
+        ),
+        pytest.param(
+            OversizedLength("UnregisterControllerRequest", version=0, hex_data="00000000 01 05 ffffffff0f"),
+            id="a tag of 2**32 - 1 bytes",
+        ),
+        pytest.param(
+            OversizedLength("UnregisterControllerRequest", version=0, hex_data="00000000" + "80" * 64),
+            id="a varint without end",
+        ),
+    ],
+)
+def test_declared_length_is_not_allocated(case: OversizedLength) -> None:
     def decode_and_format_error() -> str:
-        return str(catch_decode_error(lambda: kafkaproto.decode(name, version, bytes.fromhex(data))))
+        return str(catch_decode_error(lambda: kafkaproto.decode(case.name, case.version, bytes.fromhex(case.hex_data))))
 
     assert measure_peak_memory(decode_and_format_error) < FIXED_OVERHEAD
 
@@ -61,7 +107,7 @@ def check_decodes_or_fails_within_input(name: str, version: int, data: bytes) ->
         assert 0 <= error.offset <= len(data)  # noqa: PT017
 
 
-@pytest.mark.parametrize("array_length", [b"\x7f\xff\xff\xff", b"\xff\xff\xff\xff\x07"])
+@pytest.mark.parametrize("array_length", [b"\x7f\xff\xff\xff", b"\xff\xff\xff\xff\x07"], ids=["int32", "varint"])
 def test_every_request_handles_a_maximal_array_length_without_elements(array_length: bytes) -> None:
     bundled = kafkaproto.SchemaSet.bundled()
     request_names = [name for name in bundled.names if name.endswith("Request")]
@@ -78,20 +124,33 @@ def encode_empty_tags(count: int) -> bytes:
     return encode_varint(count) + b"".join(encode_varint(tag) + b"\0" for tag in range(count))
 
 
+def encode_empty_names(count: int) -> bytes:
+    """Encode a MetadataRequest v0 whose topics have empty names."""
+    return count.to_bytes(4, "big") + EMPTY_STRING * count
+
+
+def encode_empty_topics(count: int) -> bytes:
+    """Encode a DescribeQuorumRequest v0 whose topics have neither a name nor partitions."""
+    topic = EMPTY_COMPACT_STRING + EMPTY_COMPACT_ARRAY + NO_TAGS
+    return encode_compact_array(topic, count) + NO_TAGS
+
+
+def encode_empty_assignments(count: int) -> bytes:
+    """Encode a CreatePartitionsRequest v3 for one topic, whose assignments have no brokers."""
+    name_and_partition_count = EMPTY_COMPACT_STRING + INT32_ZERO
+    assignments = encode_compact_array(EMPTY_COMPACT_ARRAY + NO_TAGS, count)
+    topics = encode_compact_array(name_and_partition_count + assignments + NO_TAGS, count=1)
+    timeout_and_validate_only = bytes(5)
+    return topics + timeout_and_validate_only + NO_TAGS
+
+
 @pytest.mark.parametrize(
     ("message_class", "version", "data"),
     [
-        pytest.param(
-            DescribeQuorumRequest, 0, encode_compact_array(b"\x01\x01\0", count=2000) + b"\0", id="topics of 3 bytes"
-        ),
-        pytest.param(
-            CreatePartitionsRequest,
-            3,
-            b"\x02\x01\0\0\0\0" + encode_compact_array(b"\x01\0", count=3000) + bytes(7),
-            id="one topic with assignments of 2 bytes",
-        ),
-        pytest.param(MetadataRequest, 0, (3000).to_bytes(4, "big") + b"\0\0" * 3000, id="empty names"),
-        pytest.param(UnregisterControllerRequest, 0, bytes(4) + encode_empty_tags(3000), id="empty tags"),
+        pytest.param(DescribeQuorumRequest, 0, encode_empty_topics(count=2000), id="topics of 3 bytes"),
+        pytest.param(CreatePartitionsRequest, 3, encode_empty_assignments(count=3000), id="assignments of 2 bytes"),
+        pytest.param(MetadataRequest, 0, encode_empty_names(count=3000), id="empty names"),
+        pytest.param(UnregisterControllerRequest, 0, INT32_ZERO + encode_empty_tags(count=3000), id="empty tags"),
     ],
 )
 def test_memory_for_dense_input_is_proportional_to_its_size(message_class, version, data) -> None:
@@ -110,12 +169,12 @@ def test_tagged_fields_are_limited_to_ten_thousand() -> None:
     assert len(request.unknown_tagged_fields) == MAX_TAGS
 
     error = catch_decode_error(lambda: decode_request_with_tags(MAX_TAGS + 1))
-    assert error.offset == 4
+    assert error.offset == 4  # The tag count follows the int32 controller id.
     assert error.reason == "10001 tagged fields, more than 10000"
 
 
 def test_arrays_are_limited_to_a_million_elements() -> None:
-    data = (MAX_ELEMENTS + 1).to_bytes(4, "big") + bytes(2 * MAX_ELEMENTS + 2)
+    data = encode_empty_names(count=MAX_ELEMENTS + 1)
     error = catch_decode_error(lambda: kafkaproto.decode(MetadataRequest, version=0, data=data))
     assert error.path == "topics"
     assert error.reason == "an array of 1000001 elements, more than 1000000"
@@ -154,8 +213,7 @@ def test_every_bundled_array_element_takes_at_least_one_byte() -> None:
             check_array_elements_take_bytes(resolve(bundled.schema(name), version).root)
 
 
-def test_large_fields_are_held_once() -> None:
-    """A request with 1 MiB of records takes little more than that."""
+def test_large_field_is_copied_at_most_twice() -> None:
     records = bytes(1024 * 1024)
     partition = PartitionProduceData(index=0, records=records)
     data = kafkaproto.encode(ProduceRequest(topic_data=[TopicProduceData(partition_data=[partition])]), version=13)

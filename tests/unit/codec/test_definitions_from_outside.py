@@ -1,9 +1,12 @@
-"""Tests that an untrusted definition costs time and memory in proportion to its size, or is rejected (K5)."""
+"""Tests that an untrusted definition costs time in proportion to its size, or is rejected.
+
+See K5 in docs/requirements.md.
+``build_definition`` defines a message named Sample, by default with the flexible versions 0 to 2.
+``build_field`` takes a name and a type, by default int32, and defines the field for all versions.
+"""
 
 from __future__ import annotations
 
-import os
-import zipfile
 from collections.abc import Callable
 from pathlib import Path
 
@@ -20,11 +23,10 @@ from kafkaproto.schema.text import without_comments
 from kafkaproto.tools.inspect.schema_diff import compare
 from kafkaproto.tools.inspect.schema_text import definition_lines, layout_json
 from tests.growth import grows_in_proportion
-from tests.unit.codec.memory import measure_peak_memory
 from tests.unit.codec.samples import Definition, build_definition, build_field, dump_definition
 
-ZIP_ENCRYPTED_FLAG = 0x01
-ZIP_PATCHED_FLAG = 0x20
+MAX_ERROR_LENGTH = 10_000
+"""An error must not repeat a huge input."""
 
 
 def define_plain_fields(count: int) -> str:
@@ -128,69 +130,94 @@ def test_definition_at_the_limits_supports_every_operation(tmp_path: Path, sourc
     assert not compare(schemas, schemas)
 
 
-# Each source, and the field path and rule that its error names.
-OVER_LIMIT = {
-    "characters": (
-        " " * limits.MAX_CHARACTERS + dump_definition(build_definition()),
-        "",
-        "longer than 1048576 characters",
-    ),
-    "brackets": ('{"name": ' + "[" * 100_000, "", "nested too deeply"),
-    "brackets in an error": ('{"name": ' + "[" * 900 + "]" * 900 + "}", "", ""),
-    "fields": (define_plain_fields(limits.MAX_FIELDS + 1), "Sample", "5001 fields"),
-    "fields by use": (
-        dump_definition(nest_common_structs(depth=6, uses=4)),
-        "Sample.First",
-        "9556 fields, counting a struct once for each use",
-    ),
-    "fields by use in 3 KB": (
-        dump_definition(nest_common_structs(depth=25, uses=9)),
-        "Sample.First" + ".F0" * 20,
-        "fields, counting a struct",
-    ),
-    "structs in structs": (
-        dump_definition(nest_inline_structs(limits.MAX_DEPTH + 1)),
-        "Sample.F32.F31.",
-        "more than 32 deep",
-    ),
-    "common structs in a row": (
-        dump_definition(nest_common_structs(depth=2000, uses=1)),
-        "Sample.First.F0.F0.",
-        "more than 32 deep",
-    ),
-    "a name": (dump_definition(build_definition(build_field("N" * 256))), "Sample", "name of 256 characters"),
-    "the name of a struct": (
-        dump_definition(build_definition(build_field("A", "[]" + "N" * 256, fields=[]))),
-        "Sample.A",
-        "type of 256 characters",
-    ),
-    "a default": (
-        dump_definition(build_definition(build_field("A", "string", default="x" * 256))),
-        "Sample.A",
-        "default of 256 characters",
-    ),
-    "a tag": (
-        dump_definition(build_definition(build_field("A", tag=2**31, taggedVersions="0+"))),
-        "Sample",
-        "they are 2147483648",
-    ),
-    "a version": (dump_definition(build_definition(validVersions="0-999999999")), "Sample", "beyond 32767"),
-    "digits": (dump_definition(build_definition(validVersions="0-" + "9" * 5000)), "Sample", "validVersions"),
-}
-
-
-@pytest.mark.parametrize(("source", "field_path", "rule"), OVER_LIMIT.values(), ids=list(OVER_LIMIT))
+@pytest.mark.parametrize(
+    ("source", "field_path", "rule"),
+    [
+        pytest.param(
+            " " * limits.MAX_CHARACTERS + dump_definition(build_definition()),
+            "",
+            "longer than 1048576 characters",
+            id="characters",
+        ),
+        pytest.param('{"name": ' + "[" * 100_000, "", "nested too deeply", id="brackets"),
+        pytest.param(define_plain_fields(limits.MAX_FIELDS + 1), "Sample", "5001 fields", id="fields"),
+        # The six levels have 4 + 4**2 + ... + 4**6 fields, and the innermost structs another 4**6.
+        pytest.param(
+            dump_definition(nest_common_structs(depth=6, uses=4)),
+            "Sample.First",
+            "9556 fields, counting a struct once for each use",
+            id="fields of reused structs",
+        ),
+        # The error names the innermost struct that exceeds the limit.
+        pytest.param(
+            dump_definition(nest_common_structs(depth=25, uses=9)),
+            "Sample.First" + ".F0" * 20,
+            "fields, counting a struct",
+            id="exponential reuse of structs",
+        ),
+        pytest.param(
+            dump_definition(nest_inline_structs(limits.MAX_DEPTH + 1)),
+            "Sample.F32.F31.",
+            "more than 32 deep",
+            id="structs in structs",
+        ),
+        pytest.param(
+            dump_definition(nest_common_structs(depth=2000, uses=1)),
+            "Sample.First.F0.F0.",
+            "more than 32 deep",
+            id="common structs in a row",
+        ),
+        pytest.param(
+            dump_definition(build_definition(build_field("N" * (limits.MAX_NAME + 1)))),
+            "Sample",
+            "name of 256 characters",
+            id="a name",
+        ),
+        pytest.param(
+            dump_definition(build_definition(build_field("A", "[]" + "N" * (limits.MAX_NAME + 1), fields=[]))),
+            "Sample.A",
+            "type of 256 characters",
+            id="the name of a struct",
+        ),
+        pytest.param(
+            dump_definition(build_definition(build_field("A", "string", default="x" * (limits.MAX_NAME + 1)))),
+            "Sample.A",
+            "default of 256 characters",
+            id="a default",
+        ),
+        pytest.param(
+            dump_definition(build_definition(build_field("A", tag=2**31, taggedVersions="0+"))),
+            "Sample",
+            "they are 2147483648",
+            id="a tag",
+        ),
+        pytest.param(
+            dump_definition(build_definition(validVersions="0-999999999")), "Sample", "beyond 32767", id="a version"
+        ),
+        pytest.param(
+            dump_definition(build_definition(validVersions="0-" + "9" * 5000)), "Sample", "validVersions", id="digits"
+        ),
+    ],
+)
 def test_definition_over_a_limit_reports_field_and_rule(source: str, field_path: str, rule: str) -> None:
     with pytest.raises(SchemaError) as caught:
         parse_message(source, "Sample.json")
     assert caught.value.file == "Sample.json"
     assert caught.value.field.startswith(field_path)
     assert rule in caught.value.rule
-    assert len(str(caught.value)) < 10_000
+    assert len(str(caught.value)) < MAX_ERROR_LENGTH
+
+
+def test_deeply_nested_value_gives_a_short_error() -> None:
+    source = '{"name": ' + "[" * 900 + "]" * 900 + "}"
+    with pytest.raises(SchemaError) as caught:
+        parse_message(source, "Sample.json")
+    assert caught.value.file == "Sample.json"
+    assert len(str(caught.value)) < MAX_ERROR_LENGTH
 
 
 def test_field_limit_of_a_set_counts_each_version(tmp_path: Path) -> None:
-    """Two sets are compared version by version."""
+    """Three fields in all 32,768 versions count as 98,304, so the third definition exceeds the limit."""
     for number in range(3):
         source = build_definition(
             build_field("A"), build_field("B"), build_field("C"), name=f"Sample{number}", validVersions="0+"
@@ -201,7 +228,7 @@ def test_field_limit_of_a_set_counts_each_version(tmp_path: Path) -> None:
 
 
 def test_version_with_zero_byte_array_elements_is_unsupported() -> None:
-    """Four bytes would stand for a million of them."""
+    """In version 0, X has no fields, so an array length alone could make the decoder build a million elements."""
     schema = parse_message(
         dump_definition(
             build_definition(build_field("A", "[]X", fields=[build_field("B", versions="1+")]), flexibleVersions="none")
@@ -224,58 +251,3 @@ def test_limits_are_at_least_five_times_what_kafka_needs() -> None:
     assert 5 * max(map(len, names)) < limits.MAX_NAME
     assert 5 * max(schema.field_count for schema in schemas) < limits.MAX_FIELDS
     assert 5 * sum(schema.field_count * len(schema.valid_versions) for schema in schemas) < limits.MAX_SOURCE_FIELDS
-
-
-def write_jar(path: Path, members: dict[str, str], compression: int = zipfile.ZIP_DEFLATED) -> Path:
-    with zipfile.ZipFile(path, "w", compression) as archive:
-        for name, content in members.items():
-            archive.writestr(f"common/message/{name}.json", content)
-    return path
-
-
-@pytest.mark.parametrize("compression", [zipfile.ZIP_DEFLATED, zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA])
-def test_jar_member_is_not_decompressed_beyond_the_limit(tmp_path: Path, compression: int) -> None:
-    """Regression: 1 MB became 1 GB."""
-    jar = write_jar(tmp_path / "x.jar", {"Large": " " * 12_000_000}, compression)
-
-    def assert_rejected() -> None:
-        with pytest.raises(SchemaError, match=r"x\.jar!common/message/Large\.json: (longer than|compressed with)"):
-            SchemaSet.from_path(jar)
-
-    assert measure_peak_memory(assert_rejected) < 6 * limits.MAX_CHARACTERS
-
-
-def test_total_size_of_definitions_in_a_jar_is_limited(tmp_path: Path) -> None:
-    members = {f"A{n}": dump_definition(build_definition(name=f"A{n}")) + " " * 1_000_000 for n in range(17)}
-    jar = write_jar(tmp_path / "x.jar", members)
-    assert jar.stat().st_size < 100_000
-    with pytest.raises(SchemaError, match=r"x\.jar: more than 16777216 characters of definitions"):
-        SchemaSet.from_path(jar)
-
-
-@pytest.mark.parametrize(("flag", "reason"), [(ZIP_ENCRYPTED_FLAG, "encrypted"), (ZIP_PATCHED_FLAG, "patched")])
-def test_jar_with_an_unsupported_zip_flag_is_rejected(tmp_path: Path, flag: int, reason: str) -> None:
-    jar = write_jar(tmp_path / "x.jar", {"Sample": dump_definition(build_definition())})
-    data = bytearray(jar.read_bytes())
-    local_header_flags = data.index(b"PK\x03\x04") + 6
-    central_directory_flags = data.index(b"PK\x01\x02") + 8
-    data[local_header_flags] |= flag
-    data[central_directory_flags] |= flag
-    jar.write_bytes(data)
-    with pytest.raises(SchemaError, match=rf"x\.jar: can't be read as a jar: .*{reason}"):
-        SchemaSet.from_path(jar)
-
-
-def test_deeply_nested_directories_raise_schema_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A path of that length can be made, and removed, only step by step."""
-    monkeypatch.chdir(tmp_path)
-    for _ in range(1100):
-        Path("a").mkdir()
-        os.chdir("a")
-    try:
-        with pytest.raises(SchemaError):
-            SchemaSet.from_path(tmp_path)
-    finally:
-        for _ in range(1100):
-            os.chdir("..")
-            Path("a").rmdir()

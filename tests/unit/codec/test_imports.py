@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+import kafkaproto.messages
 from kafkaproto.schema.bundled_index import MESSAGES, OVERLAYS
 from tests.unit.codec.loaded_modules import list_loaded_modules
 
@@ -23,7 +24,7 @@ SLOW_IMPORTS = (
 )
 
 
-def test_importing_the_package_loads_nothing() -> None:
+def test_importing_the_package_loads_only_its_compatibility_modules() -> None:
     loaded = list_loaded_modules("import kafkaproto")
     assert not loaded & set(SLOW_IMPORTS)
     assert {name for name in loaded if name.startswith("kafkaproto")} == {
@@ -54,7 +55,7 @@ def test_message_brings_only_its_own_module() -> None:
 
 
 def test_secrets_module_is_loaded_only_by_repr() -> None:
-    """C8: ``repr`` hides secrets without loading the config definitions."""
+    """``repr`` hides secrets without loading the config definitions (C8 in docs/requirements.md)."""
     code = "from kafkaproto.messages import ConfigRecord\nrecord = ConfigRecord(name='my.own', value='x')"
     assert "kafkaproto.secrets" not in list_loaded_modules(code)
     loaded = list_loaded_modules(f"{code}\nassert '[hidden]' in repr(record)")
@@ -83,3 +84,17 @@ def test_star_import_provides_every_message_class(module, rows) -> None:
     """The program evaluates each class name of the bundled index, so a missing class raises NameError."""
     loaded = list_loaded_modules(f"from {module} import *\n{', '.join(rows)}")
     assert {f"kafkaproto.messages.{row.module}" for row in rows.values()} <= loaded
+
+
+def test_lazy_modules_reject_unknown_names() -> None:
+    with pytest.raises(AttributeError, match="NoSuchThing"):
+        kafkaproto.messages.NoSuchThing  # noqa: B018
+    with pytest.raises(AttributeError, match="nothing"):
+        kafkaproto.nothing  # noqa: B018
+    with pytest.raises(ImportError):
+        from kafkaproto.messages import AlsoMissing  # noqa: F401
+
+
+def test_lazy_modules_list_known_names() -> None:
+    assert "FetchRequest" in dir(kafkaproto.messages)
+    assert "decode" in dir(kafkaproto)

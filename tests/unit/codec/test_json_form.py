@@ -1,10 +1,14 @@
-"""Tests the conversion of messages to and from Kafka's JSON form, and its errors (K3)."""
+"""Tests the conversion of messages to and from Kafka's JSON form, and its errors.
+
+See K3 in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
 import json
 import math
 import uuid
+from typing import NamedTuple
 
 import pytest
 
@@ -24,9 +28,20 @@ from kafkaproto.messages import (
     UnregisterControllerResponse,
 )
 from kafkaproto.messages.describe_client_quotas_response import EntryData, ValueData
+from kafkaproto.messages.fetch_snapshot_response import PartitionSnapshot, TopicSnapshot
 from kafkaproto.uuids import uuid_from_text, uuid_to_text
 
 SAMPLE_UUID = uuid.UUID(bytes=bytes(range(16)))
+
+
+class InvalidJson(NamedTuple):
+    """A JSON value, and the error that converting it must raise. An empty path means the whole message."""
+
+    message_class: type[Message]
+    version: int
+    value: object
+    path: str
+    reason: str
 
 
 def test_integers_uuids_booleans_and_arrays_round_trip() -> None:
@@ -90,10 +105,18 @@ def test_unknown_tags_are_omitted() -> None:
     assert kafkaproto.to_json(message, version=0) == {"controllerId": 1}
 
 
-def test_default_message_with_a_records_field_round_trips() -> None:
+@pytest.mark.parametrize(
+    "topics",
+    [
+        pytest.param([], id="no partitions"),
+        pytest.param([TopicSnapshot(partitions=[PartitionSnapshot(unaligned_records=None)])], id="null records"),
+    ],
+)
+def test_message_without_records_round_trips(topics: list[TopicSnapshot]) -> None:
     """As in Kafka's converter, records may be null in JSON even if they are not nullable on the wire."""
-    value = kafkaproto.to_json(FetchSnapshotResponse(), version=0)
-    assert kafkaproto.from_json("FetchSnapshotResponse", version=0, value=value) == FetchSnapshotResponse()
+    message = FetchSnapshotResponse(topics=topics)
+    value = kafkaproto.to_json(message, version=0)
+    assert kafkaproto.from_json("FetchSnapshotResponse", version=0, value=value) == message
 
 
 def test_uuid_is_22_characters() -> None:
@@ -108,102 +131,201 @@ def test_invalid_uuid_text_is_rejected(text: str) -> None:
         uuid_from_text(text)
 
 
-INVALID_JSON: dict[str, tuple[type[Message], int, object, str, str]] = {
-    # class, version, JSON value, path, reason
-    "no object": (UnregisterControllerRequest, 0, [], "", "a list, expected an object"),
-    "null": (UnregisterControllerRequest, 0, None, "", "null, where this version has no null"),
-    "missing key": (UnregisterControllerRequest, 0, {}, "controllerId", "missing"),
-    "unknown key": (UnregisterControllerRequest, 0, {"controllerId": 1, "id": 2}, "id", "version 0 has no such field"),
-    "key of another version": (
-        MetadataRequest,
-        0,
-        {"topics": [], "allowAutoTopicCreation": True},
-        "allowAutoTopicCreation",
-        "version 0 has no such field",
-    ),
-    "text as number": (
-        UnregisterControllerRequest,
-        0,
-        {"controllerId": "1"},
-        "controllerId",
-        "a string, expected an integer",
-    ),
-    "fraction": (
-        UnregisterControllerRequest,
-        0,
-        {"controllerId": 1.0},
-        "controllerId",
-        "a number, expected an integer",
-    ),
-    "bool as number": (
-        UnregisterControllerRequest,
-        0,
-        {"controllerId": True},
-        "controllerId",
-        "true or false, expected",
-    ),
-    "out of range": (UnregisterControllerRequest, 0, {"controllerId": 2**31}, "controllerId", "outside int32"),
-    "thousands of digits": (
-        UnregisterControllerRequest,
-        0,
-        {"controllerId": 10**5000},
-        "controllerId",
-        "outside int32",
-    ),
-    "null in an array": (MetadataRequest, 0, {"topics": [None]}, "topics[0]", "null, where"),
-    "null where only later versions have it": (MetadataRequest, 0, {"topics": None}, "topics", "null, where"),
-    "inside an array": (
-        MetadataRequest,
-        0,
-        {"topics": [{"name": "a"}, {"name": 1}]},
-        "topics[1].name",
-        "an integer, expected a string",
-    ),
-    "number as bool": (
-        CreateTopicsRequest,
-        7,
-        {"topics": [], "timeoutMs": 1, "validateOnly": 1},
-        "validateOnly",
-        "an integer, expected true or false",
-    ),
-    "object as list": (MetadataRequest, 0, {"topics": {}}, "topics", "an object, expected a list"),
-    "broken base64": (SaslAuthenticateRequest, 2, {"authBytes": "+/8"}, "authBytes", "invalid padded base64"),
-    "foreign base64": (SaslAuthenticateRequest, 2, {"authBytes": "éééé"}, "authBytes", "invalid padded base64"),
-    "broken uuid": (
-        ControllerRegistrationRequest,
-        0,
-        {"controllerId": 1, "incarnationId": "x", "zkMigrationReady": True, "listeners": [], "features": []},
-        "incarnationId",
-        "not a UUID of 22",
-    ),
-    "float beyond float64": (
-        AlterClientQuotasRequest,
-        1,
-        {"entries": [{"entity": [], "ops": [{"key": "k", "value": 10**400, "remove": False}]}], "validateOnly": False},
-        "entries[0].ops[0].value",
-        "an integer beyond float64",
-    ),
-    "text as float": (
-        AlterClientQuotasRequest,
-        1,
-        {"entries": [{"entity": [], "ops": [{"key": "k", "value": "nan", "remove": False}]}], "validateOnly": False},
-        "entries[0].ops[0].value",
-        "a string, expected a number",
-    ),
-}
-
-
 @pytest.mark.parametrize(
-    ("message_class", "version", "value", "path", "reason"), INVALID_JSON.values(), ids=list(INVALID_JSON)
+    "case",
+    [
+        pytest.param(
+            InvalidJson(UnregisterControllerRequest, version=0, value=[], path="", reason="a list, expected an object"),
+            id="no object",
+        ),
+        pytest.param(
+            InvalidJson(
+                UnregisterControllerRequest,
+                version=0,
+                value=None,
+                path="",
+                reason="null, where this version has no null",
+            ),
+            id="null",
+        ),
+        pytest.param(
+            InvalidJson(UnregisterControllerRequest, version=0, value={}, path="controllerId", reason="missing"),
+            id="missing key",
+        ),
+        pytest.param(
+            InvalidJson(
+                UnregisterControllerRequest,
+                version=0,
+                value={"controllerId": 1, "id": 2},
+                path="id",
+                reason="version 0 has no such field",
+            ),
+            id="unknown key",
+        ),
+        pytest.param(
+            InvalidJson(
+                MetadataRequest,
+                version=0,
+                value={"topics": [], "allowAutoTopicCreation": True},
+                path="allowAutoTopicCreation",
+                reason="version 0 has no such field",
+            ),
+            id="key of another version",
+        ),
+        pytest.param(
+            InvalidJson(
+                UnregisterControllerRequest,
+                version=0,
+                value={"controllerId": "1"},
+                path="controllerId",
+                reason="a string, expected an integer",
+            ),
+            id="text as number",
+        ),
+        pytest.param(
+            InvalidJson(
+                UnregisterControllerRequest,
+                version=0,
+                value={"controllerId": 1.0},
+                path="controllerId",
+                reason="a number, expected an integer",
+            ),
+            id="fraction",
+        ),
+        pytest.param(
+            InvalidJson(
+                UnregisterControllerRequest,
+                version=0,
+                value={"controllerId": True},
+                path="controllerId",
+                reason="true or false, expected",
+            ),
+            id="bool as number",
+        ),
+        pytest.param(
+            InvalidJson(
+                UnregisterControllerRequest,
+                version=0,
+                value={"controllerId": 2**31},
+                path="controllerId",
+                reason="outside int32",
+            ),
+            id="out of range",
+        ),
+        pytest.param(
+            InvalidJson(
+                UnregisterControllerRequest,
+                version=0,
+                value={"controllerId": 10**5000},
+                path="controllerId",
+                reason="outside int32",
+            ),
+            id="thousands of digits",
+        ),
+        pytest.param(
+            InvalidJson(MetadataRequest, version=0, value={"topics": [None]}, path="topics[0]", reason="null, where"),
+            id="null in an array",
+        ),
+        pytest.param(
+            InvalidJson(MetadataRequest, version=0, value={"topics": None}, path="topics", reason="null, where"),
+            id="null where only later versions have it",
+        ),
+        pytest.param(
+            InvalidJson(
+                MetadataRequest,
+                version=0,
+                value={"topics": [{"name": "a"}, {"name": 1}]},
+                path="topics[1].name",
+                reason="an integer, expected a string",
+            ),
+            id="inside an array",
+        ),
+        pytest.param(
+            InvalidJson(
+                CreateTopicsRequest,
+                version=7,
+                value={"topics": [], "timeoutMs": 1, "validateOnly": 1},
+                path="validateOnly",
+                reason="an integer, expected true or false",
+            ),
+            id="number as bool",
+        ),
+        pytest.param(
+            InvalidJson(
+                MetadataRequest, version=0, value={"topics": {}}, path="topics", reason="an object, expected a list"
+            ),
+            id="object as list",
+        ),
+        pytest.param(
+            InvalidJson(
+                SaslAuthenticateRequest,
+                version=2,
+                value={"authBytes": "+/8"},
+                path="authBytes",
+                reason="invalid padded base64",
+            ),
+            id="broken base64",
+        ),
+        pytest.param(
+            InvalidJson(
+                SaslAuthenticateRequest,
+                version=2,
+                value={"authBytes": "éééé"},
+                path="authBytes",
+                reason="invalid padded base64",
+            ),
+            id="non-ASCII base64",
+        ),
+        pytest.param(
+            InvalidJson(
+                ControllerRegistrationRequest,
+                version=0,
+                value={
+                    "controllerId": 1,
+                    "incarnationId": "x",
+                    "zkMigrationReady": True,
+                    "listeners": [],
+                    "features": [],
+                },
+                path="incarnationId",
+                reason="not a UUID of 22",
+            ),
+            id="broken uuid",
+        ),
+        pytest.param(
+            InvalidJson(
+                AlterClientQuotasRequest,
+                version=1,
+                value={
+                    "entries": [{"entity": [], "ops": [{"key": "k", "value": 10**400, "remove": False}]}],
+                    "validateOnly": False,
+                },
+                path="entries[0].ops[0].value",
+                reason="an integer beyond float64",
+            ),
+            id="float beyond float64",
+        ),
+        pytest.param(
+            InvalidJson(
+                AlterClientQuotasRequest,
+                version=1,
+                value={
+                    "entries": [{"entity": [], "ops": [{"key": "k", "value": "nan", "remove": False}]}],
+                    "validateOnly": False,
+                },
+                path="entries[0].ops[0].value",
+                reason="a string, expected a number",
+            ),
+            id="text as float",
+        ),
+    ],
 )
-def test_invalid_json_reports_path_and_reason(
-    message_class: type[Message], version: int, value: object, path: str, reason: str
-) -> None:
+def test_invalid_json_reports_path_and_reason(case: InvalidJson) -> None:
     with pytest.raises(JsonFormError) as caught:
-        kafkaproto.from_json(message_class, version, value)
-    assert caught.value.path == path
-    assert reason in caught.value.reason
-    assert str(caught.value).startswith(message_class.NAME)
+        kafkaproto.from_json(case.message_class, case.version, case.value)
+    assert caught.value.path == case.path
+    assert case.reason in caught.value.reason
+    assert str(caught.value).startswith(case.message_class.NAME)
 
 
 @pytest.mark.parametrize(

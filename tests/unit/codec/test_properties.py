@@ -1,4 +1,4 @@
-"""K5: ``.properties`` files are read as Java reads them, in one pass."""
+"""Tests that ``.properties`` files are read as Java reads them, in linear time (K5 in docs/requirements.md)."""
 
 from __future__ import annotations
 
@@ -9,7 +9,17 @@ from tests.growth import grows_in_proportion
 
 
 def test_entries_are_unescaped_and_keep_their_line_numbers() -> None:
-    text = "# a=1\n\n a : b c \\\n   # d\\u00e9\\\\\r\n!no\nkey\\ one=\\\n\n=\nlast\\"
+    text = (
+        "# a=1\n"  # 1: a comment
+        "\n"
+        " a : b c \\\n"  # 3: a colon as the separator, and a continuation
+        "   # d\\u00e9\\\\\r\n"  # 4: not a comment here; an escaped backslash does not continue the line
+        "!no\n"  # 5: the other form of comment
+        "key\\ one=\\\n"  # 6: an escaped space in the key, and a continuation onto an empty line
+        "\n"
+        "=\n"  # 8: an empty key and value
+        "last\\"  # 9: a continuation at the end of the file
+    )
     assert list(entries(text)) == [
         Entry("a", "b c # dé\\", line=3),
         Entry("key one", "", line=6),

@@ -1,4 +1,7 @@
-"""Tests the facts of each Kafka release: metadata versions, features, APIs and errors (D8, D12, D13)."""
+"""Tests the facts of each Kafka release: metadata versions, features, APIs and errors.
+
+See D8, D12, D13, D15 in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +26,13 @@ LATEST_METADATA_VERSIONS = {
     "4.3": (30, "4.3-IV0"),
     "4.4": (33, "4.4-IV2"),
 }
+"""The level and name of each release's latest production metadata.version."""
+MIN_METADATA_LEVELS = {"3.9": 1, "4.0": 7, "4.1": 7, "4.2": 7, "4.3": 7, "4.4": 7}
+
+
+def is_removed(api) -> bool:
+    """Return whether Kafka has removed the API, which the facts record as a negative maximum version."""
+    return api.max < 0
 
 
 def test_releases_3_9_to_4_4_are_known() -> None:
@@ -87,7 +97,7 @@ def test_unknown_metadata_version_reports_the_known_range(text: str) -> None:
 @pytest.mark.parametrize("release", RELEASES)
 def test_feature_ranges_list_metadata_version_first(release: str) -> None:
     facts = release_facts(release)
-    min_level = 1 if release == "3.9" else 7
+    min_level = MIN_METADATA_LEVELS[release]
     max_level, _ = LATEST_METADATA_VERSIONS[release]
     other_features = [feature.name for feature in facts.features.values() if feature.max > 0]
 
@@ -112,15 +122,18 @@ def test_each_release_registers_the_features_of_real_kafka() -> None:
     assert release_facts("4.4").feature_ranges()["kraft.version"] == (0, 1)
 
 
-def test_d13_no_release_has_the_marker_as_a_feature() -> None:
+def test_no_release_has_the_decommission_marker_as_a_feature() -> None:
     for release in RELEASES:
         assert DECOMMISSION_MARKER not in release_facts(release).feature_ranges()
 
 
-def test_d15_unregister_controller_and_its_error_are_new_in_4_4() -> None:
-    for release in RELEASES[:-1]:
-        assert ApiKey.UNREGISTER_CONTROLLER not in release_facts(release).apis
-        assert ErrorCode.CONTROLLER_ID_NOT_REGISTERED not in release_facts(release).errors
+@pytest.mark.parametrize("release", ["3.9", "4.0", "4.1", "4.2", "4.3"])
+def test_releases_before_4_4_lack_unregister_controller_and_its_error(release: str) -> None:
+    assert ApiKey.UNREGISTER_CONTROLLER not in release_facts(release).apis
+    assert ErrorCode.CONTROLLER_ID_NOT_REGISTERED not in release_facts(release).errors
+
+
+def test_release_4_4_has_unregister_controller_and_its_error() -> None:
     api = release_facts("4.4").apis[ApiKey.UNREGISTER_CONTROLLER]
     assert api.name == "UnregisterController"
     assert api.min == 0
@@ -149,7 +162,7 @@ def test_apis_and_definitions_agree_on_names() -> None:
 
 
 def test_apis_and_definitions_agree_on_versions() -> None:
-    supported_apis = [api for api in release_facts("4.4").apis.values() if api.max >= 0]
+    supported_apis = [api for api in release_facts("4.4").apis.values() if not is_removed(api)]
     for api in supported_apis:
         versions = SchemaSet.bundled().request(api.key).schema().valid_versions
         assert versions.lowest == api.min
@@ -158,7 +171,7 @@ def test_apis_and_definitions_agree_on_versions() -> None:
 
 
 def test_definitions_of_removed_apis_have_no_versions() -> None:
-    removed_apis = [api for api in release_facts("4.4").apis.values() if api.max < 0]
+    removed_apis = [api for api in release_facts("4.4").apis.values() if is_removed(api)]
     for api in removed_apis:
         assert not SchemaSet.bundled().request(api.key).schema().valid_versions
 
@@ -171,7 +184,7 @@ def write_changed_facts(directory: Path, change: Callable[[dict[str, Any]], obje
     return path
 
 
-def test_d13_release_that_declares_the_marker_fails_to_load(tmp_path: Path) -> None:
+def test_release_that_declares_the_decommission_marker_fails_to_load(tmp_path: Path) -> None:
     marker = {"name": DECOMMISSION_MARKER, "min": 1, "max": 1, "levels": []}
     with pytest.raises(SchemaError, match=f"{DECOMMISSION_MARKER} marks retired controllers") as caught:
         load_facts(write_changed_facts(tmp_path, lambda facts: facts["features"].append(marker)))
@@ -182,12 +195,12 @@ def test_d13_release_that_declares_the_marker_fails_to_load(tmp_path: Path) -> N
 @pytest.mark.parametrize(
     "change",
     [
-        lambda facts: facts.pop("apis"),
-        lambda facts: facts["apis"][0].pop("key"),
-        lambda facts: facts.update(apis=5),
-        lambda facts: facts.update(release=4),
-        lambda facts: facts["features"].append(None),
-        lambda facts: facts["metadata_versions"].append({}),
+        pytest.param(lambda facts: facts.pop("apis"), id="no APIs"),
+        pytest.param(lambda facts: facts["apis"][0].pop("key"), id="API without a key"),
+        pytest.param(lambda facts: facts.update(apis=5), id="APIs are not a list"),
+        pytest.param(lambda facts: facts.update(release=4), id="release is not a string"),
+        pytest.param(lambda facts: facts["features"].append(None), id="null feature"),
+        pytest.param(lambda facts: facts["metadata_versions"].append({}), id="empty metadata version"),
     ],
 )
 def test_facts_with_an_invalid_structure_are_rejected(
@@ -197,10 +210,13 @@ def test_facts_with_an_invalid_structure_are_rejected(
         load_facts(write_changed_facts(tmp_path, change))
 
 
-def test_missing_or_malformed_facts_file_is_rejected(tmp_path: Path) -> None:
+def test_missing_facts_file_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(SchemaError, match="can't be read"):
         load_facts(tmp_path / "missing.json")
-    for content in ("", "{", "[]"):
-        (tmp_path / "bad.json").write_text(content)
-        with pytest.raises(SchemaError):
-            load_facts(tmp_path / "bad.json")
+
+
+@pytest.mark.parametrize("content", ["", "{", "[]"])
+def test_facts_file_without_a_json_object_is_rejected(tmp_path: Path, content: str) -> None:
+    (tmp_path / "bad.json").write_text(content)
+    with pytest.raises(SchemaError):
+        load_facts(tmp_path / "bad.json")

@@ -1,0 +1,37 @@
+"""Helpers that write and compare schema sets."""
+
+from pathlib import Path
+
+from kafkaproto import SchemaSet
+
+# The totals over the message definitions of Kafka 4.4.0, which are the bundled set.
+DEFINITION_COUNT = 286
+VERSION_COUNT = 744
+FLEXIBLE_VERSION_COUNT = 445
+
+
+def count_versions(schema_set: SchemaSet) -> int:
+    return sum(len(list(schema_set.schema(name).valid_versions)) for name in schema_set.names)
+
+
+def summarize(schema_set: SchemaSet) -> dict[str, object]:
+    """Return the contents of a set without its file names, for comparison."""
+    summary = {}
+    for name in schema_set.names:
+        schema = schema_set.schema(name)
+        summary[name] = (
+            schema.kind,
+            schema.api_key,
+            schema.valid_versions,
+            schema.flexible_versions,
+            schema.root,
+            schema.structs,
+        )
+    return summary
+
+
+def write_definitions(directory: Path, **definitions: str) -> Path:
+    for name, source in definitions.items():
+        directory.mkdir(parents=True, exist_ok=True)
+        (directory / f"{name}.json").write_text(source, encoding="utf-8")
+    return directory
