@@ -1,4 +1,7 @@
-"""Tests Vote, BeginQuorumEpoch and EndQuorumEpoch (keys 52 to 54) against what real controllers return (N3)."""
+"""Tests Vote, BeginQuorumEpoch and EndQuorumEpoch against what real controllers return.
+
+This covers N3 in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -12,12 +15,16 @@ from kafkaproto.messages import (
     EndQuorumEpochResponse,
     VoteResponse,
 )
+from kafkaproto.messages.begin_quorum_epoch_request import LeaderEndpoint
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.state.raft import NO_LEADER
 from tests.unit.controller.harness import HOST, PORT, Peer, running_controller
 from tests.unit.handlers.election_requests import OTHER, SELF, THIRD, build_begin_epoch, build_end_epoch, build_vote
 
 THREE_VOTERS = {"voters": (SELF, OTHER, THIRD)}
-NO_LEADER = -1
+FIRST_EPOCH = 1
+"""The epoch in which SELF, the controller under test, leads at the start of each test."""
+NEW_LEADER_ENDPOINT = LeaderEndpoint(name="CONTROLLER", host="there", port=9095)
 OWN_ENDPOINTS = [(SELF, HOST, PORT)]
 
 each_election_request = pytest.mark.parametrize(
@@ -50,11 +57,11 @@ class BeginEpochResult(NamedTuple):
     hosts: list[str]
 
 
-DENIED_BY_LEADER = VoteResult(ErrorCode.NONE, leader_id=SELF, epoch=1, granted=False, endpoints=OWN_ENDPOINTS)
+DENIED_BY_LEADER = VoteResult(ErrorCode.NONE, leader_id=SELF, epoch=FIRST_EPOCH, granted=False, endpoints=OWN_ENDPOINTS)
 GRANTED_IN_EPOCH_5 = VoteResult(ErrorCode.NONE, leader_id=NO_LEADER, epoch=5, granted=True, endpoints=[])
 DENIED_IN_EPOCH_5 = GRANTED_IN_EPOCH_5._replace(granted=False)
-REJECTED_BY_LEADER = BeginEpochResult(ErrorCode.INVALID_REQUEST, leader_id=SELF, epoch=1, hosts=[HOST])
-FOLLOWING_OTHER = BeginEpochResult(ErrorCode.NONE, leader_id=OTHER, epoch=2, hosts=["there"])
+REJECTED_BY_LEADER = BeginEpochResult(ErrorCode.INVALID_REQUEST, leader_id=SELF, epoch=FIRST_EPOCH, hosts=[HOST])
+FOLLOWING_OTHER = BeginEpochResult(ErrorCode.NONE, leader_id=OTHER, epoch=2, hosts=[NEW_LEADER_ENDPOINT.host])
 
 
 async def request_vote(peer: Peer, candidate_id: int, *, epoch: int, **fields: object) -> VoteResult:
@@ -64,13 +71,19 @@ async def request_vote(peer: Peer, candidate_id: int, *, epoch: int, **fields: o
     (partition,) = response.topics[0].partitions
     endpoints = [(endpoint.node_id, endpoint.host, endpoint.port) for endpoint in response.node_endpoints]
     return VoteResult(
-        partition.error_code, partition.leader_id, partition.leader_epoch, partition.vote_granted, endpoints
+        error_code=partition.error_code,
+        leader_id=partition.leader_id,
+        epoch=partition.leader_epoch,
+        granted=partition.vote_granted,
+        endpoints=endpoints,
     )
 
 
 async def begin_epoch(peer: Peer, leader_id: int, *, epoch: int) -> BeginEpochResult:
     """Announce a newly elected leader with BeginQuorumEpoch."""
-    response = await peer.send(BeginQuorumEpochResponse, build_begin_epoch(leader_id, epoch), version=1)
+    request = build_begin_epoch(leader_id, epoch)
+    request.leader_endpoints = [NEW_LEADER_ENDPOINT]
+    response = await peer.send(BeginQuorumEpochResponse, request, version=1)
     (partition,) = response.topics[0].partitions
     hosts = [endpoint.host for endpoint in response.node_endpoints]
     return BeginEpochResult(partition.error_code, partition.leader_id, partition.leader_epoch, hosts)
@@ -79,8 +92,8 @@ async def begin_epoch(peer: Peer, leader_id: int, *, epoch: int) -> BeginEpochRe
 @pytest.mark.parametrize("pre_vote", [False, True])
 async def test_leader_denies_votes_in_its_own_and_earlier_epochs(pre_vote: bool) -> None:
     async with running_controller(THREE_VOTERS) as peer:
-        in_own_epoch = await request_vote(peer, OTHER, epoch=1, pre_vote=pre_vote)
-        in_earlier_epoch = await request_vote(peer, OTHER, epoch=0, pre_vote=pre_vote)
+        in_own_epoch = await request_vote(peer, OTHER, epoch=FIRST_EPOCH, pre_vote=pre_vote)
+        in_earlier_epoch = await request_vote(peer, OTHER, epoch=FIRST_EPOCH - 1, pre_vote=pre_vote)
 
         assert in_own_epoch == DENIED_BY_LEADER
         assert in_earlier_epoch == DENIED_BY_LEADER._replace(error_code=ErrorCode.FENCED_LEADER_EPOCH)
@@ -121,7 +134,7 @@ async def test_resigned_leader_grants_every_pre_vote_and_still_reports_itself_as
         peer.controller.state.raft.vacate()
 
         for candidate_id in (OTHER, THIRD):
-            result = await request_vote(peer, candidate_id, epoch=1, pre_vote=True)
+            result = await request_vote(peer, candidate_id, epoch=FIRST_EPOCH, pre_vote=True)
             assert result == DENIED_BY_LEADER._replace(granted=True)
 
 
@@ -146,7 +159,7 @@ async def test_follower_denies_votes_and_reports_its_leader() -> None:
 
         result = await request_vote(peer, THIRD, epoch=2)
 
-    leader_endpoints = [(OTHER, "there", 9095)]
+    leader_endpoints = [(OTHER, NEW_LEADER_ENDPOINT.host, NEW_LEADER_ENDPOINT.port)]
     assert result == VoteResult(ErrorCode.NONE, leader_id=OTHER, epoch=2, granted=False, endpoints=leader_endpoints)
 
 
@@ -168,22 +181,29 @@ async def test_largest_int32_epoch_is_rejected() -> None:
         assert peer.controller.state.is_active
 
 
-async def test_end_epoch_checks_the_epoch_and_reports_the_leader() -> None:
-    error_by_epoch = {1: ErrorCode.NONE, 0: ErrorCode.FENCED_LEADER_EPOCH, 2: ErrorCode.UNKNOWN_LEADER_EPOCH}
+@pytest.mark.parametrize(
+    ("epoch", "error_code"),
+    [
+        pytest.param(FIRST_EPOCH, ErrorCode.NONE, id="current"),
+        pytest.param(FIRST_EPOCH - 1, ErrorCode.FENCED_LEADER_EPOCH, id="earlier"),
+        pytest.param(FIRST_EPOCH + 1, ErrorCode.UNKNOWN_LEADER_EPOCH, id="later"),
+    ],
+)
+async def test_end_epoch_checks_the_epoch_and_reports_the_leader(epoch: int, error_code: int) -> None:
     async with running_controller(THREE_VOTERS) as peer:
-        for epoch, error_code in error_by_epoch.items():
-            response = await peer.send(EndQuorumEpochResponse, build_end_epoch(SELF, epoch), version=1)
+        response = await peer.send(EndQuorumEpochResponse, build_end_epoch(SELF, epoch), version=1)
+        assert peer.controller.state.is_active
 
-            (partition,) = response.topics[0].partitions
-            assert partition.error_code == error_code
-            assert partition.leader_id == SELF
-            assert partition.leader_epoch == 1
-            assert [endpoint.host for endpoint in response.node_endpoints] == [HOST]
+    (partition,) = response.topics[0].partitions
+    assert partition.error_code == error_code
+    assert partition.leader_id == SELF
+    assert partition.leader_epoch == FIRST_EPOCH
+    assert [endpoint.host for endpoint in response.node_endpoints] == [HOST]
 
 
 @each_election_request
 async def test_request_for_another_cluster_is_rejected(build_request, response_class) -> None:
-    request = build_request(OTHER, epoch=1)
+    request = build_request(OTHER, epoch=FIRST_EPOCH)
     request.cluster_id = "another"
 
     async with running_controller(THREE_VOTERS) as peer:
@@ -194,8 +214,8 @@ async def test_request_for_another_cluster_is_rejected(build_request, response_c
 
 @each_election_request
 async def test_request_for_another_topic_is_rejected(build_request, response_class) -> None:
-    request = build_request(OTHER, epoch=1)
-    request.cluster_id = None
+    request = build_request(OTHER, epoch=FIRST_EPOCH)
+    request.cluster_id = None  # A null cluster id is not checked.
     request.topics[0].topic_name = "another"
 
     async with running_controller(THREE_VOTERS) as peer:
@@ -206,7 +226,7 @@ async def test_request_for_another_topic_is_rejected(build_request, response_cla
 
 @each_election_request
 async def test_authorization_is_checked_before_the_topic(build_request, response_class) -> None:
-    request = build_request(OTHER, epoch=1)
+    request = build_request(OTHER, epoch=FIRST_EPOCH)
     request.topics[0].topic_name = "another"
 
     async with running_controller(THREE_VOTERS, authorizer=lambda principal, operation: False) as peer:
@@ -220,7 +240,7 @@ async def test_node_leads_again_if_no_candidate_wins(autojump_clock: trio.testin
     async with running_controller() as peer:
         assert await request_vote(peer, stray_candidate_id, epoch=7) == GRANTED_IN_EPOCH_5._replace(epoch=7)
 
-        await trio.sleep(2)
+        await trio.sleep(2)  # Long enough for the node to start its own election, in the next epoch.
 
         assert peer.controller.state.is_active is True
         assert peer.controller.state.epoch == 8

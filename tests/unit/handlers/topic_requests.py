@@ -13,6 +13,9 @@ from kafkaproto.messages.create_topics_request import (
 )
 from tests.unit.controller.harness import Peer
 
+_UNSPECIFIED = -1
+"""The partition count and replication factor that Kafka requires along with a manual assignment."""
+
 
 def build_topic(name: str, partitions: int = 1, replicas: int = 1, **configs: str | None) -> CreatableTopic:
     """Build a topic for CreateTopics. In the names of ``configs``, underscores stand in for dots."""
@@ -20,12 +23,16 @@ def build_topic(name: str, partitions: int = 1, replicas: int = 1, **configs: st
     return CreatableTopic(name=name, num_partitions=partitions, replication_factor=replicas, configs=entries)
 
 
-def build_assigned_topic(name: str, *replicas: list[int], start: int = 0, partitions: int = -1) -> CreatableTopic:
+def build_assigned_topic(
+    name: str, *replicas: list[int], start: int = 0, partitions: int = _UNSPECIFIED
+) -> CreatableTopic:
     """Build a topic with a manual assignment: one partition for each list of replicas, numbered from ``start``."""
     assignments = [
         CreatableReplicaAssignment(partition_index=index, broker_ids=ids) for index, ids in enumerate(replicas, start)
     ]
-    return CreatableTopic(name=name, num_partitions=partitions, replication_factor=-1, assignments=assignments)
+    return CreatableTopic(
+        name=name, num_partitions=partitions, replication_factor=_UNSPECIFIED, assignments=assignments
+    )
 
 
 async def create_topics(
@@ -35,7 +42,7 @@ async def create_topics(
     timeout_ms: int = 30_000,
     **context_options: object,
 ) -> list[int]:
-    """Send CreateTopics, and return each topic's error code."""
+    """Send CreateTopics, and return each topic's error code. ``context_options`` are passed to `Peer.context`."""
     body = CreateTopicsRequest(topics=list(topics), validate_only=validate_only, timeout_ms=timeout_ms)
     response = await peer.send(CreateTopicsResponse, body, version=7, **context_options)
     return [result.error_code for result in response.topics]

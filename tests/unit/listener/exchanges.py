@@ -5,12 +5,13 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from kafkaproto.protocol.frames import LENGTH_BYTES
-from tests.unit.listener.inputs import build_frame
-from tests.unit.listener.stand_ins import (
-    API_VERSIONS_99,
-    build_requests,
-    build_responses,
-)
+from tests.unit.listener.frames import build_frame, build_requests, build_responses
+
+# Each frame starts with its API key, version, correlation id, the client id "raw", and empty tags.
+# Version 2, for the controllers' endpoints.
+DESCRIBE_CLUSTER = build_frame("003c 0002 00000008 0003 726177 00  00 02 00 00")
+# The unsupported version 99, from the software "x" in version "1".
+API_VERSIONS_99 = build_frame("0012 0063 00000009 0003 726177 00 02 78 02 31 00")
 
 # Correlation id 9, UNSUPPORTED_VERSION, and one range: ApiVersions 0 to 5.
 UNSUPPORTED_VERSION_RESPONSE = build_frame("00000009 0023 00000001 0012 0000 0005")

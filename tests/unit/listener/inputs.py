@@ -1,25 +1,19 @@
-"""Builds raw request frames, and feeds them to a connection whole or in pieces."""
+"""Feeds bytes to a connection, whole or in pieces, and collects its events."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from functools import cache
 from typing import NamedTuple
 
 from kafkaproto import SchemaSet
 from kafkaproto.messages import UnregisterControllerResponse
-from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.protocol.frames import LENGTH_BYTES
+from kafkaproto.protocol.frames import Request
 from kafkaproto.protocol.releases import release_facts
 from mockcontroller.listener.connection import Closed, Connection
 
 SCHEMA_SET = SchemaSet.bundled()
 
-GATE = {
-    api.key: (api.min, api.max)
-    for api in release_facts("4.4").apis.values()
-    if "controller" in api.listeners and api.max >= 0
-}
-"""The API versions that a 4.4 controller accepts."""
 MAX_FRAME = 104_857_600
 """Kafka's default socket.request.max.bytes."""
 
@@ -42,25 +36,27 @@ class CloseEvent(NamedTuple):
 Event = RequestEvent | CloseEvent
 
 
+def get_api_versions(*, release: str, listener: str) -> dict[int, tuple[int, int]]:
+    """Return the lowest and the highest version of each API that a listener of a Kafka release serves."""
+    # An API that Kafka has removed has a negative highest version.
+    apis = [api for api in release_facts(release).apis.values() if api.max >= 0]
+    return {api.key: (api.min, api.max) for api in apis if listener in api.listeners}
+
+
+@cache
+def get_controller_api_versions() -> dict[int, tuple[int, int]]:
+    return get_api_versions(release="4.4", listener="controller")
+
+
 def build_connection(max_frame: int = MAX_FRAME) -> Connection:
-    return Connection(SCHEMA_SET, GATE, max_frame=max_frame)
+    return Connection(SCHEMA_SET, get_controller_api_versions(), max_frame=max_frame)
 
 
-def build_frame(payload: str | bytes) -> bytes:
-    """Prefix a payload, given as hex or bytes, with its length."""
-    data = bytes.fromhex(payload) if isinstance(payload, str) else payload
-    return len(data).to_bytes(LENGTH_BYTES, "big") + data
-
-
-def build_unregister(controller_id: int, correlation_id: int = 7) -> bytes:
-    """Build an UnregisterController v0 frame with the client id ``raw``, without using the codec."""
-    api_key = ApiKey.UNREGISTER_CONTROLLER.to_bytes(2, "big")
-    version = b"\x00\x00"
-    client_id = b"\x00\x03raw"
-    no_tags = b"\x00"
-    header = api_key + version + correlation_id.to_bytes(4, "big", signed=True) + client_id + no_tags
-    body = controller_id.to_bytes(4, "big", signed=True) + no_tags
-    return build_frame(header + body)
+def take_request(connection: Connection) -> Request:
+    """Take the connection's next event, which must be a request."""
+    event = connection.next_request()
+    assert isinstance(event, Request)
+    return event
 
 
 def iter_pieces(data: bytes, size: int) -> Iterator[bytes]:
@@ -110,3 +106,10 @@ def feed_whole_and_split(data: bytes, *, end: bool = False, max_frame: int = MAX
         split_events = drive([*iter_pieces(data, size), *ending], connection=build_connection(max_frame))
         assert split_events == whole_events, f"cut into pieces of {size}"
     return whole_events
+
+
+def get_close_reason(data: bytes, *, end: bool = False, max_frame: int = MAX_FRAME) -> str:
+    """Return why an input closes the connection, and check that it yields no request."""
+    (event,) = feed_whole_and_split(data, end=end, max_frame=max_frame)
+    assert isinstance(event, CloseEvent)
+    return event.reason

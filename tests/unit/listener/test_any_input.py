@@ -1,6 +1,7 @@
-"""Tests that any input either yields requests or closes the connection, however it is split (K5).
+"""Tests that any input either yields requests or closes the connection, however it is split.
 
-Inputs are damaged pipelines of valid requests, so that they get past the first checks.
+Most inputs are derived from valid requests, so that they get past the checks of the length and the API key. This covers
+K5 in docs/requirements.md.
 """
 
 from __future__ import annotations
@@ -10,13 +11,12 @@ import random
 import pytest
 
 from kafkaproto.protocol.frames import LENGTH_BYTES
+from tests.unit.listener.frames import build_frame, build_unregister
 from tests.unit.listener.inputs import (
     MAX_FRAME,
     CloseEvent,
     Event,
     RequestEvent,
-    build_frame,
-    build_unregister,
     drive,
     feed_whole_and_split,
     iter_pieces,
@@ -26,7 +26,7 @@ SEEDS = range(40)
 INPUTS_PER_SEED = 25
 
 VALID_FRAMES = [
-    build_unregister(9990),
+    build_unregister(controller_id=9990),
     # DescribeCluster v2.
     build_frame("003c 0002 00000008 0003 726177 00  00 02 00 00"),
     # ApiVersions v3, and the unsupported v99.
@@ -52,6 +52,7 @@ DAMAGE_KINDS = ("replace byte", "delete", "insert noise", "write length", "inser
 
 
 def build_damaged_pipeline(rng: random.Random) -> bytes:
+    """Join a few valid frames, and damage the result in up to four places."""
     data = bytearray(b"".join(rng.choices(VALID_FRAMES, k=rng.randint(1, 4))))
     for _ in range(rng.randint(0, 4)):
         position = rng.randrange(len(data) + 1)
@@ -78,34 +79,33 @@ def cut_randomly(data: bytes, rng: random.Random) -> list[bytes]:
     return [data[start:end] for start, end in zip([0, *cuts], [*cuts, len(data)], strict=True) if start < end]
 
 
+def _is_caused_by_eof(event: Event) -> bool:
+    return isinstance(event, CloseEvent) and (event.by_peer or "in the middle of a frame" in event.reason)
+
+
 @pytest.mark.parametrize("seed", SEEDS)
 def test_damaged_pipeline_gives_the_same_events_in_any_pieces(seed: int) -> None:
-    print(f"seed {seed}")
     rng = random.Random(seed)
     for _ in range(INPUTS_PER_SEED):
         data = build_damaged_pipeline(rng)
-        events = feed_whole_and_split(data, end=rng.random() < 0.5)
-        assert all(isinstance(event, RequestEvent) for event in events[:-1])
+        ends_with_eof = rng.random() < 0.5
+        events = feed_whole_and_split(data, end=ends_with_eof)
+        assert all(isinstance(event, RequestEvent) for event in events[:-1]), "only the last event may be a close"
 
         # The random pieces are not followed by an EOF.
         events_before_eof = [event for event in events if not _is_caused_by_eof(event)]
         assert drive(cut_randomly(data, rng)) == events_before_eof
 
 
-def _is_caused_by_eof(event: Event) -> bool:
-    return isinstance(event, CloseEvent) and (event.by_peer or "in the middle of a frame" in event.reason)
-
-
 @pytest.mark.parametrize("seed", SEEDS)
 def test_noise_parses_or_closes(seed: int) -> None:
-    print(f"seed {seed}")
     rng = random.Random(seed)
     for _ in range(INPUTS_PER_SEED):
         data = rng.randbytes(rng.randint(0, 200))
         if not data:
             continue  # Empty data would itself mean EOF.
         if rng.random() < 0.7:
-            # A true length gets noise past the first check, and a key that is served past the second.
+            # A valid length and a served API let the noise reach the decoder.
             key_and_version = rng.choice([*SERVED_KEYS_AND_VERSIONS, b""])
             data = build_frame(key_and_version + data) * 2
         events = feed_whole_and_split(data, end=True)
@@ -116,5 +116,6 @@ def test_long_pipeline_gives_the_same_events_for_every_piece_size() -> None:
     data = b"".join(build_unregister(controller_id=index, correlation_id=index) for index in range(60))
     whole = drive([data])
     assert len(whole) == 60
-    for size in (1, 2, 5, 22, 23, 24, 100, 1_000):
+    frame_size = len(build_unregister(controller_id=0))
+    for size in (1, 2, 5, frame_size - 1, frame_size, frame_size + 1, 100, 1_000):
         assert drive(iter_pieces(data, size)) == whole

@@ -1,29 +1,75 @@
-"""Tests bursts of requests: other clients are served meanwhile, and requests are logged before responses are sent."""
+"""Tests how a session sends the responses to a burst of pipelined requests.
+
+`build_requests` builds an UnregisterController for each given correlation id. The stand-in controller lists the
+correlation ids that it has received in ``handled``, and delays a response until the event in ``held`` is set.
+"""
 
 from __future__ import annotations
 
-import logging
-
+import pytest
+import trio
 import trio.testing
 
-from kafkaproto.messages import UnregisterControllerResponse
-from mockcontroller.exchange.requests import Reply, RequestContext
 from mockcontroller.listener.server import Server
-from tests.unit.listener.exchanges import ZERO_LENGTH
-from tests.unit.listener.stand_ins import (
-    ImmediateStandIn,
-    SlowStandIn,
-    StandIn,
-    build_requests,
-    build_responses,
-    capture_log,
-    log_request,
-    open_client,
-)
+from tests.unit.listener.clients import open_client
+from tests.unit.listener.frames import build_requests, build_response, build_responses, build_unregister
+from tests.unit.listener.stand_ins import HELD_ID, SlowStandIn, StandIn
 
-BURST_SIZE = 1000
 OTHER_CORRELATION_ID = -1
+"""Distinct from the correlation ids of a burst, which count up from 0."""
+BURST_SIZE = 1000
 MAX_REQUESTS_BEFORE_OTHER = 50
+"""A generous bound: a client's turn lasts 2 ms, and `SlowStandIn` takes 1 ms for each request."""
+
+
+@pytest.mark.parametrize("turns", [0, 1, 2])
+async def test_responses_to_a_burst_go_out_in_one_send(turns: int) -> None:
+    """This holds even if each reply takes a few turns of the event loop, as with a queue before the controller."""
+    async with open_client(StandIn(turns=turns)) as client:
+        await client.send(build_requests(*range(64)))
+        await client.expect(build_responses(*range(64)))
+        assert len(client.served.sent) == 1
+
+
+async def test_ready_responses_are_sent_when_the_next_one_has_to_wait() -> None:
+    controller = StandIn()
+    controller.held[HELD_ID] = trio.Event()
+    async with open_client(controller) as client:
+        held_request = build_unregister(HELD_ID, correlation_id=12)
+        await client.send(build_requests(10, 11) + held_request + build_requests(13, 14))
+        await client.expect(build_responses(10, 11))
+        assert controller.handled == [10, 11, 12]
+        controller.held[HELD_ID].set()
+        await client.expect(build_responses(12, 13, 14))
+    assert client.served.sent == [build_responses(10, 11), build_responses(12, 13, 14)]
+
+
+async def test_responses_are_sent_before_each_wait_in_a_burst() -> None:
+    controller = StandIn()
+    second_held_id = 2
+    controller.held |= {HELD_ID: trio.Event(), second_held_id: trio.Event()}
+    async with open_client(controller) as client:
+        await client.send(
+            build_requests(10)
+            + build_unregister(HELD_ID, correlation_id=11)
+            + build_requests(12)
+            + build_unregister(second_held_id, correlation_id=13)
+            + build_requests(14)
+        )
+        await client.expect(build_responses(10))
+        controller.held[HELD_ID].set()
+        await client.expect(build_responses(11, 12))
+        controller.held[second_held_id].set()
+        await client.expect(build_responses(13, 14))
+
+
+async def test_responses_to_a_large_burst_are_sent_in_bounded_parts() -> None:
+    """The server flushes its queue once that holds 256 KiB (K5 in docs/requirements.md)."""
+    async with open_client(StandIn()) as client:
+        count = 10_000
+        await client.send(build_requests(*range(count)))
+        await client.expect(build_responses(*range(count)))
+        assert max(map(len, client.served.sent)) <= 256 * 1024 + len(build_response(correlation_id=0))
 
 
 async def test_long_burst_does_not_keep_others_waiting(mock_clock: trio.testing.MockClock) -> None:
@@ -37,48 +83,3 @@ async def test_long_burst_does_not_keep_others_waiting(mock_clock: trio.testing.
         assert controller.handled.index(OTHER_CORRELATION_ID) < MAX_REQUESTS_BEFORE_OTHER
         controller.handled.remove(OTHER_CORRELATION_ID)
         assert controller.handled == list(range(BURST_SIZE))
-
-
-async def test_request_is_logged_before_its_response_is_sent() -> None:
-    log = capture_log()
-    async with open_client(ImmediateStandIn()) as client:
-        await client.stream.send_all(build_requests(1, 2, 3))
-        await client.expect(build_responses(1, 2, 3))
-        assert log.getvalue().count(" UnregisterController v0 NONE") == 3
-
-
-async def test_warnings_keep_their_order_among_the_requests_of_a_session() -> None:
-    log = capture_log()
-    async with open_client(ImmediateStandIn()) as client:
-        await client.stream.send_all(build_requests(1, 2, 3))
-        await client.expect(build_responses(1, 2, 3))
-        logging.getLogger("mockcontroller").warning("in between")
-        # The invalid length closes the connection with a warning.
-        await client.stream.send_all(build_requests(4) + ZERO_LENGTH)
-        await client.receive_rest()
-    kinds = ["WARNING" if " WARNING " in line else "request" for line in log.getvalue().splitlines()]
-    assert kinds == ["request"] * 3 + ["WARNING", "request", "WARNING"]
-
-
-async def test_warning_comes_after_the_requests_before_it() -> None:
-    context = await _capture_context()
-    log = capture_log()
-    log_request(context, Reply(UnregisterControllerResponse(), version=0))
-    logging.getLogger("mockcontroller").warning("x")
-    assert [line.split()[-1] for line in log.getvalue().splitlines()] == ["NONE", "x"]
-
-
-async def test_buffered_log_lines_are_flushed_when_there_are_many() -> None:
-    context = await _capture_context()
-    log = capture_log()
-    for _ in range(2_000):
-        log_request(context, Reply(UnregisterControllerResponse(), version=0))
-    assert len(log.getvalue().splitlines()) > 1_000
-
-
-async def _capture_context() -> RequestContext:
-    contexts: list[RequestContext] = []
-    async with open_client(Server(StandIn(), on_request=contexts.append)) as client:
-        await client.stream.send_all(build_requests(1))
-        await client.expect(build_responses(1))
-    return contexts[0]

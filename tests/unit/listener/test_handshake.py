@@ -1,4 +1,7 @@
-"""Tests SASL at a listener: no request reaches the controller before authentication (L2)."""
+"""Tests SASL at a listener: no request reaches the controller before authentication.
+
+`build_requests` builds an UnregisterController for each given correlation id. This covers L2 in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -19,16 +22,34 @@ from kafkaproto.messages.classes import class_of
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import release_facts
 from kafkaproto.schema.model import MessageKind
+from mockcontroller.listener.limits import Limits
 from mockcontroller.listener.server import Server
 from mockcontroller.security.listener_security import ListenerSecurity
-from tests.unit.listener.exchanges import UNSUPPORTED_VERSION_RESPONSE
-from tests.unit.listener.inputs import SCHEMA_SET, build_frame
-from tests.unit.listener.stand_ins import API_VERSIONS_99, CONTROLLER, build_requests, build_responses, open_client
-from tests.unit.listener.witness import PrincipalRecorder
+from tests.unit.listener.clients import CONTROLLER, PEER_NAME, Client, open_client
+from tests.unit.listener.exchanges import API_VERSIONS_99, UNSUPPORTED_VERSION_RESPONSE
+from tests.unit.listener.frames import build_frame, build_requests, build_responses
+from tests.unit.listener.inputs import SCHEMA_SET
+from tests.unit.listener.stand_ins import PrincipalRecorder
 
 PASSWORD = "secret-of-alice-17d0"
 VALID_TOKEN = b"\0alice\0" + PASSWORD.encode()
 INVALID_TOKEN = b"\0alice\0wrong"
+CORRELATION_ID = 7
+MAX_UNAUTHENTICATED_FRAME = 524_288
+"""The default of sasl.server.max.receive.size."""
+TIMEOUT_REASON = f"the TLS handshake or authentication took more than {Limits().admission_timeout:g} s"
+SESSION_LIFETIME_MS = 3000
+SESSION_LIFETIME_S = SESSION_LIFETIME_MS / 1000
+
+API_VERSIONS = SCHEMA_SET.encode_request(
+    ApiVersionsRequest(client_software_name="x", client_software_version="1"),
+    version=3,
+    correlation_id=CORRELATION_ID,
+    client_id="x",
+)
+HANDSHAKE_RESPONSE = SCHEMA_SET.encode_response(
+    SaslHandshakeResponse(mechanisms=["PLAIN"]), version=1, correlation_id=CORRELATION_ID
+)
 
 
 def build_server(controller: PrincipalRecorder, **settings: str) -> Server:
@@ -40,7 +61,7 @@ def build_server(controller: PrincipalRecorder, **settings: str) -> Server:
 
 
 def encode_request(body: Message, version: int) -> bytes:
-    return SCHEMA_SET.encode_request(body, version, correlation_id=7, client_id="x")
+    return SCHEMA_SET.encode_request(body, version, correlation_id=CORRELATION_ID, client_id="x")
 
 
 def encode_handshake(version: int = 1) -> bytes:
@@ -51,19 +72,14 @@ def encode_authenticate(data: bytes) -> bytes:
     return encode_request(SaslAuthenticateRequest(auth_bytes=data), version=2)
 
 
-API_VERSIONS = encode_request(ApiVersionsRequest(client_software_name="x", client_software_version="1"), version=3)
-HANDSHAKE_RESPONSE = SCHEMA_SET.encode_response(
-    SaslHandshakeResponse(mechanisms=["PLAIN"]), version=1, correlation_id=7
-)
-
-
 def encode_auth_response(**fields: object) -> bytes:
-    return SCHEMA_SET.encode_response(SaslAuthenticateResponse(**fields), version=2, correlation_id=7)  # type: ignore[arg-type]
+    return SCHEMA_SET.encode_response(SaslAuthenticateResponse(**fields), version=2, correlation_id=CORRELATION_ID)
 
 
-AUTH_FAILED = encode_auth_response(
-    error_code=ErrorCode.SASL_AUTHENTICATION_FAILED, error_message="the user name or password is invalid"
-)
+def encode_auth_failure() -> bytes:
+    return encode_auth_response(
+        error_code=ErrorCode.SASL_AUTHENTICATION_FAILED, error_message="the user name or password is invalid"
+    )
 
 
 def build_unauthenticated_inputs() -> list[bytes]:
@@ -87,11 +103,21 @@ def build_unauthenticated_inputs() -> list[bytes]:
     return inputs
 
 
+async def authenticate_for_one_lifetime(client: Client) -> None:
+    await client.send(encode_handshake() + encode_authenticate(VALID_TOKEN))
+    await client.expect(HANDSHAKE_RESPONSE + encode_auth_response(session_lifetime_ms=SESSION_LIFETIME_MS))
+
+
+async def check_request_is_served(client: Client, *, correlation_id: int) -> None:
+    await client.send(build_requests(correlation_id))
+    await client.expect(build_responses(correlation_id))
+
+
 async def test_no_unauthenticated_request_reaches_the_controller(autojump_clock: trio.testing.MockClock) -> None:
     controller = PrincipalRecorder()
     server = build_server(controller)
     inputs = build_unauthenticated_inputs()
-    assert len(inputs) > 800
+    assert len(inputs) > 800, "the APIs of 4.4 have hundreds of versions, each with at least two prefixes"
 
     for data in inputs:
         async with open_client(server) as client:
@@ -106,7 +132,7 @@ async def test_requests_pipelined_after_authentication_have_its_principal() -> N
     async with open_client(build_server(controller)) as client:
         for data, response in (
             (API_VERSIONS_99, UNSUPPORTED_VERSION_RESPONSE),
-            (API_VERSIONS, SCHEMA_SET.encode_response(ApiVersionsResponse(), version=3, correlation_id=7)),
+            (API_VERSIONS, SCHEMA_SET.encode_response(ApiVersionsResponse(), version=3, correlation_id=CORRELATION_ID)),
             (encode_handshake(), HANDSHAKE_RESPONSE),
             (encode_authenticate(VALID_TOKEN) + build_requests(1, 2), encode_auth_response() + build_responses(1, 2)),
             (build_requests(3), build_responses(3)),
@@ -117,8 +143,9 @@ async def test_requests_pipelined_after_authentication_have_its_principal() -> N
     assert controller.principals == ["User:ANONYMOUS", *["User:alice"] * 3]
 
 
-@pytest.mark.parametrize("size", [None, 1])
+@pytest.mark.parametrize("size", [None, 1], ids=["whole", "byte by byte"])
 async def test_version_0_handshake_authenticates_in_any_pieces(size: int | None) -> None:
+    """After a version 0 handshake, SASL tokens travel in bare frames. An empty frame reports success."""
     controller = PrincipalRecorder()
     async with open_client(build_server(controller)) as client:
         await client.send(encode_handshake(version=0) + build_frame(VALID_TOKEN) + build_requests(1), size=size)
@@ -135,7 +162,7 @@ async def test_concurrent_failed_authentications_have_the_same_delay(autojump_cl
         async with open_client(server) as client:
             start = trio.current_time()
             await client.send(encode_handshake() + encode_authenticate(INVALID_TOKEN))
-            await client.expect(HANDSHAKE_RESPONSE + AUTH_FAILED)
+            await client.expect(HANDSHAKE_RESPONSE + encode_auth_failure())
             delays.append(trio.current_time() - start)
             assert await client.receive_rest() == b""
 
@@ -148,17 +175,34 @@ async def test_concurrent_failed_authentications_have_the_same_delay(autojump_cl
 @pytest.mark.parametrize(
     ("data", "line"),
     [
-        (build_requests(1), "it sent UNREGISTER_CONTROLLER (94) before authenticating"),
-        (API_VERSIONS + API_VERSIONS, "it sent ApiVersions twice before authenticating"),
-        (
+        pytest.param(
+            build_requests(1), "it sent UNREGISTER_CONTROLLER (94) before authenticating", id="no authentication"
+        ),
+        pytest.param(
+            API_VERSIONS + API_VERSIONS, "it sent ApiVersions twice before authenticating", id="repeated ApiVersions"
+        ),
+        pytest.param(
             encode_handshake() + encode_authenticate(INVALID_TOKEN),
             "its PLAIN authentication failed: 'alice' sent an invalid password",
+            id="invalid password",
         ),
-        (encode_handshake() + API_VERSIONS, "API_VERSIONS (18) arrived during authentication"),
-        (bytes.fromhex("1603010200010001fc0303"), "it looks like TLS (a ClientHello), and this listener is plaintext"),
-        ((524_289).to_bytes(4, "big"), "frame length 524289 is over the limit of 524288 bytes"),
-        (b"\0", "the TLS handshake or authentication took more than 10 s"),
-        (encode_handshake()[:-1], "the TLS handshake or authentication took more than 10 s"),
+        pytest.param(
+            encode_handshake() + API_VERSIONS,
+            "API_VERSIONS (18) arrived during authentication",
+            id="ApiVersions after the handshake",
+        ),
+        pytest.param(
+            bytes.fromhex("1603010200010001fc0303"),
+            "it looks like TLS (a ClientHello), and this listener is plaintext",
+            id="TLS",
+        ),
+        pytest.param(
+            (MAX_UNAUTHENTICATED_FRAME + 1).to_bytes(4, "big"),
+            f"frame length {MAX_UNAUTHENTICATED_FRAME + 1} is over the limit of {MAX_UNAUTHENTICATED_FRAME} bytes",
+            id="oversized frame",
+        ),
+        pytest.param(b"\0", TIMEOUT_REASON, id="stalled in the length"),
+        pytest.param(encode_handshake()[:-1], TIMEOUT_REASON, id="stalled in the handshake"),
     ],
 )
 async def test_rejected_client_is_logged_with_the_reason(
@@ -170,7 +214,7 @@ async def test_rejected_client_is_logged_with_the_reason(
         await client.stream.send_eof()
         await client.ended.wait()
     (message,) = (record.getMessage() for record in caplog.records)
-    assert message.startswith("client:1: closed: ")
+    assert message.startswith(f"{PEER_NAME}: closed: ")
     assert message.endswith(line)
     assert PASSWORD not in caplog.text
 
@@ -179,37 +223,25 @@ async def test_expired_session_is_closed_unless_it_reauthenticates(
     autojump_clock: trio.testing.MockClock, caplog: pytest.LogCaptureFixture
 ) -> None:
     controller = PrincipalRecorder()
-    async with open_client(build_server(controller, connections_max_reauth_ms="3000")) as client:
+    async with open_client(build_server(controller, connections_max_reauth_ms=str(SESSION_LIFETIME_MS))) as client:
+        await authenticate_for_one_lifetime(client)
+        await trio.sleep(SESSION_LIFETIME_S - 0.1)
+        await check_request_is_served(client, correlation_id=1)
 
-        async def exchange(data: bytes, response: bytes) -> None:
-            await client.send(data)
-            await client.expect(response)
+        await trio.sleep(0.2)  # The session has expired, but can still re-authenticate.
+        await authenticate_for_one_lifetime(client)
+        await check_request_is_served(client, correlation_id=2)
 
-        await exchange(
-            encode_handshake() + encode_authenticate(VALID_TOKEN),
-            HANDSHAKE_RESPONSE + encode_auth_response(session_lifetime_ms=3000),
-        )
-        await trio.sleep(2.9)
-        await exchange(build_requests(1), build_responses(1))
-
-        # An expired session can still re-authenticate.
-        await trio.sleep(0.2)
-        await exchange(
-            encode_handshake() + encode_authenticate(VALID_TOKEN),
-            HANDSHAKE_RESPONSE + encode_auth_response(session_lifetime_ms=3000),
-        )
-        await exchange(build_requests(2), build_responses(2))
-
-        await trio.sleep(3.1)
+        await trio.sleep(SESSION_LIFETIME_S + 0.1)
         await client.send(build_requests(3))
         assert await client.receive_rest() == b""
     assert controller.handled == [1, 2]
-    assert caplog.messages == ["client:1: closed: the session of User:alice expired without re-authentication"]
+    assert caplog.messages == [f"{PEER_NAME}: closed: the session of User:alice expired without re-authentication"]
 
 
 async def test_failed_reauthentication_closes_the_connection(autojump_clock: trio.testing.MockClock) -> None:
     controller = PrincipalRecorder()
-    async with open_client(build_server(controller, connections_max_reauth_ms="3000")) as client:
+    async with open_client(build_server(controller, connections_max_reauth_ms=str(SESSION_LIFETIME_MS))) as client:
         await client.send(
             encode_handshake()
             + encode_authenticate(VALID_TOKEN)
@@ -218,6 +250,6 @@ async def test_failed_reauthentication_closes_the_connection(autojump_clock: tri
             + build_requests(1)
         )
         response = await client.receive_rest()
-    accepted = encode_auth_response(session_lifetime_ms=3000)
-    assert response == HANDSHAKE_RESPONSE + accepted + HANDSHAKE_RESPONSE + AUTH_FAILED
+    accepted = encode_auth_response(session_lifetime_ms=SESSION_LIFETIME_MS)
+    assert response == HANDSHAKE_RESPONSE + accepted + HANDSHAKE_RESPONSE + encode_auth_failure()
     assert controller.handled == []

@@ -1,6 +1,7 @@
 """Tests that raw frames close the same connections, and get as many responses, as on real nodes.
 
-The rows were recorded on 4.4.0, and those named 42 on 4.2.1. `broker` rows went to a broker, which serves other APIs.
+The first word of a scenario's name identifies the recorded node. The node ran Kafka 4.2.1 if that word contains "42",
+and 4.4.0 otherwise. It was a broker if the word contains "broker", and a controller otherwise.
 """
 
 from __future__ import annotations
@@ -11,9 +12,8 @@ from typing import TypedDict
 
 import pytest
 
-from kafkaproto.protocol.releases import release_facts
 from mockcontroller.listener.connection import Connection
-from tests.unit.listener.inputs import SCHEMA_SET, CloseEvent, RequestEvent, drive, iter_pieces
+from tests.unit.listener.inputs import SCHEMA_SET, CloseEvent, RequestEvent, drive, get_api_versions, iter_pieces
 
 
 class Recording(TypedDict):
@@ -28,29 +28,37 @@ class Recording(TypedDict):
 ROWS: list[Recording] = [
     json.loads(line) for line in (Path(__file__).parent / "recorded.jsonl").read_text(encoding="utf-8").splitlines()
 ]
+OPEN_ROWS = [row for row in ROWS if row["state"] != "closed"]
+CLOSED_ROWS = [row for row in ROWS if row["state"] == "closed"]
 
 
-def test_no_row_was_lost() -> None:
-    assert len(ROWS) == 92
-    assert sum(row["state"] == "closed" for row in ROWS) == 13
-
-
-def build_gate(scenario: str) -> dict[int, tuple[int, int]]:
-    """Return the API versions of the recorded node, which the first word of the scenario's name identifies."""
-    node = scenario.partition("-")[0]
+def build_recorded_connection(scenario: str) -> Connection:
+    """Build a connection that serves the APIs of the node on which the scenario was recorded."""
+    node, _, _ = scenario.partition("-")
     listener = "broker" if "broker" in node else "controller"
-    facts = release_facts("4.2" if "42" in node else "4.4")
-    return {api.key: (api.min, api.max) for api in facts.apis.values() if listener in api.listeners and api.max >= 0}
+    release = "4.2" if "42" in node else "4.4"
+    return Connection(SCHEMA_SET, get_api_versions(release=release, listener=listener))
 
 
-@pytest.mark.parametrize("row", ROWS, ids=lambda row: row["scenario"])
-def test_connection_responds_and_closes_like_the_real_node(row: Recording) -> None:
-    gate = build_gate(row["scenario"])
+def check_event_types(row: Recording, expected: list[type]) -> None:
+    """Feed the recorded bytes whole and byte by byte, and compare the types of the events."""
     data = bytes.fromhex(row["request"])
-    expected = [RequestEvent] * row["answers"]
-    if row["state"] == "closed":
-        expected.append(CloseEvent)
-
     for pieces in ([data], iter_pieces(data, size=1)):
-        events = drive(pieces, connection=Connection(SCHEMA_SET, gate))
+        events = drive(pieces, connection=build_recorded_connection(row["scenario"]))
         assert [type(event) for event in events] == expected
+
+
+def test_recording_is_complete() -> None:
+    """The counts are those of recorded.jsonl. A lost row would otherwise just remove its test."""
+    assert len(ROWS) == 92
+    assert len(CLOSED_ROWS) == 13
+
+
+@pytest.mark.parametrize("row", OPEN_ROWS, ids=lambda row: row["scenario"])
+def test_connection_responds_and_stays_open_like_the_real_node(row: Recording) -> None:
+    check_event_types(row, [RequestEvent] * row["answers"])
+
+
+@pytest.mark.parametrize("row", CLOSED_ROWS, ids=lambda row: row["scenario"])
+def test_connection_responds_and_closes_like_the_real_node(row: Recording) -> None:
+    check_event_types(row, [RequestEvent] * row["answers"] + [CloseEvent])

@@ -1,4 +1,10 @@
-"""Tests that sessions whose sockets one task watches behave like sessions that read by themselves (K5)."""
+"""Tests client sessions that are served by a `SocketWatch`.
+
+The watch is one task that reads all sockets through epoll, which avoids waking a task for each request. A watched
+session must behave like one that reads its own socket. `build_requests` builds an UnregisterController for each given
+correlation id. The stand-in controller lists the correlation ids that it has received in ``handled``, and delays a
+response until the event in ``held`` is set. This covers K5 in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -12,27 +18,23 @@ import pytest
 import trio
 import trio.testing
 
-from kafkaproto.protocol.addresses import Address
 from mockcontroller.listener.limits import Limits
 from mockcontroller.listener.server import Server, open_listeners
 from mockcontroller.listener.session import ClientSession
 from mockcontroller.listener.sockets import SocketWatch
-from tests.unit.listener.exchanges import EXCHANGES
-from tests.unit.listener.inputs import build_unregister
-from tests.unit.listener.stand_ins import (
+from tests.unit.listener.clients import (
+    ANY_LOOPBACK_PORT,
     CONTROLLER,
-    HELD_ID,
-    ImmediateStandIn,
-    SlowStandIn,
-    StandIn,
-    build_requests,
-    build_responses,
-    capture_log,
     connect,
     expect,
     receive_rest,
+    start_serving,
     wrap_listeners,
 )
+from tests.unit.listener.exchanges import EXCHANGES
+from tests.unit.listener.frames import build_requests, build_responses, build_unregister
+from tests.unit.listener.request_log import capture_log
+from tests.unit.listener.stand_ins import HELD_ID, ImmediateStandIn, SlowStandIn, StandIn
 
 pytestmark = pytest.mark.skipif(SocketWatch.made() is None, reason="there is no watch on this system")
 
@@ -43,10 +45,8 @@ STAND_INS = [pytest.param(ImmediateStandIn, id="at once"), pytest.param(StandIn,
 @asynccontextmanager
 async def serving(server: Server) -> AsyncIterator[int]:
     """Run a server on a free port, and yield the port."""
-    listeners, port = await open_listeners(Address("127.0.0.1", 0))
     async with trio.open_nursery() as nursery:
-        await nursery.start(server.serve, wrap_listeners(*listeners))
-        yield port
+        yield await start_serving(nursery, server)
         nursery.cancel_scope.cancel()
 
 
@@ -60,7 +60,7 @@ async def wait_until_stalled(controller: StandIn) -> None:
     previous_count = 0
     while previous_count == 0 or previous_count != len(controller.handled):
         previous_count = len(controller.handled)
-        await trio.testing.wait_all_tasks_blocked(0.01)
+        await trio.testing.wait_all_tasks_blocked(cushion=0.01)
 
 
 @pytest.mark.parametrize("stand_in", STAND_INS)
@@ -106,7 +106,7 @@ async def test_requests_after_a_held_one_stay_unread() -> None:
 
 async def test_late_reader_gets_all_responses_in_order() -> None:
     """The responses exceed the socket's buffer, so the server pauses until the client reads."""
-    listeners, port = await open_listeners(Address("127.0.0.1", 0))
+    listeners, port = await open_listeners(ANY_LOOPBACK_PORT)
     listeners[0].socket.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 4_096)
     controller = ImmediateStandIn()
     async with trio.open_nursery() as nursery:
@@ -126,6 +126,7 @@ async def test_late_reader_gets_all_responses_in_order() -> None:
 
 
 async def test_one_busy_client_does_not_keep_others_waiting(mock_clock: trio.testing.MockClock) -> None:
+    """A client's turn lasts 2 ms, and `SlowStandIn` takes 1 ms for each request."""
     controller = SlowStandIn(mock_clock)
     async with serving(Server(controller)) as port, await connect(port) as busy, await connect(port) as other:
         for client in (busy, other):
@@ -143,7 +144,7 @@ async def test_one_busy_client_does_not_keep_others_waiting(mock_clock: trio.tes
 async def test_new_clients_do_not_wait_one_by_one_for_a_busy_one(mock_clock: trio.testing.MockClock) -> None:
     """All pending connections are accepted together, between two turns of the busy client."""
     controller = SlowStandIn(mock_clock)
-    newcomer_ids = range(-30, 0)
+    newcomer_ids = range(-30, 0)  # Negative, to differ from the correlation ids of the burst.
     async with serving(Server(controller)) as port, await connect(port) as busy:
         await busy.send_all(build_requests(*range(1, 2_000)))
         with ExitStack() as clients:
@@ -178,9 +179,8 @@ async def test_reset_ends_only_its_own_session_and_is_logged(
 
 async def test_stop_closes_watched_connections() -> None:
     server = Server(ImmediateStandIn())
-    listeners, port = await open_listeners(Address("127.0.0.1", 0))
     async with trio.open_nursery() as nursery:
-        await nursery.start(server.serve, wrap_listeners(*listeners))
+        port = await start_serving(nursery, server)
         async with await connect(port) as client:
             await client.send_all(build_requests(1))
             await expect(client, build_responses(1))
@@ -208,7 +208,7 @@ async def test_session_reads_by_itself_when_the_watch_is_full() -> None:
             raise OSError("no more")
 
     async with trio.open_nursery() as nursery:
-        listeners, port = await open_listeners(Address("127.0.0.1", 0))
+        listeners, port = await open_listeners(ANY_LOOPBACK_PORT)
         client = await connect(port)
         accepted = await listeners[0].accept()
         session = ClientSession(
@@ -221,7 +221,7 @@ async def test_session_reads_by_itself_when_the_watch_is_full() -> None:
         await listeners[0].aclose()
 
 
-async def test_closed_socket_can_leave_the_watch_repeatedly() -> None:
+async def test_removing_a_closed_socket_from_the_watch_twice_does_not_raise() -> None:
     watch = SocketWatch.made()
     assert watch is not None
     watched, other = socket.socketpair()

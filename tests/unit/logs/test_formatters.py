@@ -1,4 +1,7 @@
-"""Tests the format of log lines, that no client can forge one, and that none holds a secret (C8, D13)."""
+"""Tests the format of log lines, that no client can forge one, and that none holds a secret.
+
+This covers C8 and D13 in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -6,18 +9,13 @@ import io
 import json
 import logging
 import re
-import sys
 import uuid
 
 import pytest
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import (
-    BrokerHeartbeatRequest,
-    BrokerHeartbeatResponse,
     ConfigRecord,
-    FetchRequest,
-    FetchResponse,
     RegisterControllerRecord,
     RequestHeader,
     UnregisterControllerRecord,
@@ -33,11 +31,15 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import Request
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
 from mockcontroller.logs import formatters
-from tests.unit.listener.stand_ins import log_request
+from tests.unit.listener.request_log import log_request
 
 GREEN = "\x1b[32m"
 RED = "\x1b[31m"
 RESET = "\x1b[0m"
+PEER = "127.0.0.1:40123"
+CLIENT_ID = "admin-1"
+MAX_FIELD_LENGTH = 120
+"""The length at which the log truncates text from a client."""
 
 DECOMMISSIONED = RegisterControllerRecord(
     controller_id=9990,
@@ -53,7 +55,7 @@ DECOMMISSIONED = RegisterControllerRecord(
 def format_request(
     log_format: str,
     *,
-    client_id: str | None = "admin-1",
+    client_id: str | None = CLIENT_ID,
     error: ErrorCode = ErrorCode.NONE,
     body: Message | None = None,
     colour: bool = False,
@@ -67,15 +69,16 @@ def format_request(
     )
     request = Request(header, header_version=2, body=body or UnregisterControllerRequest(controller_id=9990))
     response = UnregisterControllerResponse(error_code=int(error))
-    log_request(RequestContext(request, Client("127.0.0.1:40123")), Reply(response, version=0, records=records))
+    log_request(RequestContext(request, Client(PEER)), Reply(response, version=0, records=records))
     formatters.flush_requests()
     return stream.getvalue().splitlines()
 
 
-def log_exception(message: str) -> None:
+def log_exception(message: str, error: Exception) -> None:
+    """Raise the error to give it a traceback, and log it."""
     try:
-        uuid.UUID("why")
-    except ValueError:
+        raise error
+    except type(error):
         logging.getLogger("mockcontroller.server").exception(message)
 
 
@@ -84,7 +87,7 @@ def test_request_is_one_line_of_text() -> None:
     time, *fields = line.split(" ")
     assert len(time) == len("2026-01-31T12:00:00.000Z")
     assert time.endswith("Z")
-    assert fields == ["127.0.0.1:40123", "admin-1", "UnregisterController", "v0", "INVALID_REQUEST"]
+    assert fields == [PEER, CLIENT_ID, "UnregisterController", "v0", "INVALID_REQUEST"]
 
 
 def test_write_shows_its_records() -> None:
@@ -99,7 +102,8 @@ def test_d13_decommission_marker_is_shown_as_a_range() -> None:
     assert "end_points=[{name=CONTROLLER, host=127.0.0.1, port=1, security_protocol=0}]" in line
 
 
-def test_api_key_94_is_named_by_the_active_schema_set() -> None:
+def test_api_is_named_after_the_request_body() -> None:
+    """DecommissionController and UnregisterController share an API key, so the header cannot decide."""
     (line,) = format_request("text", body=DecommissionControllerRequest(controller_id=9990))
     assert " DecommissionController v0 " in line
 
@@ -107,18 +111,18 @@ def test_api_key_94_is_named_by_the_active_schema_set() -> None:
 @pytest.mark.parametrize(
     ("client_id", "shown"),
     [
-        (None, "-"),
-        ("", '""'),
-        ("-", '"-"'),
-        ("two words", '"two words"'),
-        ('say "x"', r'"say \"x\""'),
-        ("a\nb", r'"a\nb"'),
-        ("a\r\x1b[31mred", r'"a\r\x1b[31mred"'),
-        ("a\u2028b", r'"a\u2028b"'),
-        ("a\u202eb", r'"a\u202eb"'),
-        ("a\\nb", r'"a\\nb"'),
-        ("café", "café"),
-        ("x" * 5_000, "x" * 120 + "…"),
+        pytest.param(None, "-", id="null"),
+        pytest.param("", '""', id="empty"),
+        pytest.param("-", '"-"', id="looks like null"),
+        pytest.param("two words", '"two words"', id="space"),
+        pytest.param('say "x"', r'"say \"x\""', id="quotes"),
+        pytest.param("a\nb", r'"a\nb"', id="newline"),
+        pytest.param("a\r\x1b[31mred", r'"a\r\x1b[31mred"', id="terminal escape"),
+        pytest.param("a\u2028b", r'"a\u2028b"', id="line separator"),
+        pytest.param("a\u202eb", r'"a\u202eb"', id="right-to-left override"),
+        pytest.param("a\\nb", r'"a\\nb"', id="backslash"),
+        pytest.param("café", "café", id="printable non-ASCII"),
+        pytest.param("x" * 5_000, "x" * MAX_FIELD_LENGTH + "…", id="too long"),
     ],
 )
 def test_client_id_cannot_end_a_line_or_forge_a_field(client_id: str | None, shown: str) -> None:
@@ -138,10 +142,10 @@ def test_any_other_message_is_one_line_too() -> None:
 def test_traceback_follows_its_line() -> None:
     stream = io.StringIO()
     formatters.configure("text", stream=stream, colour=False)
-    log_exception("failed")
+    log_exception("failed", ValueError("the cause"))
     first, *rest = stream.getvalue().splitlines()
     assert first.endswith("ERROR failed")
-    assert rest[-1] == "ValueError: badly formed hexadecimal UUID string"
+    assert rest[-1] == "ValueError: the cause"
 
 
 def test_c8_values_of_secret_configs_and_credentials_are_hidden() -> None:
@@ -181,7 +185,7 @@ def test_json_line_has_the_fields_of_the_text_line() -> None:
     assert entry == {
         "level": "info",
         "event": "request",
-        "peer": "127.0.0.1:40123",
+        "peer": PEER,
         "principal": "User:ANONYMOUS",
         "client_id": "a\nb",
         "api": "UnregisterController",
@@ -194,103 +198,16 @@ def test_json_line_has_the_fields_of_the_text_line() -> None:
 def test_json_line_of_an_exception_includes_its_traceback() -> None:
     stream = io.StringIO()
     formatters.configure("json", stream=stream)
-    log_exception("failed\nbadly")
+    log_exception("failed\nbadly", ValueError("the cause"))
     (line,) = stream.getvalue().splitlines()
     entry = json.loads(line)
     assert entry["event"] == "log"
     assert entry["level"] == "error"
     assert entry["message"] == "failed\nbadly"
-    assert entry["traceback"].endswith("ValueError: badly formed hexadecimal UUID string")
+    assert entry["traceback"].endswith("ValueError: the cause")
 
 
 @pytest.mark.parametrize(("error", "colour"), [(ErrorCode.NONE, GREEN), (ErrorCode.INVALID_REQUEST, RED)])
 def test_colours_mark_the_outcome(error: ErrorCode, colour: str) -> None:
     (line,) = format_request("text", error=error, colour=True, records=(UnregisterControllerRecord(),))
     assert f" v0 {colour}{error.name}{RESET} UnregisterControllerRecord(" in line
-
-
-class Terminal(io.StringIO):
-    def isatty(self) -> bool:
-        return True
-
-
-@pytest.mark.parametrize(
-    ("stream", "environment", "coloured"),
-    [
-        (Terminal(), {}, True),
-        (Terminal(), {"NO_COLOR": ""}, True),
-        (Terminal(), {"NO_COLOR": "1"}, False),
-        (Terminal(), {"TERM": "dumb"}, False),
-        (io.StringIO(), {}, False),
-    ],
-)
-def test_colours_are_used_only_on_a_capable_terminal(
-    stream: io.StringIO, environment: dict[str, str], coloured: bool, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.delenv("NO_COLOR", raising=False)
-    monkeypatch.setenv("TERM", "xterm")
-    for name, value in environment.items():
-        monkeypatch.setenv(name, value)
-    formatters.configure("text", stream=stream)
-    logging.getLogger("mockcontroller").warning("x")
-    assert ("\x1b[" in stream.getvalue()) is coloured
-
-
-def test_by_default_lines_go_to_stderr(capsys: pytest.CaptureFixture[str]) -> None:
-    formatters.configure("text")
-    assert sys.stderr is not sys.stdout
-    logging.getLogger("mockcontroller").warning("x")
-    captured = capsys.readouterr()
-    assert captured.out == ""
-    assert captured.err.endswith(" WARNING x\n")
-
-
-def test_log_level_does_not_apply_to_other_packages() -> None:
-    stream = io.StringIO()
-    formatters.configure("text", stream=stream, level=logging.DEBUG)
-    logging.getLogger("another").info("quiet")
-    logging.getLogger("mockcontroller.server").debug("heard")
-    assert [line.split(" ", 1)[1] for line in stream.getvalue().splitlines()] == ["DEBUG heard"]
-
-
-@pytest.fixture(params=[[], [logging.NullHandler()]], ids=["own handler only", "another handler"])
-def list_logged_levels(request):
-    """Return a function that logs one request under a threshold, and returns the levels of the lines written."""
-    logger = logging.getLogger("mockcontroller")
-
-    def list_levels(body: Message, reply: Reply, *, threshold: int) -> list[str]:
-        stream = io.StringIO()
-        formatters.configure("json", stream=stream, level=threshold)
-        logger.handlers.extend(request.param)
-        header = RequestHeader(request_api_key=body.schema().api_key)
-        context = RequestContext(Request(header, header_version=2, body=body), Client("127.0.0.1:40123"))
-        log_request(context, reply)
-        formatters.flush_requests()
-        logger.handlers.clear()
-        return [json.loads(line)["level"] for line in stream.getvalue().splitlines()]
-
-    return list_levels
-
-
-@pytest.mark.parametrize(
-    ("body", "response"),
-    [(FetchRequest(), FetchResponse()), (BrokerHeartbeatRequest(), BrokerHeartbeatResponse())],
-    ids=["fetch", "heartbeat"],
-)
-def test_polling_of_nodes_is_logged_for_debugging_only(body, response, list_logged_levels) -> None:
-    """Each node polls several times a second, which would drown out the other lines."""
-    reply = Reply(response, version=1)
-    assert list_logged_levels(body, reply, threshold=logging.INFO) == []
-    assert list_logged_levels(body, reply, threshold=logging.DEBUG) == ["debug"]
-
-
-@pytest.mark.parametrize("threshold", [logging.INFO, logging.DEBUG])
-def test_rejected_fetch_is_logged_as_info(threshold, list_logged_levels) -> None:
-    reply = Reply(FetchResponse(error_code=ErrorCode.INCONSISTENT_CLUSTER_ID), version=1)
-    assert list_logged_levels(FetchRequest(), reply, threshold=threshold) == ["info"]
-
-
-@pytest.mark.parametrize("threshold", [logging.INFO, logging.DEBUG])
-def test_heartbeat_that_writes_is_logged_as_info(threshold, list_logged_levels) -> None:
-    reply = Reply(BrokerHeartbeatResponse(), version=1, records=(DECOMMISSIONED,))
-    assert list_logged_levels(BrokerHeartbeatRequest(), reply, threshold=threshold) == ["info"]

@@ -35,11 +35,19 @@ def unread_stream(request: pytest.FixtureRequest) -> Iterator[tuple[int, TextIO]
             os.close(reader)
 
 
-@pytest.fixture(params=[True, False], ids=["at once", "by the thread alone"])
+@pytest.fixture(params=["non-blocking writes", "background thread only"])
 def _each_write_mode(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """Run with and without non-blocking writes, which not every system supports."""
-    if not request.param:
-        monkeypatch.setattr(stdio, "_build_nonblocking_writer", lambda _: lambda _: 0)
+
+    def write_nothing(_data: bytes) -> int:
+        return 0
+
+    if request.param == "background thread only":
+        monkeypatch.setattr(stdio, "_build_nonblocking_writer", lambda _descriptor: write_nothing)
+
+
+def format_dropped_notice(line_count: int) -> str:
+    return f"{line_count} are missing\n"
 
 
 def read_until(reader: int, end: str) -> list[str]:
@@ -65,7 +73,7 @@ def test_writes_do_not_block_and_no_line_is_lost(unread_stream: tuple[int, TextI
 
 def test_excess_lines_are_dropped_and_counted(unread_stream: tuple[int, TextIO]) -> None:
     reader, stream = unread_stream
-    output = Output(stream, "{} are missing\n".format, most_waiting=10_000)
+    output = Output(stream, left_out=format_dropped_notice, most_waiting=10_000)
     for _ in range(LINE_COUNT):
         output.write(LINE)
     *lines, last = read_until(reader, " are missing")
@@ -80,9 +88,10 @@ def test_excess_lines_are_dropped_and_counted(unread_stream: tuple[int, TextIO])
 def test_finish_does_not_wait_for_a_stalled_reader(
     unread_stream: tuple[int, TextIO], monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    """Nothing reads the stream, so this test hangs if `finish` waits for the backlog to drain."""
     monkeypatch.setattr(stdio, "_STALL_TIMEOUT_S", 0.01)
     _, stream = unread_stream
-    output = Output(stream, str)
+    output = Output(stream, left_out=format_dropped_notice)
     for _ in range(LINE_COUNT):
         output.write(LINE)
     output.finish()
@@ -91,7 +100,7 @@ def test_finish_does_not_wait_for_a_stalled_reader(
 def test_finish_returns_when_the_reader_closes() -> None:
     reader, writer = os.pipe()
     with os.fdopen(writer, "w", encoding="utf-8") as stream:
-        output = Output(stream, str)
+        output = Output(stream, left_out=format_dropped_notice)
         for _ in range(LINE_COUNT):
             output.write(LINE)
         os.close(reader)

@@ -19,7 +19,12 @@ from tests.unit.handlers.partitions import Cluster
 from tests.unit.handlers.topic_requests import build_topic, create_topics
 
 TOPIC_NAMES = ["a.b", "a_b", *"cdefghijkl"]
-RESOURCES = [DescribeConfigsResource(resource_type=TOPIC, resource_name=name) for name in ("t", *TOPIC_NAMES)]
+"""The topics that are created and deleted. The first two collide, since Kafka treats "." and "_" alike."""
+REPLICATED_TOPIC = "t"
+"""The topic that `Cluster.create` creates, and whose partitions `take_step` changes."""
+RESOURCES = [
+    DescribeConfigsResource(resource_type=TOPIC, resource_name=name) for name in (REPLICATED_TOPIC, *TOPIC_NAMES)
+]
 READS = [
     (messages.MetadataRequest(topics=None, include_topic_authorized_operations=True), 12),
     (messages.MetadataRequest(topics=None), 12),
@@ -31,7 +36,13 @@ READS = [
 """Requests whose responses use cached results, each with its version."""
 
 # A change that is listed several times is that much more likely.
-CHANGES = ["create topic"] * 2 + ["delete topic", "create ACL", "delete ACLs", "set config"] + ["history step"] * 4
+CHANGES = (
+    ["create topic"] * 2
+    + ["delete topic", "create ACL", "delete ACLs", "set config"]
+    + ["change a broker or partition"] * 4
+)
+CHANGE_COUNT = 80
+CLONE_PROBABILITY = 0.2
 
 
 async def send_reads(peer, principal):
@@ -60,9 +71,11 @@ async def make_random_change(cluster, rng, running_ids):
         case "delete ACLs":
             await acl_requests.delete_acls(peer, acl_requests.build_delete_filter(resource_name_filter=name))
         case "set config":
-            resource_type, owner, config = rng.choice([(TOPIC, name, "retention.ms"), (BROKER, "", "log.retention.ms")])
-            await alter_configs(peer, resource_type, owner, (config, str(rng.randrange(1000)), SET))
-        case "history step":
+            resource_type, resource_name, config = rng.choice(
+                [(TOPIC, name, "retention.ms"), (BROKER, "", "log.retention.ms")]
+            )
+            await alter_configs(peer, resource_type, resource_name, (config, str(rng.randrange(1000)), SET))
+        case "change a broker or partition":
             await take_step(cluster, rng, running_ids)
 
 
@@ -80,7 +93,8 @@ async def start_cluster_with_topics(peer):
     cluster = Cluster(peer)
     for broker_id in BROKERS:
         await cluster.start(broker_id, log_dirs=list_directories(broker_id))
-    await cluster.create([1, 2, 3], [2, 3, 4], [4, 1, 2])
+    replicas_by_partition = [[1, 2, 3], [2, 3, 4], [4, 1, 2]]
+    await cluster.create(*replicas_by_partition)
     await create_topics(peer, *map(build_topic, TOPIC_NAMES))
     return cluster
 
@@ -94,15 +108,16 @@ def check_clone_is_unaffected_by_later_changes(peer, clone):
 
 @pytest.mark.parametrize("options", [{}, acl_requests.STANDARD_AUTHORIZER], ids=["no authorizer", "authorizer"])
 async def test_cached_responses_and_clones_equal_those_of_a_fresh_replay(options, autojump_clock):
+    """A clone shares data with its original, so clones are taken while the caches are in use."""
     rng = random.Random(SEED)
     clones = []
     async with running_controller({**CLUSTER_OPTIONS, **options}) as peer:
         cluster = await start_cluster_with_topics(peer)
         running_ids = set(BROKERS)
 
-        for _ in range(80):
+        for _ in range(CHANGE_COUNT):
             await make_random_change(cluster, rng, running_ids)
-            if rng.random() < 0.2:
+            if rng.random() < CLONE_PROBABILITY:
                 clones.append(peer.controller.state.committed.clone())
             principal = rng.choice(["User:a", "User:ANONYMOUS"])
             assert await send_reads(peer, principal) == await send_uncached_reads(peer, principal)

@@ -11,6 +11,7 @@ import trio
 import trio.testing
 
 from kafkaproto.client import Address
+from kafkaproto.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,
@@ -29,14 +30,18 @@ from kafkaproto.protocol.frames import Request
 from kafkaproto.sets import SchemaSet
 from mockcontroller.mock_broker.lifecycle import MockBroker, ReadyInfo
 from mockcontroller.mock_broker.settings import BrokerSettings
+from mockcontroller.state.raft import NO_LEADER
 from tests.unit.client.scripted import read_frame
-from tests.unit.controller.harness import CONTROLLER_ENDPOINTS
 
 SCHEMA_SET = SchemaSet.bundled("static-configs")
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
-EPOCH = 537
+BROKER_EPOCH = 537
+"""The arbitrary epoch that every successful registration gets."""
+NO_BROKER_EPOCH = -1
+BROKER_ID = 1
 FIRST = Address("one.example", 9093)
 SECOND = Address("other.example", 9093)
+CONTROLLER_IDS = {FIRST: 3000, SECOND: 3001}
 METADATA_VERSION_4_4 = 33
 
 
@@ -64,6 +69,7 @@ class Cluster:
     metadata_version: int | None = METADATA_VERSION_4_4
     """The finalized level in ApiVersions, or ``None`` to omit it."""
     describe_code: int = ErrorCode.NONE
+    """The error code of DescribeCluster."""
     registration_codes: list[int] = field(default_factory=list)
     """The error codes of the next registrations. Later ones succeed."""
     heartbeat_codes: list[int] = field(default_factory=list)
@@ -77,6 +83,7 @@ class Cluster:
     received: list[ReceivedRequest] = field(default_factory=list)
     streams: list[trio.abc.Stream] = field(default_factory=list)
     nursery: trio.Nursery | None = None
+    """Runs the tasks that serve connections. `attach_broker` sets it."""
 
     async def connect(self, address: Address) -> trio.abc.Stream:
         """Open a stream to one of the controllers."""
@@ -131,8 +138,10 @@ class Cluster:
                 if address != self.active:
                     return BrokerRegistrationResponse(error_code=ErrorCode.NOT_CONTROLLER)
                 if self.registration_codes:
-                    return BrokerRegistrationResponse(error_code=self.registration_codes.pop(0), broker_epoch=-1)
-                return BrokerRegistrationResponse(broker_epoch=EPOCH)
+                    return BrokerRegistrationResponse(
+                        error_code=self.registration_codes.pop(0), broker_epoch=NO_BROKER_EPOCH
+                    )
+                return BrokerRegistrationResponse(broker_epoch=BROKER_EPOCH)
             case BrokerHeartbeatRequest():
                 return self._handle_heartbeat(address, request.body)
             case _:
@@ -153,15 +162,15 @@ class Cluster:
         return ApiVersionsResponse(api_keys=apis, finalized_features_epoch=0, finalized_features=features)
 
     def _describe_cluster(self) -> DescribeClusterResponse:
-        if self.describe_code:
+        if self.describe_code != ErrorCode.NONE:
             return DescribeClusterResponse(error_code=self.describe_code)
-        ids = {FIRST: 3000, SECOND: 3001}
         return DescribeClusterResponse(
             endpoint_type=CONTROLLER_ENDPOINTS,
             cluster_id=CLUSTER_ID,
-            controller_id=ids[self.active] if self.active else -1,
+            controller_id=CONTROLLER_IDS[self.active] if self.active else NO_LEADER,
             brokers=[
-                DescribeClusterBroker(broker_id=ids[address], host=address.host, port=address.port) for address in ids
+                DescribeClusterBroker(broker_id=CONTROLLER_IDS[address], host=address.host, port=address.port)
+                for address in CONTROLLER_IDS
             ],
         )
 
@@ -184,12 +193,12 @@ class Cluster:
 
 
 def build_settings(**changes: object) -> BrokerSettings:
-    """Build the settings of broker 1 with both controllers. ``changes`` override its fields."""
-    defaults = BrokerSettings.of(bootstrap_controller=f"{FIRST},{SECOND}", broker_id=1)
+    """Build the settings of a broker that knows both controllers. ``changes`` override its fields."""
+    defaults = BrokerSettings.of(bootstrap_controller=f"{FIRST},{SECOND}", broker_id=BROKER_ID)
     return replace(defaults, **changes)  # type: ignore[arg-type]
 
 
-def build_broker(
+def attach_broker(
     cluster: Cluster, nursery: trio.Nursery, on_ready: Callable[[ReadyInfo], None] = lambda _: None, **changes: object
 ) -> MockBroker:
     """Let ``cluster`` serve in ``nursery``, and build a broker that connects to it, without running the broker."""

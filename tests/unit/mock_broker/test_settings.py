@@ -1,11 +1,13 @@
-"""Tests building a mock broker's settings from options and server.properties."""
+"""Tests building a mock broker's settings from options and server.properties.
+
+This covers C7, C8 and S3 in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
 import re
 import uuid
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -17,19 +19,29 @@ from mockcontroller.mock_broker.settings import BrokerSettings
 
 from .controllers import CLUSTER_ID
 
-BOOTSTRAP: dict[str, Any] = {"bootstrap_controller": "127.0.0.1:9093"}
+BOOTSTRAP = {"bootstrap_controller": "127.0.0.1:9093"}
 CANARY = "canary-5f2e"
+"""A config value that may be secret, so that no error may quote it."""
+METADATA_VERSIONS_OF_4_0 = (7, 25)
+METADATA_VERSIONS_OF_4_4 = (7, 33)
 DIRECTORY_A = uuid.UUID(int=4711)
 DIRECTORY_B = uuid.UUID(int=4712)
 
 
-def load_settings(tmp_path: Path, text: str, **options: Any) -> BrokerSettings:
+def write_and_load(tmp_path: Path, text: str, **options: object) -> BrokerSettings:
+    """Write ``text`` to server.properties, and build the settings from that file and the options."""
     path = tmp_path / "server.properties"
     path.write_text(text, encoding="iso-8859-1")
     return BrokerSettings.of(config=path, **options)
 
 
+def format_directory(directory: Path, meta: MetaProperties) -> None:
+    directory.mkdir()
+    write_meta_properties(directory / "meta.properties", meta)
+
+
 def test_minimal_options_give_the_defaults() -> None:
+    """The timeouts are Kafka's defaults. ``max_version`` is that of BrokerRegistration, whose v6 has static configs."""
     settings = BrokerSettings.of(**BOOTSTRAP, broker_id=1)
     assert settings.broker_id == 1
     assert settings.controllers == (Address("127.0.0.1", 9093),)
@@ -42,11 +54,11 @@ def test_minimal_options_give_the_defaults() -> None:
     assert settings.session_timeout_ms == 9000
     assert settings.registration_timeout_ms == 60000
     assert ("node.id", "1") in settings.static_configs
-    assert settings.features["metadata.version"] == (7, 33)
+    assert settings.features["metadata.version"] == METADATA_VERSIONS_OF_4_4
 
 
 def test_settings_are_read_from_server_properties(tmp_path: Path) -> None:
-    settings = load_settings(
+    settings = write_and_load(
         tmp_path,
         "process.roles=broker\n"
         "node.id=7\n"
@@ -72,20 +84,20 @@ def test_settings_are_read_from_server_properties(tmp_path: Path) -> None:
     "entry", ["controller.quorum.bootstrap.servers=c1:9093,c2:9093", "controller.quorum.voters=3000@c1:9093"]
 )
 def test_remote_controllers_of_a_file_are_not_used(tmp_path: Path, entry: str) -> None:
-    """S3: with a real broker's server.properties, the mock would otherwise register in the real cluster."""
+    """With a real broker's server.properties, the mock would otherwise register in the real cluster."""
     with pytest.raises(ValueError, match=r"is required: controller c1:9093 is not on loopback"):
-        load_settings(tmp_path, f"node.id=7\n{entry}\n")
+        write_and_load(tmp_path, f"node.id=7\n{entry}\n")
 
 
 def test_listeners_are_advertised_if_advertised_listeners_is_unset(tmp_path: Path) -> None:
-    settings = load_settings(
+    settings = write_and_load(
         tmp_path, "node.id=1\ncontroller.listener.names=C\nlisteners=C://:1,SSL://:9092\n", **BOOTSTRAP
     )
     assert settings.listeners == (Endpoint("SSL", "localhost", 9092, SecurityProtocol.SSL),)
 
 
 def test_options_override_the_file(tmp_path: Path) -> None:
-    settings = load_settings(
+    settings = write_and_load(
         tmp_path,
         "node.id=7\nlisteners=PLAINTEXT://h:1\nbroker.rack=a\nlog.segment.bytes=5\n",
         **BOOTSTRAP,
@@ -96,7 +108,7 @@ def test_options_override_the_file(tmp_path: Path) -> None:
     )
     assert settings.broker_id == 8
     assert settings.rack == "b"
-    assert settings.features["metadata.version"] == (7, 25)
+    assert settings.features["metadata.version"] == METADATA_VERSIONS_OF_4_0
     assert [(listener.name, listener.host, listener.port) for listener in settings.listeners] == [
         ("PLAINTEXT", "x", 2),
         ("SSL", "y", 3),
@@ -109,29 +121,27 @@ def test_options_override_the_file(tmp_path: Path) -> None:
 
 
 def test_static_configs_are_not_collected_below_version_6() -> None:
+    """Collecting them would reject the invalid value."""
     settings = BrokerSettings.of(**BOOTSTRAP, broker_id=1, max_version=5, override=["log.segment.bytes=x"])
     assert settings.static_configs == ()
-
-
-def format_directory(directory: Path, meta: MetaProperties) -> None:
-    directory.mkdir()
-    write_meta_properties(directory / "meta.properties", meta)
 
 
 def test_formatted_directories_supply_their_ids(tmp_path: Path) -> None:
     format_directory(tmp_path / "a", MetaProperties(CLUSTER_ID, node_id=1, directory_id=DIRECTORY_A))
     format_directory(tmp_path / "b", MetaProperties(CLUSTER_ID, node_id=1, directory_id=DIRECTORY_B))
-    settings = load_settings(tmp_path, f"node.id=1\nlog.dirs={tmp_path}/a, {tmp_path}/b,{tmp_path}/c\n", **BOOTSTRAP)
+    settings = write_and_load(tmp_path, f"node.id=1\nlog.dirs={tmp_path}/a, {tmp_path}/b,{tmp_path}/c\n", **BOOTSTRAP)
     assert settings.cluster_id == CLUSTER_ID
-    assert settings.log_dirs[:2] == (DIRECTORY_A, DIRECTORY_B)
-    assert len(settings.log_dirs) == 3
+    id_of_a, id_of_b, _id_of_unformatted_c = settings.log_dirs
+    assert (id_of_a, id_of_b) == (DIRECTORY_A, DIRECTORY_B)
 
 
 @pytest.mark.parametrize(
     ("node_id", "cluster_id", "text"),
     [
-        (2, CLUSTER_ID, "node.id is 2, and not 1"),
-        (1, "another", f"cluster.id is another, and {CLUSTER_ID} in another of log.dirs"),
+        pytest.param(2, CLUSTER_ID, "node.id is 2, and not 1", id="another node"),
+        pytest.param(
+            1, "another", f"cluster.id is another, and {CLUSTER_ID} in another of log.dirs", id="another cluster"
+        ),
     ],
 )
 def test_directory_of_another_node_or_cluster_is_rejected(
@@ -140,23 +150,33 @@ def test_directory_of_another_node_or_cluster_is_rejected(
     format_directory(tmp_path / "a", MetaProperties(CLUSTER_ID, node_id=1, directory_id=DIRECTORY_A))
     format_directory(tmp_path / "b", MetaProperties(cluster_id, node_id=node_id, directory_id=DIRECTORY_B))
     with pytest.raises(ValueError, match=f"^{tmp_path}/b/meta.properties: {text}$"):
-        load_settings(tmp_path, f"node.id=1\nlog.dirs={tmp_path}/a,{tmp_path}/b\n", **BOOTSTRAP)
+        write_and_load(tmp_path, f"node.id=1\nlog.dirs={tmp_path}/a,{tmp_path}/b\n", **BOOTSTRAP)
 
 
 @pytest.mark.parametrize(
-    ("text", "indexes"),
-    [("", []), ("/n/b", [1]), ("/n/c, /n/a", [2, 0]), ("/n/a,/n/a", [0]), ("*", [0, 1, 2]), ("*,*", [0, 1, 2])],
+    ("text", "names"),
+    [
+        pytest.param("", [], id="none"),
+        pytest.param("/n/b", ["b"], id="one"),
+        pytest.param("/n/c, /n/a", ["c", "a"], id="order is kept"),
+        pytest.param("/n/a,/n/a", ["a"], id="duplicate"),
+        pytest.param("*", ["a", "b", "c"], id="wildcard"),
+        pytest.param("*,*", ["a", "b", "c"], id="duplicate wildcard"),
+    ],
 )
-def test_cordoned_directories_are_resolved_as_in_kafka_4_4(tmp_path: Path, text: str, indexes: list[int]) -> None:
-    settings = load_settings(tmp_path, f"node.id=1\nlog.dirs=/n/a,/n/b, /n/c\ncordoned.log.dirs={text}\n", **BOOTSTRAP)
-    assert settings.cordoned_log_dirs == tuple(settings.log_dirs[index] for index in indexes)
+def test_cordoned_directories_are_resolved_as_in_kafka_4_4(tmp_path: Path, text: str, names: list[str]) -> None:
+    settings = write_and_load(tmp_path, f"node.id=1\nlog.dirs=/n/a,/n/b, /n/c\ncordoned.log.dirs={text}\n", **BOOTSTRAP)
+    ids_by_name = dict(zip(["a", "b", "c"], settings.log_dirs, strict=True))
+    assert settings.cordoned_log_dirs == tuple(ids_by_name[name] for name in names)
 
 
-@pytest.mark.parametrize("text", ["/n/z", "/n/a/", "*,/n/a", CANARY])
+@pytest.mark.parametrize(
+    "text", ["/n/z", "/n/a/", "*,/n/a", CANARY], ids=["unknown", "trailing slash", "wildcard in a list", "secret"]
+)
 def test_cordoned_directories_must_be_log_directories(tmp_path: Path, text: str) -> None:
-    """They are compared as text, as in a real 4.4.0 broker. The error does not quote the value (C8)."""
+    """They are compared as text, as in a real 4.4.0 broker. The error does not quote the value."""
     with pytest.raises(ValueError, match=r"cordoned\.log\.dirs: expected entries of log\.dirs") as raised:
-        load_settings(tmp_path, f"node.id=1\nlog.dirs=/n/a\ncordoned.log.dirs={text}\n", **BOOTSTRAP)
+        write_and_load(tmp_path, f"node.id=1\nlog.dirs=/n/a\ncordoned.log.dirs={text}\n", **BOOTSTRAP)
     assert CANARY not in str(raised.value)
 
 
@@ -194,16 +214,17 @@ def test_every_start_is_another_incarnation() -> None:
         ),
     ],
 )
-def test_c8_invalid_options_are_reported_without_config_values(options: dict[str, Any], text: str) -> None:
+def test_c8_invalid_options_are_reported_without_config_values(options: dict[str, object], text: str) -> None:
     with pytest.raises(ValueError, match=f"^{re.escape(text)}") as raised:
         BrokerSettings.of(**options)
     assert CANARY not in str(raised.value)
 
 
-def test_broken_file_is_not_quoted(tmp_path: Path) -> None:
+def test_invalid_unicode_escape_is_reported_without_quoting_it(tmp_path: Path) -> None:
+    invalid_digits = "ca.r"
     with pytest.raises(ValueError, match=r"server\.properties: has a \\u without") as raised:
-        load_settings(tmp_path, f"ssl.key.password={CANARY}\\uca.ry\n", **BOOTSTRAP)
-    assert "ca.r" not in str(raised.value)
+        write_and_load(tmp_path, f"ssl.key.password={CANARY}\\u{invalid_digits}y\n", **BOOTSTRAP)
+    assert invalid_digits not in str(raised.value)
     assert raised.value.__context__ is None
 
 
@@ -216,8 +237,8 @@ def test_c7_configs_from_a_definitions_file_are_reported(tmp_path: Path) -> None
         '[[config]]\nname = "acme.key"\ntype = "PASSWORD"\ndefault = ""\n'
     )
     text = f"node.id=1\nacme.zones=north, south\nacme.key={CANARY}\n"
-    plain = load_settings(tmp_path, text, **BOOTSTRAP).static_configs
-    reported = load_settings(tmp_path, text, **BOOTSTRAP, config_constraints=definitions_file).static_configs
+    plain = write_and_load(tmp_path, text, **BOOTSTRAP).static_configs
+    reported = write_and_load(tmp_path, text, **BOOTSTRAP, config_constraints=definitions_file).static_configs
     assert set(reported) - set(plain) == {("acme.tier", "gold"), ("acme.zones", "north,south"), ("acme.key", None)}
     assert set(plain) <= set(reported)
 
@@ -229,4 +250,6 @@ def test_c7_configs_from_a_definitions_file_are_reported(tmp_path: Path) -> None
 )
 def test_unreadable_definitions_file_is_rejected(tmp_path: Path, name: str, message: str) -> None:
     with pytest.raises(ValueError, match=f"--config-constraints: .*{message}"):
-        load_settings(tmp_path, "node.id=1\nacme.zones=north, south\n", **BOOTSTRAP, config_constraints=tmp_path / name)
+        write_and_load(
+            tmp_path, "node.id=1\nacme.zones=north, south\n", **BOOTSTRAP, config_constraints=tmp_path / name
+        )

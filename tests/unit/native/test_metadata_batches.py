@@ -1,4 +1,8 @@
-"""Whole batches of metadata records become the same messages in one call as record by record."""
+"""Tests that decoding a whole metadata batch in C gives the same messages as decoding it record by record.
+
+A program is the C decoder of one record type and version. ``batch.metadata`` declines a batch that its programs cannot
+decode by returning ``None``.
+"""
 
 from __future__ import annotations
 
@@ -28,14 +32,19 @@ class VersionedMessage(NamedTuple):
     version: int
 
 
-MESSAGES: list[tuple[Message, int]] = [
-    (NoOpRecord(), 0),
-    (PartitionChangeRecord(topic_id=uuid.UUID(int=7), isr=[1, 2], leader=1, last_known_elr=[3]), 2),
-    (ConfigRecord(resource_type=ConfigResourceType.TOPIC, resource_name="t", name="n", value="v"), 0),
+MESSAGES = [
+    VersionedMessage(NoOpRecord(), version=0),
+    VersionedMessage(
+        PartitionChangeRecord(topic_id=uuid.UUID(int=7), isr=[1, 2], leader=1, last_known_elr=[3]), version=2
+    ),
+    VersionedMessage(
+        ConfigRecord(resource_type=ConfigResourceType.TOPIC, resource_name="t", name="n", value="v"), version=0
+    ),
 ]
 
 
-def build_programs(*messages: tuple[Message, int]) -> Programs:
+def build_programs(*messages: VersionedMessage) -> Programs:
+    """Return the programs of these messages, keyed by the prefix that identifies their records."""
     codec = SchemaSet.bundled()
     programs = {}
     for message, version in messages:
@@ -44,14 +53,6 @@ def build_programs(*messages: tuple[Message, int]) -> Programs:
         prefix = encode_metadata_record(codec, message, version)[:3]  # frame version, type, version
         programs[prefix] = program, version
     return programs
-
-
-def test_batch_is_decoded_only_if_every_record_type_has_a_program() -> None:
-    batch = decode_batch(metadata_batch(MESSAGES, base_offset=5, leader_epoch=1, timestamp=9))
-    decoded = batch.metadata(build_programs(*MESSAGES), VersionedMessage)
-    assert decoded == tuple(MESSAGES)
-    assert {type(entry) for entry in decoded} == {VersionedMessage}
-    assert batch.metadata(build_programs(*MESSAGES[:2]), VersionedMessage) is None
 
 
 def decode_record_by_record(batch):
@@ -64,12 +65,28 @@ def decode_record_by_record(batch):
 
 def iter_corrupt_batches(rng: random.Random):
     """Yield batches in which one byte after the header has a random value, 20 for each position."""
-    intact = metadata_batch(MESSAGES, base_offset=5, leader_epoch=1, timestamp=9)
+    intact = encode_sample_batch()
     for offset in range(HEADER.size, len(intact)):
         for _ in range(20):
             data = bytearray(intact)
             data[offset] = rng.randrange(256)
             yield decode_batch(bytes(data), verify=False)
+
+
+def encode_sample_batch() -> bytes:
+    return metadata_batch(MESSAGES, base_offset=5, leader_epoch=1, timestamp=9)
+
+
+def test_batch_is_decoded_if_every_record_type_has_a_program() -> None:
+    batch = decode_batch(encode_sample_batch())
+    decoded = batch.metadata(build_programs(*MESSAGES), VersionedMessage)
+    assert decoded == tuple(MESSAGES)
+    assert {type(entry) for entry in decoded} == {VersionedMessage}
+
+
+def test_batch_is_declined_if_a_record_type_has_no_program() -> None:
+    batch = decode_batch(encode_sample_batch())
+    assert batch.metadata(build_programs(*MESSAGES[:-1]), VersionedMessage) is None
 
 
 def test_corrupt_batch_is_declined_or_decoded_as_record_by_record() -> None:
