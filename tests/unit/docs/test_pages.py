@@ -16,7 +16,8 @@ from tests.golden.captures import load_capture
 from .console import ROOT, Session
 from .pages import Reader
 
-PAGES = {
+# For each page, the commands that it must show. The comments are ids from docs/requirements.md.
+REQUIRED_COMMANDS = {
     "README.md": ("make serve", "kafka-cluster", "kafka-upgrade plan", "mock-controller every-fault"),
     # L1
     "docs/brokers.md": ("mock-controller --broker-listen", "kafka-cluster", "kafka-configs"),
@@ -49,23 +50,23 @@ PAGES = {
     "docs/testing.md": (),
     "docs/tools.md": ("kafka-cluster", "kafka-features", "kafka-metadata-quorum", "mock-broker", "kafkaproto decode"),
 }
-"""For each page, the commands that it must show. The comments are ids from docs/requirements.md."""
 
 
 @pytest.fixture
-def metadata(tmp_path: Path) -> None:
+def metadata_directory(tmp_path: Path) -> None:
     """The directory of a cluster that a reader may have, which pages call /var/lib/kafka/metadata."""
     with running(data_dir=tmp_path / "metadata", metadata_version="3.9", register="9990=4.0"):
         pass
 
 
-@pytest.mark.usefixtures("metadata")
-@pytest.mark.parametrize("name", PAGES)
+@pytest.mark.usefixtures("metadata_directory")
+@pytest.mark.parametrize("name", REQUIRED_COMMANDS)
 def test_examples_print_what_the_page_shows(name: str, tmp_path: Path) -> None:
     page = (ROOT / name).read_text("utf-8").replace("/var/lib/kafka/", "")
     # This project's tool prints the same and needs no Java. tests/interop/test_readme.py runs Kafka's own.
     page = page.replace("$ real-kafka 4.4.0 kafka-cluster ", "$ kafka-cluster ")
-    assert [command for command in PAGES[name] if not re.search(rf"^\$ {command}\b", page, re.MULTILINE)] == []
+    for command in REQUIRED_COMMANDS[name]:
+        assert re.search(rf"^\$ {command}\b", page, re.MULTILINE), f"the page does not show {command}"
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read(page)
 
@@ -75,7 +76,7 @@ def test_traffic_examples_print_what_the_page_shows(tmp_path: Path) -> None:
     for name in ("broker-start.pcap", "nat-vxlan-proxy.pcap"):
         (tmp_path / name).write_bytes(load_capture(name))
     page, _, _ = (ROOT / "docs" / "traffic.md").read_text("utf-8").partition("## In Wireshark")
-    assert page.count("$ kafkaproto explain ") == 5
+    assert page.count("$ kafkaproto explain ") == 5, "the page has five examples before the section on Wireshark"
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read(page)
 
@@ -83,11 +84,14 @@ def test_traffic_examples_print_what_the_page_shows(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "page",
     [
-        "```console\n$ kafkaproto encode UnregisterControllerRequest 0 '{\"controllerId\": 1}'\n0000000200\n```",
-        "```pycon\n>>> 1 + 1\n3\n```",
-        "```python\nassert 1 + 1 == 3\n```",
-        "```python\ndef test_sum():\n    assert 1 + 1 == 3\n```",
-        "```sh\nfalse\ntrue\n```",
+        pytest.param(
+            "```console\n$ kafkaproto encode UnregisterControllerRequest 0 '{\"controllerId\": 1}'\n0000000200\n```",
+            id="command with other output",
+        ),
+        pytest.param("```pycon\n>>> 1 + 1\n3\n```", id="expression with another value"),
+        pytest.param("```python\nassert 1 + 1 == 3\n```", id="failing program"),
+        pytest.param("```python\ndef test_sum():\n    assert 1 + 1 == 3\n```", id="failing test"),
+        pytest.param("```sh\nfalse\ntrue\n```", id="script that fails before its last line"),
     ],
 )
 def test_incorrect_example_fails_in_each_kind_of_block(page: str, tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""L1: embedded mocks serve clients as brokers, at the address of ``broker_listen``."""
+"""Embedded mocks serve clients as brokers, at the address of ``broker_listen`` (L1 in docs/requirements.md)."""
 
 from __future__ import annotations
 
@@ -35,7 +35,10 @@ from tests.unit.storage.broker_sample import BROKER
 from tests.unit.storage.client import Client
 from tests.unit.storage.samples import write_cluster_directory
 
+DEFAULT_NODE_ID = 3000
 NODES = "3000=4.4,3001=4.4,3002=4.4"
+STALE_CONTROLLER_ID = 9990
+"""A controller that is registered but does not run."""
 
 
 def create_topic(server: str, name: str) -> None:
@@ -58,34 +61,39 @@ def list_brokers(server: str) -> dict[int, str]:
     return {broker.node_id: f"{broker.host}:{broker.port}" for broker in response.brokers}
 
 
-def test_single_node_is_listed_as_a_broker_at_its_broker_address() -> None:
+def test_metadata_lists_a_single_node_at_its_broker_address() -> None:
     with running(broker_listen=ANY_PORT) as mock:
-        assert list_brokers(mock.bootstrap_server) == {3000: mock.bootstrap_server}
+        assert list_brokers(mock.bootstrap_server) == {DEFAULT_NODE_ID: mock.bootstrap_server}
         assert mock.bootstrap_server != mock.bootstrap
+
+
+def test_describe_cluster_lists_a_single_node_at_its_broker_address() -> None:
+    with running(broker_listen=ANY_PORT) as mock:
         with Client(parse_port(mock.bootstrap_server)) as client:
             description = client.send(DescribeClusterRequest(), version=2)
         assert isinstance(description, DescribeClusterResponse)
         (broker,) = description.brokers
-        assert broker.broker_id == 3000
+        assert broker.broker_id == DEFAULT_NODE_ID
         assert f"{broker.host}:{broker.port}" == mock.bootstrap_server
 
 
 def test_broker_advertises_and_forwards_decommissioning() -> None:
-    with running(broker_listen=ANY_PORT, register=["9990=4.0"]) as mock:
+    with running(broker_listen=ANY_PORT, register=[f"{STALE_CONTROLLER_ID}=4.0"]) as mock:
         with Client(parse_port(mock.bootstrap_server)) as client:
             versions = client.send(ApiVersionsRequest(client_software_name="t", client_software_version="1"), version=4)
             assert isinstance(versions, ApiVersionsResponse)
             assert ApiKey.UNREGISTER_CONTROLLER in {api.api_key for api in versions.api_keys}
-            response = client.send(DecommissionControllerRequest(controller_id=9990), version=0)
+            response = client.send(DecommissionControllerRequest(controller_id=STALE_CONTROLLER_ID), version=0)
             assert isinstance(response, DecommissionControllerResponse)
             assert response.error_code == ErrorCode.NONE
-        assert 9990 not in mock.registrations
+        assert STALE_CONTROLLER_ID not in mock.registrations
 
 
 def test_metadata_has_the_advertised_address() -> None:
+    """The advertised port 0 stands for the port of the listener."""
     with running(broker_listen=ANY_PORT, broker_advertise="mock.example:0") as mock:
         port = parse_port(mock.bootstrap_server)
-        assert list_brokers(mock.bootstrap_server) == {3000: f"mock.example:{port}"}
+        assert list_brokers(mock.bootstrap_server) == {DEFAULT_NODE_ID: f"mock.example:{port}"}
 
 
 def test_each_node_is_a_broker_until_its_session_expires() -> None:
@@ -123,8 +131,11 @@ def test_bootstrap_server_requires_a_broker_listener() -> None:
 
 
 def test_broker_advertise_requires_a_broker_listener() -> None:
-    with pytest.raises(OptionError, match="broker_advertise requires broker_listen"):
-        running(broker_advertise=ANY_PORT).__enter__()
+    with (
+        pytest.raises(OptionError, match="broker_advertise requires broker_listen"),
+        running(broker_advertise=ANY_PORT),
+    ):
+        pytest.fail("the mock started")
 
 
 def test_broker_unregisters_when_the_mock_stops(tmp_path: Path) -> None:
@@ -137,7 +148,7 @@ def test_broker_unregisters_when_the_mock_stops(tmp_path: Path) -> None:
 
 def test_no_client_is_sent_to_a_broker_that_was_copied(tmp_path: Path) -> None:
     """Such a client would write to the real cluster."""
-    root = write_cluster_directory(tmp_path, extra_records=[BROKER])
+    root = write_cluster_directory(tmp_path, node_id=1, extra_records=[BROKER])
     with running(from_=root, broker_listen=ANY_PORT) as mock:
         assert list_brokers(mock.bootstrap_server) == {1: mock.bootstrap_server}
 

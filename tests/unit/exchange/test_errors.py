@@ -12,14 +12,12 @@ from kafkaproto.messages import (
     AlterConfigsRequest,
     AlterUserScramCredentialsRequest,
     AlterUserScramCredentialsResponse,
-    ApiVersionsResponse,
     CreatePartitionsRequest,
     CreateTopicsRequest,
     DeleteTopicsRequest,
     DescribeConfigsRequest,
     ElectLeadersRequest,
     RequestHeader,
-    UpdateFeaturesResponse,
 )
 from kafkaproto.messages.alter_client_quotas_request import AlterClientQuotasRequest, EntityData, EntryData
 from kafkaproto.messages.alter_configs_request import AlterConfigsResource
@@ -40,8 +38,11 @@ from mockcontroller.exchange.errors import error_response, summarize_errors
 from mockcontroller.options.api_versions import list_api_versions
 
 SCHEMA_SET = SchemaSet.bundled()
+ERROR_MESSAGE = "text"
+SCRAM_SHA_256 = 1
+SCRAM_SHA_512 = 2
 
-_SAMPLES: dict[object, object] = {Primitive.STRING: "a", Primitive.INT32: 5}
+_ARRAY_ELEMENTS_BY_TYPE: dict[object, object] = {Primitive.STRING: "a", Primitive.INT32: 5}
 
 
 def _build_request(body: Message, version: int) -> Request:
@@ -61,7 +62,7 @@ def _list_arrays(struct: Struct) -> list[list]:
 
 def _reject(request: Request) -> Message:
     """Return the NOT_CONTROLLER response to a request, as a client decodes it."""
-    response = error_response(SCHEMA_SET, request, ErrorCode.NOT_CONTROLLER, "text")
+    response = error_response(SCHEMA_SET, request, ErrorCode.NOT_CONTROLLER, ERROR_MESSAGE)
     return SCHEMA_SET.decode(type(response), request.api_version, SCHEMA_SET.encode(response, request.api_version))
 
 
@@ -82,8 +83,8 @@ def _fill_arrays(struct: Struct, struct_name: str, message: type[Message], versi
                 item = message.STRUCTS[element.name]()
                 _fill_arrays(item, element.name, message, version)
                 setattr(struct, field.attribute, [item])
-            elif element in _SAMPLES:
-                setattr(struct, field.attribute, [_SAMPLES[element]])
+            elif element in _ARRAY_ELEMENTS_BY_TYPE:
+                setattr(struct, field.attribute, [_ARRAY_ELEMENTS_BY_TYPE[element]])
 
 
 def _iter_filled_requests(release: str) -> Iterator[Request]:
@@ -122,10 +123,9 @@ def test_create_topics_results_repeat_the_topic_names() -> None:
 
 
 def test_create_partitions_results_repeat_the_topic_names() -> None:
-
     partitions = CreatePartitionsRequest(topics=[CreatePartitionsTopic(name="a", count=3)])
     assert _list_error_results(partitions, version=3) == [
-        {"name": "a", "error_code": ErrorCode.NOT_CONTROLLER, "error_message": "text"}
+        {"name": "a", "error_code": ErrorCode.NOT_CONTROLLER, "error_message": ERROR_MESSAGE}
     ]
 
 
@@ -136,7 +136,7 @@ def test_alter_configs_results_repeat_the_resources() -> None:
     assert _list_error_results(alter_request, version=2) == [
         {
             "error_code": ErrorCode.NOT_CONTROLLER,
-            "error_message": "text",
+            "error_message": ERROR_MESSAGE,
             "resource_type": ConfigResourceType.BROKER,
             "resource_name": "1",
         }
@@ -187,8 +187,11 @@ def test_election_of_all_partitions_gets_no_results() -> None:
 
 def test_scram_deletions_and_upsertions_give_one_result_per_user() -> None:
     request = AlterUserScramCredentialsRequest(
-        deletions=[ScramCredentialDeletion(name="a", mechanism=1)],
-        upsertions=[ScramCredentialUpsertion(name="b", mechanism=1), ScramCredentialUpsertion(name="a", mechanism=2)],
+        deletions=[ScramCredentialDeletion(name="a", mechanism=SCRAM_SHA_256)],
+        upsertions=[
+            ScramCredentialUpsertion(name="b", mechanism=SCRAM_SHA_256),
+            ScramCredentialUpsertion(name="a", mechanism=SCRAM_SHA_512),
+        ],
     )
     response = error_response(SCHEMA_SET, _build_request(request, version=0), ErrorCode.NOT_CONTROLLER)
     assert isinstance(response, AlterUserScramCredentialsResponse)
@@ -206,31 +209,17 @@ def test_results_repeat_nested_quota_entities() -> None:
     assert [(part.entity_type, part.entity_name) for part in entities] == [("user", "a"), ("client-id", None)]
 
 
-def test_summary_is_the_error_name_or_an_unknown_code() -> None:
-    assert summarize_errors(UpdateFeaturesResponse()) == "NONE"
-    rejected = UpdateFeaturesResponse(error_code=ErrorCode.INVALID_UPDATE_VERSION)
-    assert summarize_errors(rejected) == "INVALID_UPDATE_VERSION"
-    assert summarize_errors(UpdateFeaturesResponse(error_code=999)) == "999"
-
-
-def test_error_search_skips_fields_without_error_codes() -> None:
-    """This keeps long responses cheap. The invalid items here would fail if they were visited."""
-    untouched = object()
-    assert errors_of(ApiVersionsResponse(api_keys=[untouched] * 1000)) == []  # type: ignore[list-item]
-
-
 def test_add_partitions_to_txn_has_the_error_under_its_own_field_name():
-    codec = SchemaSet.bundled()
     fields = {
         "v3AndBelowTransactionalId": "t",
         "v3AndBelowProducerId": 1,
         "v3AndBelowProducerEpoch": 0,
         "v3AndBelowTopics": [{"name": "orders", "partitions": [4]}],
     }
-    body = codec.from_json("AddPartitionsToTxnRequest", version=3, value=fields)
-    request = codec.decode_request(codec.encode_request(body, version=3))
-    response = error_response(codec, request, ErrorCode.NOT_COORDINATOR)
-    assert codec.to_json(response, version=3)["resultsByTopicV3AndBelow"] == [
+    body = SCHEMA_SET.from_json("AddPartitionsToTxnRequest", version=3, value=fields)
+    request = SCHEMA_SET.decode_request(SCHEMA_SET.encode_request(body, version=3))
+    response = error_response(SCHEMA_SET, request, ErrorCode.NOT_COORDINATOR)
+    assert SCHEMA_SET.to_json(response, version=3)["resultsByTopicV3AndBelow"] == [
         {
             "name": "orders",
             "resultsByPartition": [{"partitionIndex": 4, "partitionErrorCode": ErrorCode.NOT_COORDINATOR}],

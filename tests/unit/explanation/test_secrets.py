@@ -1,10 +1,9 @@
-"""Tests that explanations hide secrets and their bytes, in both valid and corrupt messages (C8, K4)."""
+"""Explanations hide secrets and their bytes, in valid and corrupt messages (C8 and K4 in docs/requirements.md)."""
 
 from __future__ import annotations
 
 import base64
 import uuid
-from typing import Any
 
 import pytest
 
@@ -12,13 +11,23 @@ import kafkaproto
 from kafkaproto import Explanation, UnknownTag
 from kafkaproto.config.secrets import hide_in_form
 from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID, ConfigResourceType
-from kafkaproto.explanation import Row
 from kafkaproto.explanation.text import plain_text
 from kafkaproto.messages import ConfigRecord, FetchResponse, IncrementalAlterConfigsRequest, UnregisterControllerRequest
 from kafkaproto.messages.fetch_response import FetchableTopicResponse, PartitionData
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig, AlterConfigsResource
+from tests.unit.explanation.row_search import find_row
 
 CANARY = "canary-7f3a"
+"""The secret value, which no view may reveal."""
+SECRET_CONFIGS = [
+    pytest.param("ssl.key.password", id="password"),
+    pytest.param("my.own", id="unknown config"),
+    pytest.param("listener.name.x.ssl.key.password", id="password of a listener"),
+]
+FRAGMENT_LENGTH = 5
+"""A part of the secret with this many characters counts as a leak."""
+UNKNOWN_VERSION = (99).to_bytes(2)
+UNKNOWN_API_KEY = (0x7000).to_bytes(2)
 
 # Positions in a request frame.
 API_KEY_AT = 4
@@ -27,12 +36,8 @@ CORRELATION_ID_AT = 8
 CLIENT_ID_TEXT_AT = 14
 
 
-def find_row(explanation: Explanation, path: str) -> Row:
-    (match,) = (row for row in explanation.rows if row.path == path)
-    return match
-
-
 def _encode_alter(name: str) -> bytes:
+    """Encode a request that sets the config ``name`` to the secret, and then a config that is not secret."""
     configs = [AlterableConfig(name=name, value=CANARY), AlterableConfig(name="num.io.threads", value="8")]
     request = IncrementalAlterConfigsRequest(
         resources=[AlterConfigsResource(resource_type=ConfigResourceType.BROKER, resource_name="1", configs=configs)]
@@ -51,29 +56,6 @@ def _leaks(text: str, secret: str = CANARY) -> bool:
     return secret in text or raw.hex() in text or raw.hex(" ") in text or base64.b64encode(raw).decode() in text
 
 
-@pytest.mark.parametrize("name", ["ssl.key.password", "my.own", "listener.name.x.ssl.key.password"])
-def test_secret_is_hidden_with_its_bytes(name: str) -> None:
-    explanation = kafkaproto.explain_request(_encode_alter(name))
-    row = find_row(explanation, "body.resources[0].configs[0].value")
-    assert row.hidden is True
-    assert row.value == CANARY
-    assert row.length == len(CANARY) + 1
-    assert find_row(explanation, "body.resources[0].configs[1].value").hidden is False
-    assert not _leaks(_render_all_views(explanation))
-    assert row.to_json() == {
-        **row.to_json(show_secrets=True),
-        "raw": row.raw[:1].hex(),
-        "value": "[hidden]",
-        "hidden": True,
-    }
-    assert "0c|[hidden]" in str(explanation)
-    assert explanation.hidden == 1
-
-    # The secret is shown on request, which also proves that the leak check works.
-    assert _leaks(plain_text(explanation, full=True, show_secrets=True))
-    assert _leaks(str(explanation.to_json(show_secrets=True)))
-
-
 def _corrupt(frame: bytes) -> list[bytes]:
     """Return every truncation of the frame, every bit flip before the secret, and a longer and a shorter frame."""
     variants = [frame[:end] for end in range(len(frame))]
@@ -89,38 +71,83 @@ def _corrupt(frame: bytes) -> list[bytes]:
     return variants
 
 
-def test_corrupt_message_reveals_no_part_of_a_secret_unless_secrets_are_requested() -> None:
+def _build_fetch_response(version: int, *, name: str, topic_id: uuid.UUID) -> FetchResponse:
+    """Build a response with the canary as its records. It identifies the topic by name, or by id from version 13."""
+    identity = {"topic": name} if version < 13 else {"topic_id": topic_id}
+    topic = FetchableTopicResponse(**identity, partitions=[PartitionData(records=CANARY.encode())])
+    return FetchResponse(responses=[topic])
+
+
+@pytest.mark.parametrize("name", SECRET_CONFIGS)
+def test_secret_is_hidden_with_its_bytes(name: str) -> None:
+    explanation = kafkaproto.explain_request(_encode_alter(name))
+    row = find_row(explanation, "body.resources[0].configs[0].value")
+    assert row.hidden is True
+    assert row.value == CANARY
+    assert row.length == len(CANARY) + 1  # with the length prefix
+    assert find_row(explanation, "body.resources[0].configs[1].value").hidden is False
+    assert not _leaks(_render_all_views(explanation))
+    length_prefix = f"{len(CANARY) + 1:02x}"
+    assert row.to_json() == {
+        **row.to_json(show_secrets=True),
+        "raw": length_prefix,
+        "value": "[hidden]",
+        "hidden": True,
+    }
+    assert f"{length_prefix}|[hidden]" in str(explanation)
+    assert explanation.hidden == 1
+
+
+@pytest.mark.parametrize("name", SECRET_CONFIGS)
+def test_secret_is_shown_on_request(name: str) -> None:
+    explanation = kafkaproto.explain_request(_encode_alter(name))
+    assert _leaks(plain_text(explanation, full=True, show_secrets=True))
+    assert _leaks(str(explanation.to_json(show_secrets=True)))
+
+
+@pytest.fixture(scope="module")
+def explanations_by_corrupt_frame() -> dict[bytes, Explanation]:
+    return {frame: kafkaproto.explain_request(frame) for frame in _corrupt(_encode_alter("ssl.key.password"))}
+
+
+def test_corrupt_message_reveals_no_part_of_a_secret(explanations_by_corrupt_frame) -> None:
     """This includes a corrupt length that makes another string extend over the secret."""
-    fragments = [CANARY[start : start + 5] for start in range(len(CANARY) - 4)]
-    for data in _corrupt(_encode_alter("ssl.key.password")):
-        explanation = kafkaproto.explain_request(data)
+    fragments = [CANARY[end - FRAGMENT_LENGTH : end] for end in range(FRAGMENT_LENGTH, len(CANARY) + 1)]
+    for explanation in explanations_by_corrupt_frame.values():
         views = _render_all_views(explanation)
         assert not any(_leaks(views, fragment) for fragment in fragments)
 
-        # On request, every byte is shown.
-        document: dict[str, Any] = dict(explanation.to_json(show_secrets=True))
+
+def test_every_byte_of_a_corrupt_message_is_shown_on_request(explanations_by_corrupt_frame) -> None:
+    for frame, explanation in explanations_by_corrupt_frame.items():
+        document = explanation.to_json(show_secrets=True)
         rest = document["rest"]["raw"] if document["rest"] else ""
-        assert "".join(row["raw"] for row in document["rows"]) + rest == data.hex()
+        assert "".join(row["raw"] for row in document["rows"]) + rest == frame.hex()
 
 
-def test_body_that_cannot_be_decoded_is_hidden() -> None:
-    frame = _encode_alter("ssl.key.password")
-    invalid_frames = {
-        "unknown version": frame[:API_VERSION_AT] + b"\0\x63" + frame[CORRELATION_ID_AT:],
-        "unknown API key": frame[:API_KEY_AT] + b"\x70\0" + frame[API_VERSION_AT:],
-        "no length": frame[API_KEY_AT:],
-        "leading byte": b"\x7f" + frame,
-    }
-    for label, data in invalid_frames.items():
-        explanation = kafkaproto.explain_request(data)
-        assert explanation.fault is not None
-        assert not _leaks(_render_all_views(explanation))
-        assert explanation.end + len(explanation.open_rest) == CLIENT_ID_TEXT_AT, label
-        assert explanation.hidden == 1
+@pytest.mark.parametrize(
+    "damage",
+    [
+        pytest.param(
+            lambda frame: frame[:API_VERSION_AT] + UNKNOWN_VERSION + frame[CORRELATION_ID_AT:], id="unknown version"
+        ),
+        pytest.param(lambda frame: frame[:API_KEY_AT] + UNKNOWN_API_KEY + frame[API_VERSION_AT:], id="unknown API key"),
+        pytest.param(lambda frame: frame[API_KEY_AT:], id="no length"),
+        pytest.param(lambda frame: b"\x7f" + frame, id="leading byte"),
+    ],
+)
+def test_undecodable_request_is_hidden_after_the_fixed_part_of_its_header(damage) -> None:
+    explanation = kafkaproto.explain_request(damage(_encode_alter("ssl.key.password")))
+    assert explanation.fault is not None
+    assert not _leaks(_render_all_views(explanation))
+    shown_byte_count = explanation.end + len(explanation.open_rest)
+    assert shown_byte_count == CLIENT_ID_TEXT_AT
+    assert explanation.hidden == 1
 
 
 def test_trailing_bytes_are_shown_if_the_message_has_no_secret_field() -> None:
-    assert kafkaproto.explain(UnregisterControllerRequest, version=0, data=bytes(5) + b"x").hidden_from is None
+    data = kafkaproto.encode(UnregisterControllerRequest(), version=0) + b"x"
+    assert kafkaproto.explain(UnregisterControllerRequest, version=0, data=data).hidden_from is None
 
 
 def test_unknown_tags_are_hidden_where_a_secret_may_be() -> None:
@@ -138,19 +165,13 @@ def test_unknown_tags_are_shown_if_the_message_has_no_secret_field() -> None:
     assert _leaks(plain_text(explanation, full=True))
 
 
-def _build_fetch_response(version: int, *, name: str, topic_id: uuid.UUID) -> FetchResponse:
-    """Build a response with the canary as its records. It identifies the topic by name, or by id from version 13."""
-    identity = {"topic": name} if version < 13 else {"topic_id": topic_id}
-    topic = FetchableTopicResponse(**identity, partitions=[PartitionData(records=CANARY.encode())])
-    return FetchResponse(responses=[topic])
-
-
 @pytest.mark.parametrize("version", [4, 12, 13, 17])
 def test_records_of_the_metadata_log_are_hidden(version: int) -> None:
     response = _build_fetch_response(version, name=METADATA_TOPIC, topic_id=METADATA_TOPIC_ID)
     explanation = kafkaproto.explain(FetchResponse, version, kafkaproto.encode(response, version))
     assert not _leaks(_render_all_views(explanation))
-    assert hide_in_form(response, kafkaproto.to_json(response, version)) == 1
+    hidden_count = hide_in_form(response, kafkaproto.to_json(response, version))
+    assert hidden_count == 1
 
 
 @pytest.mark.parametrize("version", [4, 12, 13, 17])
@@ -158,24 +179,28 @@ def test_records_of_other_topics_are_shown(version: int) -> None:
     response = _build_fetch_response(version, name="other", topic_id=uuid.UUID(int=99))
     explanation = kafkaproto.explain(FetchResponse, version, kafkaproto.encode(response, version))
     assert _leaks(_render_all_views(explanation))
-    assert hide_in_form(response, kafkaproto.to_json(response, version)) == 0
+    hidden_count = hide_in_form(response, kafkaproto.to_json(response, version))
+    assert hidden_count == 0
 
 
-def test_credential_fields_are_always_hidden() -> None:
-    messages = {
-        "SaslAuthenticateRequest": {"auth_bytes": CANARY.encode()},
-        "SaslAuthenticateResponse": {"auth_bytes": CANARY.encode()},
-        "UserScramCredentialRecord": {name: CANARY.encode() for name in ("salt", "stored_key", "server_key")},
-        "RenewDelegationTokenRequest": {"hmac": CANARY.encode()},
-        "EnvelopeRequest": {"request_data": CANARY.encode()},
-        "EnvelopeResponse": {"response_data": CANARY.encode()},
-    }
-    for name, values in messages.items():
-        message = kafkaproto.SchemaSet.bundled().message(name)(**values)
-        version = message.schema().valid_versions.highest
-        explanation = kafkaproto.explain(name, version, kafkaproto.encode(message, version))
-        assert explanation.hidden == len(values)
-        assert not _leaks(_render_all_views(explanation))
-        form = kafkaproto.to_json(message, version)
-        assert hide_in_form(message, form) == len(values)
-        assert not _leaks(f"{form} {message!r}")
+@pytest.mark.parametrize(
+    ("name", "secret_fields"),
+    [
+        ("SaslAuthenticateRequest", ["auth_bytes"]),
+        ("SaslAuthenticateResponse", ["auth_bytes"]),
+        ("UserScramCredentialRecord", ["salt", "stored_key", "server_key"]),
+        ("RenewDelegationTokenRequest", ["hmac"]),
+        ("EnvelopeRequest", ["request_data"]),
+        ("EnvelopeResponse", ["response_data"]),
+    ],
+)
+def test_credential_fields_are_always_hidden(name: str, secret_fields: list[str]) -> None:
+    message_type = kafkaproto.SchemaSet.bundled().message(name)
+    message = message_type(**dict.fromkeys(secret_fields, CANARY.encode()))
+    version = message.schema().valid_versions.highest
+    explanation = kafkaproto.explain(name, version, kafkaproto.encode(message, version))
+    assert explanation.hidden == len(secret_fields)
+    assert not _leaks(_render_all_views(explanation))
+    form = kafkaproto.to_json(message, version)
+    assert hide_in_form(message, form) == len(secret_fields)
+    assert not _leaks(f"{form} {message!r}")

@@ -1,4 +1,7 @@
-"""Large messages are explained in bounded memory, with the same output as if their rows were kept."""
+"""Large messages are explained in bounded memory, with the same output as if their rows were kept.
+
+Rows that need more memory than ``streams.KEPT_BYTES`` are streamed, so a limit of 0 streams every message.
+"""
 
 import copy
 import json
@@ -13,16 +16,14 @@ from pathlib import Path
 import pytest
 
 import kafkaproto
-from kafkaproto.contents import expand, expand_nested
+from kafkaproto.contents import expand_nested
 from kafkaproto.explanation import Kind, streams, text
 from kafkaproto.explanation.streams import RowStream
-from kafkaproto.explanation.types import fields_of
-from kafkaproto.layout import nodes
 from kafkaproto.tools.inspect import json_stream
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from kafkaproto.tools.runner import json_text
 from tests.bench.large_messages import SHAPES, build_produce_frame
-from tests.property.random_messages import BUNDLED, PAIRS, get_layout, random_damage, random_message
+from tests.property.random_messages import BUNDLED, PAIRS, random_damage, random_message
 from tests.seeding import SEED
 
 
@@ -34,39 +35,17 @@ def save_input(tmp_path, shape, element_count):
     return ["explain", "--raw", *arguments, "--file", str(path)], exit_code
 
 
-@pytest.mark.parametrize("output_format", ["text", "json"])
-@pytest.mark.parametrize("shape", SHAPES)
-def test_memory_does_not_grow_with_the_rows(shape, output_format, tmp_path, monkeypatch):
-    monkeypatch.setattr(streams, "KEPT_BYTES", 20_000)
-    monkeypatch.setattr(json_stream, "_BLOCK_CHARACTERS", 1000)
-    monkeypatch.setattr(text, "_MEASURED_AT_ONCE", 10)
-
-    def measure_peak(element_count):
-        arguments, exit_code = save_input(tmp_path, shape, element_count)
-        with Path(os.devnull).open("w", encoding="utf-8") as sink, redirect_stdout(sink):
-            tracemalloc.start()
-            try:
-                assert main([*arguments, "--format", output_format]) == exit_code
-                _, peak = tracemalloc.get_traced_memory()
-                return peak
-            finally:
-                tracemalloc.stop()
-
-    measure_peak(100)  # imports and caches
-    growth_per_element = (measure_peak(1200) - measure_peak(200)) / 1000
-    # A row takes about 400 bytes. The bytes of a record are copied a few times, and printed as hex and base64.
-    assert growth_per_element < 200
-
-
-@pytest.mark.parametrize("options", [[], ["--full"], ["--json"]], ids=str)
-@pytest.mark.parametrize("shape", SHAPES)
-def test_streamed_and_kept_rows_print_the_same(shape, options, tmp_path, monkeypatch, capsys):
-    arguments, exit_code = save_input(tmp_path, shape, element_count=100)
-    assert main([*arguments, *options]) == exit_code
-    kept = capsys.readouterr()
-    monkeypatch.setattr(streams, "KEPT_BYTES", 0)
-    assert main([*arguments, *options]) == exit_code
-    assert capsys.readouterr() == kept
+def measure_peak_bytes(tmp_path, shape, output_format, *, element_count):
+    """Explain a large message with the command, and return the peak of its allocated memory."""
+    arguments, exit_code = save_input(tmp_path, shape, element_count)
+    with Path(os.devnull).open("w", encoding="utf-8") as sink, redirect_stdout(sink):
+        tracemalloc.start()
+        try:
+            assert main([*arguments, "--format", output_format]) == exit_code
+            _, peak = tracemalloc.get_traced_memory()
+            return peak
+        finally:
+            tracemalloc.stop()
 
 
 def check_same_views(*, streamed, kept, capsys):
@@ -85,6 +64,41 @@ def draw_inputs(rng):
         yield name, version, random_damage(rng, valid)
 
 
+@pytest.fixture
+def streamed(monkeypatch):
+    """The explanation of a Produce request, whose rows are not kept."""
+    monkeypatch.setattr(streams, "KEPT_BYTES", 0)
+    return expand_nested(BUNDLED, kafkaproto.explain_request(build_produce_frame(count=1)))
+
+
+@pytest.mark.parametrize("output_format", ["text", "json"])
+@pytest.mark.parametrize("shape", SHAPES)
+def test_memory_does_not_grow_with_the_rows(shape, output_format, tmp_path, monkeypatch):
+    # Shrink the buffers, so that even the smaller message fills them.
+    monkeypatch.setattr(streams, "KEPT_BYTES", 20_000)
+    monkeypatch.setattr(json_stream, "_BLOCK_CHARACTERS", 1000)
+    monkeypatch.setattr(text, "_MEASURED_AT_ONCE", 10)
+
+    measure_peak_bytes(tmp_path, shape, output_format, element_count=100)  # warms up imports and caches
+    smaller_peak = measure_peak_bytes(tmp_path, shape, output_format, element_count=200)
+    larger_peak = measure_peak_bytes(tmp_path, shape, output_format, element_count=1200)
+
+    growth_per_element = (larger_peak - smaller_peak) / (1200 - 200)
+    # A row takes about 400 bytes. The bytes of a record are copied a few times, and printed as hex and base64.
+    assert growth_per_element < 200
+
+
+@pytest.mark.parametrize("options", [[], ["--full"], ["--json"]], ids=str)
+@pytest.mark.parametrize("shape", SHAPES)
+def test_streamed_and_kept_rows_print_the_same(shape, options, tmp_path, monkeypatch, capsys):
+    arguments, exit_code = save_input(tmp_path, shape, element_count=100)
+    assert main([*arguments, *options]) == exit_code
+    kept = capsys.readouterr()
+    monkeypatch.setattr(streams, "KEPT_BYTES", 0)
+    assert main([*arguments, *options]) == exit_code
+    assert capsys.readouterr() == kept
+
+
 def test_any_streamed_message_has_the_same_views(monkeypatch, capsys):
     for name, version, data in draw_inputs(random.Random(SEED)):
         kept = expand_nested(BUNDLED, BUNDLED.explain(name, version, data))
@@ -92,13 +106,6 @@ def test_any_streamed_message_has_the_same_views(monkeypatch, capsys):
             patch.setattr(streams, "KEPT_BYTES", 0)
             streamed = expand_nested(BUNDLED, BUNDLED.explain(name, version, data))
             check_same_views(streamed=streamed, kept=kept, capsys=capsys)
-
-
-@pytest.fixture
-def streamed(monkeypatch):
-    """The explanation of a Produce request, whose rows are not kept."""
-    monkeypatch.setattr(streams, "KEPT_BYTES", 0)
-    return expand_nested(BUNDLED, kafkaproto.explain_request(build_produce_frame(1)))
 
 
 def test_streamed_explanation_equals_its_copies(streamed):
@@ -121,37 +128,39 @@ def test_stream_supports_length_and_indexing(streamed):
 @pytest.mark.parametrize("kept_bytes", [0, streams.KEPT_BYTES], ids=["streamed", "kept"])
 def test_end_and_the_rest_do_not_visit_every_row(kept_bytes, monkeypatch):
     monkeypatch.setattr(streams, "KEPT_BYTES", kept_bytes)
-    topics = (100).to_bytes(4) + b"\0\1a" * 100  # 100 topics named "a", in 304 bytes
+    topics = (100).to_bytes(4) + b"\0\1a" * 100  # 100 topics named "a"
     explanation = kafkaproto.explain("MetadataRequest", version=1, data=topics + b"rest")
-    assert explanation.end == 304
+    assert explanation.end == len(topics)
     visited = []
     monkeypatch.setattr(streams.Summary, "add", lambda _, row: visited.append(row))
-    assert explanation.end == 304
+    assert explanation.end == len(topics)
     assert explanation.rest == b"rest"
     assert explanation.open_rest == b"rest"
     assert visited == []
 
 
 def test_one_pass_finds_the_error_and_the_summary_of_a_stream(monkeypatch):
-    rows = kafkaproto.explain_request(build_produce_frame(1)).rows
-    monkeypatch.setattr(streams, "KEPT_BYTES", 1000)
-    passes = []
+    rows = kafkaproto.explain_request(build_produce_frame(count=1)).rows
+    monkeypatch.setattr(streams, "KEPT_BYTES", 1000)  # enough for only the first rows
+    pass_count = 0
 
-    def produce():
-        passes.append(1)
+    def yield_rows_then_fail():
+        nonlocal pass_count
+        pass_count += 1
         yield from rows
         raise kafkaproto.DecodeError("invalid")
 
-    stream, error = streams.gather_until_error(produce)
+    stream, error = streams.gather_until_error(yield_rows_then_fail)
     assert isinstance(stream, RowStream)
     assert len(stream) == len(rows)
     assert error.reason == "invalid"
-    assert len(passes) == 1
+    assert pass_count == 1
 
 
 def test_one_long_value_does_not_widen_every_line_of_a_long_table(monkeypatch):
+    """The line with the whole record batch is the only long one, once the total padding exceeds its limit."""
     monkeypatch.setattr(text, "_PADDING_CHARACTERS", 1000)
-    frame = build_produce_frame(100)
+    frame = build_produce_frame(count=100)
     table = text.plain_text(expand_nested(BUNDLED, kafkaproto.explain_request(frame)), full=True)
     assert sum(len(line) > 300 for line in table.splitlines()) == 1
 
@@ -162,34 +171,6 @@ def test_repeated_tag_shows_its_structs_again():
     data = bytes.fromhex(f"{untagged_fields} 02 {features_tag} {features_tag}")
     explanation = kafkaproto.explain("ApiVersionsResponse", version=3, data=data)
     assert [row.path for row in explanation.rows if row.kind is Kind.STRUCT] == ["supported_features[0]"] * 2
-
-
-def has_nested_content(field):
-    """Whether a field holds record batches or a message of the consumer protocol."""
-    is_embedded = any(field.attribute == attribute for _, attribute in expand._OF_CONSUMERS)
-    return isinstance(field.node, nodes.Blob) and (field.node.records or is_embedded)
-
-
-def find_late_context_fields(fields):
-    """Yield the path of each field that describes nested content, but follows such content in its struct."""
-    content_paths = []
-    for path, field, _ in fields:
-        parent, _, _ = path.rpartition(".")
-        follows_content = any(content_path.startswith(parent) for content_path in content_paths)
-        if field.attribute in expand._CONTEXT_FIELDS and follows_content:
-            yield path
-        if has_nested_content(field):
-            content_paths.append(path)
-
-
-def test_fields_that_describe_nested_content_come_before_it():
-    """Rows are expanded in one pass, which could not use a topic's name after its records."""
-    content_paths = []
-    for name, version in PAIRS:
-        fields = list(fields_of(get_layout(name, version)))
-        assert list(find_late_context_fields(fields)) == [], (name, version)
-        content_paths += [path for path, field, _ in fields if has_nested_content(field)]
-    assert len(content_paths) > 50, "the search misses fields with nested content"
 
 
 @pytest.mark.parametrize(

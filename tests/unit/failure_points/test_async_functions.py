@@ -8,29 +8,38 @@ from kafkaproto.client.asyncio import AdminClient
 from mockcontroller import every_fault
 from mockcontroller.failure_points.report import Outcome
 from mockcontroller.failure_points.runner import BaselineFailedError
-from tests.unit.failure_points.single_case import STALE_CONTROLLERS
-from tests.unit.failure_points.single_case import unregister_first as unregister_in_trio
+from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS
+from tests.unit.failure_points.controller_clients import unregister_first as unregister_in_trio
 
+STALE_ID = 9990
+"""The first of `STALE_CONTROLLERS`."""
+UNREGISTERED_ID = 7
 OPTIONS = {"register": STALE_CONTROLLERS, "faults": "drop=after@UnregisterController"}
 
 
-async def unregister_in_asyncio(mock, node_id=9990):
+async def unregister_in_asyncio(mock, node_id=STALE_ID):
     async with AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
         await admin.unregister_controller(node_id)
 
 
 @pytest.mark.parametrize("function", [unregister_in_asyncio, unregister_in_trio])
-def test_both_libraries_work_inside_and_outside_an_asyncio_loop(function):
-    async def run_inside():
+def test_async_function_runs_without_an_event_loop(function):
+    report = every_fault(function, **OPTIONS)
+    assert [result.outcome for result in report.results] == [Outcome.SAME]
+
+
+@pytest.mark.parametrize("function", [unregister_in_asyncio, unregister_in_trio])
+def test_async_function_runs_inside_an_asyncio_loop(function):
+    async def run_in_loop():
         return every_fault(function, **OPTIONS)
 
-    for report in (every_fault(function, **OPTIONS), asyncio.run(run_inside())):
-        assert [result.outcome for result in report.results] == [Outcome.SAME]
+    report = asyncio.run(run_in_loop())
+    assert [result.outcome for result in report.results] == [Outcome.SAME]
 
 
 def test_an_asyncio_setup_reports_its_own_failure():
     async def prepare(mock):
-        await unregister_in_asyncio(mock, node_id=7)
+        await unregister_in_asyncio(mock, node_id=UNREGISTERED_ID)
 
     with pytest.raises(BaselineFailedError, match="CONTROLLER_ID_NOT_REGISTERED"):
         every_fault(unregister_in_trio, setup=prepare, **OPTIONS)

@@ -1,4 +1,8 @@
-"""The faults of ``broker-errors``."""
+"""The fault set ``broker-errors`` of every-fault injects the transient errors of a broker.
+
+A case is named ``FAULT@API#N``, for the Nth request of that API. ``report.wrong`` has the cases that the client failed.
+A topic is given as ``NAME:PARTITIONS:REPLICAS``, and both counts default to 1.
+"""
 
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import every_fault
@@ -6,19 +10,18 @@ from mockcontroller.failure_points.broker_apis import TRANSIENT_ERRORS
 from mockcontroller.failure_points.points import DEFAULT_FAULTS, BaselineRequest, Point, build_cases, sample_pairs
 from mockcontroller.options.api_names import api_keys
 from tests.unit.broker_role.requests import send
-from tests.unit.command.every_fault_runs import run_every_fault
 from tests.unit.failure_points.broker_clients import BROKER_OPTIONS, get_server, list_offset
 
 
-def test_each_request_gets_the_error_that_fits():
-    def read(mock):
+def test_each_api_gets_its_own_transient_error():
+    def read_without_retries(mock):
         coordinator = send(get_server(mock), "FindCoordinator", version=3, key="g")
         assert coordinator.error_code == ErrorCode.NONE
         offsets = send(get_server(mock, coordinator.node_id), "OffsetFetch", version=7, group_id="g", topics=None)
         assert offsets.error_code == ErrorCode.NONE
         assert list_offset(mock) == ErrorCode.NONE
 
-    report = every_fault(read, faults="broker-errors", topic=["t:1:3"], **BROKER_OPTIONS)
+    report = every_fault(read_without_retries, faults="broker-errors", topic=["t:1:3"], **BROKER_OPTIONS)
     assert [result.name for result in report.wrong] == [
         "error=COORDINATOR_NOT_AVAILABLE@FindCoordinator#1",
         "error=NOT_COORDINATOR@OffsetFetch#1",
@@ -26,7 +29,8 @@ def test_each_request_gets_the_error_that_fits():
     ]
 
 
-def test_pairs_of_faults_keep_an_error_at_its_api():
+def test_pairs_of_faults_inject_an_error_only_at_an_api_that_has_one():
+    """Metadata has no transient error. The sample is larger than the number of possible pairs."""
     requests = [BaselineRequest(Point(api, nth=1), refusal=None, at_broker=True) for api in ("Metadata", "OffsetFetch")]
     cases = build_cases(f"{DEFAULT_FAULTS},broker-errors", requests)
 
@@ -36,9 +40,5 @@ def test_pairs_of_faults_keep_an_error_at_its_api():
     assert {injection.point.api for injection in injections if "error" in injection.words} == {"OffsetFetch"}
 
 
-def test_the_table_names_known_apis():
+def test_transient_errors_are_listed_only_for_known_apis():
     assert TRANSIENT_ERRORS.keys() <= api_keys().keys()
-
-
-def test_the_help_omits_real_brokers():
-    assert "  --real-broker" not in run_every_fault("--help").stdout

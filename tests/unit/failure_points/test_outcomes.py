@@ -1,9 +1,12 @@
-"""P3: each kind of client defect gets its own outcome, and a correct client passes every case."""
+"""every-fault gives each kind of client defect its own outcome (P3 in docs/requirements.md).
+
+A case is named ``FAULT@API#N``, for the Nth request of that API. ``report.wrong`` has the cases that the client failed.
+docs/every-fault.md defines the outcomes. `STALE_CONTROLLERS` registers the controllers 9990 and 9991.
+"""
 
 from __future__ import annotations
 
 import secrets
-import threading
 from collections import Counter
 from contextlib import suppress
 
@@ -17,11 +20,12 @@ from kafkaproto.messages import AlterUserScramCredentialsRequest, AlterUserScram
 from kafkaproto.messages.alter_user_scram_credentials_request import ScramCredentialUpsertion
 from mockcontroller import AsyncMockCluster, MockCluster, aevery_fault, every_fault
 from mockcontroller.failure_points.report import Outcome, Report
-from mockcontroller.failure_points.runner import BaselineFailedError
-from mockcontroller.options.table import OptionError
-from tests.unit.failure_points.single_case import STALE_CONTROLLERS, unregister, unregister_first
+from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS, unregister, unregister_first
 
 NO_RETRIES = ClientConfig(retries=0)
+MAX_TRIES = 3
+"""How often every-fault runs a case that fails, or whose fault does not trigger."""
+SCRAM_SHA_256 = 1
 
 
 async def unregister_with_retries(cluster: AsyncMockCluster) -> None:
@@ -83,14 +87,19 @@ async def test_failures_of_a_client_without_retries_are_classified_by_the_state(
     assert outcomes["drop=before@UnregisterController#2"] == "half-done"
     assert outcomes["drop=after@UnregisterController#2"] == "false-failure"
     assert outcomes["error=NOT_CONTROLLER@UnregisterController#2"] == "half-done"
-    assert {(result.wrong, result.tries) for result in report.wrong} == {(3, 3)}, "each case fails in all three tries"
-
-    # `rerun` says whether running the client again repairs the cluster.
-    reruns = {result.name: result.rerun for result in report.results}
-    assert reruns["drop=before@UnregisterController#1"] is True
-    # The rerun fails at the first controller, which is already gone.
-    assert reruns["drop=before@UnregisterController#2"] is False
+    assert {result.tries for result in report.wrong} == {MAX_TRIES}
+    assert all(result.wrong == result.tries for result in report.wrong)
     assert "unexpected: RegisterControllerRecord controller=9991" in str(report)
+
+
+async def test_result_says_whether_a_rerun_repairs_the_cluster(autojump_clock: trio.testing.MockClock) -> None:
+    report = await aevery_fault(
+        unregister_without_retries, register=STALE_CONTROLLERS, faults="drop=before@UnregisterController"
+    )
+    is_repaired = {result.name: result.rerun for result in report.results}
+    assert is_repaired["drop=before@UnregisterController#1"] is True
+    # The rerun fails at the first controller, which is already gone.
+    assert is_repaired["drop=before@UnregisterController#2"] is False
 
 
 async def test_ignored_error_is_a_false_success(autojump_clock: trio.testing.MockClock) -> None:
@@ -111,15 +120,16 @@ async def test_client_that_never_returns_is_hung(autojump_clock: trio.testing.Mo
 async def test_clean_failure_passes_under_a_permanent_fault(autojump_clock: trio.testing.MockClock) -> None:
     faults = "error=CLUSTER_AUTHORIZATION_FAILED,error=NOT_CONTROLLER times=always"
     report = await aevery_fault(unregister_first, register=STALE_CONTROLLERS, faults=faults)
-    outcomes = {(result.case[0].fault, result.outcome, result.right) for result in report.results}
-    assert outcomes == {(fault, Outcome.CLEAN_FAILURE, True) for fault in faults.split(",")}
+    assert {result.case[0].fault for result in report.results} == set(faults.split(","))
+    assert {result.outcome for result in report.results} == {Outcome.CLEAN_FAILURE}
+    assert all(result.right for result in report.results)
 
 
 async def test_random_salt_of_the_client_is_ignored(autojump_clock: trio.testing.MockClock) -> None:
     async def add_user(cluster: AsyncMockCluster) -> None:
         credential = ScramCredentialUpsertion(
             name="alice",
-            mechanism=1,
+            mechanism=SCRAM_SHA_256,
             iterations=4096,
             salt=secrets.token_bytes(16),
             salted_password=secrets.token_bytes(32),
@@ -155,78 +165,7 @@ async def test_fault_at_a_request_that_is_never_sent_is_not_counted(autojump_clo
     (result,) = (await aevery_fault(unregister_with_retries, register=STALE_CONTROLLERS, faults=faults)).results
     assert result.outcome == Outcome.NOT_MET
     assert result.right is True
-    assert result.tries == 3
-
-
-async def test_client_that_fails_without_faults_is_rejected(autojump_clock: trio.testing.MockClock) -> None:
-    with pytest.raises(BaselineFailedError, match="CONTROLLER_ID_NOT_REGISTERED"):
-        await aevery_fault(unregister_with_retries, register=["9991=4.0"])
-
-
-async def test_nondeterministic_client_is_rejected(autojump_clock: trio.testing.MockClock) -> None:
-    controller_ids = iter((9990, 9991))
-
-    async def unregister_another_each_time(cluster: AsyncMockCluster) -> None:
-        await unregister(cluster, next(controller_ids))
-
-    with pytest.raises(BaselineFailedError, match="different states"):
-        await aevery_fault(unregister_another_each_time, register=STALE_CONTROLLERS)
-
-
-async def test_function_that_returns_a_coroutine_is_rejected(autojump_clock: trio.testing.MockClock) -> None:
-    with pytest.raises(BaselineFailedError, match="the async function itself"):
-        await aevery_fault(lambda cluster: unregister(cluster, 9990), register=STALE_CONTROLLERS)
-
-
-async def test_client_without_requests_is_rejected(autojump_clock: trio.testing.MockClock) -> None:
-    async def send_nothing(_: AsyncMockCluster) -> None:
-        pass
-
-    with pytest.raises(BaselineFailedError, match="sent no request"):
-        await aevery_fault(send_nothing)
-
-
-@pytest.mark.parametrize(
-    ("options", "text"),
-    [
-        ({"faults": "elekt"}, "did you mean elect"),
-        ({"faults": "elect@UnregisterControler"}, "did you mean UnregisterController"),
-        ({"faults": "elect skip=1"}, "after @"),
-        ({"faults": "elect@CreateTopics"}, "UnregisterController#2"),
-        ({"fault": "elect"}, "--fault"),
-        ({"data_dir": "/nowhere"}, "--data-dir"),
-        ({"repeat": 0}, "--repeat"),
-    ],
-)
-async def test_invalid_option_reports_reason(
-    autojump_clock: trio.testing.MockClock, options: dict[str, object], text: str
-) -> None:
-    with pytest.raises(OptionError, match=text):
-        await aevery_fault(unregister_with_retries, register=STALE_CONTROLLERS, **options)  # type: ignore[arg-type]
-
-
-class ConcurrencyProbe:
-    """A blocking client that records the highest number of its simultaneous runs."""
-
-    def __init__(self) -> None:
-        self.peak = 0
-        self._running_threads: list[int] = []
-
-    def run(self, cluster: MockCluster) -> None:
-        self._running_threads.append(threading.get_ident())
-        self.peak = max(self.peak, len(self._running_threads))
-        with blocking.AdminClient(bootstrap_controllers=cluster.bootstrap) as admin:
-            admin.unregister_controller(9990)
-        self._running_threads.remove(threading.get_ident())
-
-
-@pytest.mark.parametrize(("jobs", "possible_peaks"), [(1, {1}), (4, {2, 3, 4})])
-def test_blocking_function_runs_in_parallel_unless_there_is_one_job(jobs: int, possible_peaks: set[int]) -> None:
-    probe = ConcurrencyProbe()
-    report = every_fault(probe.run, register=STALE_CONTROLLERS, faults="elect,drop=after", jobs=jobs)
-    assert report.wrong == [], str(report)
-    assert len(report.results) == 6
-    assert probe.peak in possible_peaks
+    assert result.tries == MAX_TRIES
 
 
 def test_pytest_failure_counts_as_a_failure_of_the_client() -> None:
@@ -235,8 +174,8 @@ def test_pytest_failure_counts_as_a_failure_of_the_client() -> None:
             try:
                 admin.unregister_controller(9990)
             except ClientError:
-                pytest.fail("it can't")
+                pytest.fail("unregistration failed")
 
     report = every_fault(unregister_or_fail, register=STALE_CONTROLLERS, faults="drop=after@UnregisterController")
     assert [result.outcome for result in report.wrong] == [Outcome.FALSE_FAILURE]
-    assert "it can't" in report.wrong[0].output
+    assert "unregistration failed" in report.wrong[0].output

@@ -1,4 +1,8 @@
-"""``--compare-output`` judges a client that changes no state."""
+"""With ``--compare-output``, every-fault judges a client that changes no state by its output.
+
+A topic is given as ``NAME:PARTITIONS:REPLICAS``, and both counts default to 1.
+``report.wrong`` has the cases that the client failed.
+"""
 
 import itertools
 import json
@@ -14,6 +18,8 @@ from tests.unit.broker_role.requests import send
 from tests.unit.command.every_fault_runs import run_every_fault
 from tests.unit.failure_points.broker_clients import BROKER_OPTIONS, get_server, list_offset, read_metadata
 
+KILLED_ID = 3000
+"""The leader of the three nodes, which ``kill`` crashes."""
 # Sends ApiVersions, and only prints whether a response came.
 CLIENT_WITHOUT_EXIT_CODE = """
 import socket, sys
@@ -40,31 +46,34 @@ def test_compare_output_finds_a_command_that_hides_a_failure():
 
 
 def test_an_empty_result_for_an_offline_partition_is_wrong():
-    def list_quietly(mock):
+    def list_and_ignore_errors(mock):
         with suppress(Exception):
             return [list_offset(mock)]
         return []
 
-    report = every_fault(list_quietly, faults="kill@ListOffsets", compare_output=True, topic=["t"], **BROKER_OPTIONS)
+    report = every_fault(
+        list_and_ignore_errors, faults="kill@ListOffsets", compare_output=True, topic=["t"], **BROKER_OPTIONS
+    )
     assert [result.outcome for result in report.wrong] == [Outcome.WRONG_OUTPUT]
+    # Without the fault, `list_offset` returns the error code 0.
     assert report.wrong[0].difference == ["unexpected output: []", "missing output: [0]"]
 
 
 def test_rerun_that_reaches_no_broker_does_not_excuse_wrong_output():
-    def list_quietly(mock):
+    def list_and_ignore_errors(mock):
         with suppress(Exception):
-            response = send(get_server(mock, node_id=3000), "Metadata", version=9, topics=None)
+            response = send(get_server(mock, node_id=KILLED_ID), "Metadata", version=9, topics=None)
             return [topic.name for topic in response.topics]
         return []
 
-    report = every_fault(list_quietly, faults="kill", compare_output=True, topic=["t:3:3"], **BROKER_OPTIONS)
+    report = every_fault(list_and_ignore_errors, faults="kill", compare_output=True, topic=["t:3:3"], **BROKER_OPTIONS)
     assert [result.outcome for result in report.wrong] == [Outcome.WRONG_OUTPUT]
 
 
 def test_a_client_may_send_fewer_requests_to_a_degraded_cluster():
     def check_health(mock):
         read_metadata(mock, "t")
-        if 3000 not in mock.nodes:
+        if KILLED_ID not in mock.nodes:
             return "degraded"
         send(get_server(mock), "ListGroups", version=4)
         return "healthy"

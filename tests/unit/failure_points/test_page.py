@@ -1,9 +1,10 @@
-"""The HTML report, in a real browser."""
+"""The HTML report of every-fault, for a client that unregisters a controller without retries."""
 
 from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
 from selenium import webdriver
 from selenium.webdriver.common.keys import Keys
 
@@ -12,18 +13,48 @@ from mockcontroller import MockCluster, every_fault
 from mockcontroller.failure_points.page import write_page
 from tests.browser import fits_its_window, save_screenshot, wait_for_text
 
+STALE_ID = 9990
+"""A controller that is registered but does not run."""
+
 
 def unregister_without_retries(cluster: MockCluster) -> None:
     with blocking.AdminClient(bootstrap_controllers=cluster.bootstrap, config=ClientConfig(retries=0)) as admin:
-        admin.unregister_controller(9990)
+        admin.unregister_controller(STALE_ID)
 
 
-def test_output_is_plain_text(tmp_path):
+@pytest.fixture(scope="module")
+def report_path(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A report with passed cases, clean failures and one false failure."""
     report = every_fault(
-        unregister_without_retries, register=["9990=4.0"], faults="error=NOT_CONTROLLER@UnregisterController"
+        unregister_without_retries,
+        register=[f"{STALE_ID}=4.0"],
+        faults="elect,drop=before,drop=after,error=NOT_CONTROLLER",
+    )
+    title = "kafka-cluster unregister-controller --bootstrap-controller {bootstrap_controller} --id 9990"
+    commands = {
+        result.name: f"mock-controller every-fault --faults {result.name} … -- {title}" for result in report.results
+    }
+    path = tmp_path_factory.mktemp("page") / "report.html"
+    write_page(report, path, title, commands)
+    return path
+
+
+@pytest.fixture
+def page(browser: webdriver.Chrome, report_path: Path) -> webdriver.Chrome:
+    """The report in a browser, after the cell of the false failure was selected with the keyboard."""
+    browser.set_window_size(width=1100, height=1280)
+    browser.get(report_path.as_uri())
+    wait_for_text(browser, "#points a", "false-failure").send_keys(Keys.ENTER)
+    wait_for_text(browser, ".case h2", "drop=after@UnregisterController#1")
+    return browser
+
+
+def test_markup_is_escaped_and_terminal_codes_are_removed(tmp_path):
+    report = every_fault(
+        unregister_without_retries, register=[f"{STALE_ID}=4.0"], faults="error=NOT_CONTROLLER@UnregisterController"
     )
     result = report.results[0]._replace(output="\x1b[1;31m<b>failed\x1b[0m\a")
-    write_page(report._replace(results=[result]), tmp_path / "report.html", "<b>", {result.name: "<b>"})
+    write_page(report._replace(results=[result]), tmp_path / "report.html", title="<b>", commands={result.name: "<b>"})
     page = (tmp_path / "report.html").read_text("utf-8")
     assert "<pre>&lt;b&gt;failed</pre>" in page
     assert "NOT_CONTROLLER (41)" in page
@@ -31,50 +62,30 @@ def test_output_is_plain_text(tmp_path):
     assert "\x1b" not in page
 
 
-def open_report(browser: webdriver.Chrome, tmp_path: Path) -> None:
-    report = every_fault(
-        unregister_without_retries, register=["9990=4.0"], faults="elect,drop=before,drop=after,error=NOT_CONTROLLER"
-    )
-    title = "kafka-cluster unregister-controller --bootstrap-controller {bootstrap_controller} --id 9990"
-    commands = {
-        result.name: f"mock-controller every-fault --faults {result.name} … -- {title}" for result in report.results
-    }
-    write_page(report, tmp_path / "report.html", title, commands)
-    browser.set_window_size(1100, 1280)
-    browser.get((tmp_path / "report.html").as_uri())
+def test_selected_case_shows_its_lost_response(page: webdriver.Chrome) -> None:
+    wait_for_text(page, ".case summary", "no response")
 
 
-def check_cell_opens_its_case(browser: webdriver.Chrome) -> None:
-
-    wait_for_text(browser, "#points a", "false-failure").send_keys(Keys.ENTER)
-    wait_for_text(browser, ".case h2", "drop=after@UnregisterController#1")
-    wait_for_text(browser, ".case summary", "no response")
-    wait_for_text(browser, "#legend tr", "false-success critical")
+def test_legend_shows_the_severity_of_an_outcome(page: webdriver.Chrome) -> None:
+    wait_for_text(page, "#legend tr", "false-success critical")
 
 
-def check_cells_show_severity_and_selection_without_the_focus(browser: webdriver.Chrome) -> None:
-    browser.execute_script("document.activeElement.blur()")
-    cells = [wait_for_text(browser, "#points a", text) for text in ("false-failure", "clean-failure", "ok")]
-    assert len({cell.value_of_css_property("color") for cell in cells}) == 3
-    assert [cell.value_of_css_property("outline-style") for cell in cells] == ["solid", "none", "none"]
+def test_cells_show_severity_and_selection_without_the_focus(page: webdriver.Chrome) -> None:
+    page.execute_script("document.activeElement.blur()")
+    cells = {text: wait_for_text(page, "#points a", text) for text in ("false-failure", "clean-failure", "ok")}
+    colors = {cell.value_of_css_property("color") for cell in cells.values()}
+    outlines = {text: cell.value_of_css_property("outline-style") for text, cell in cells.items()}
+    assert len(colors) == len(cells)
+    assert outlines == {"false-failure": "solid", "clean-failure": "none", "ok": "none"}
 
 
-def check_request_expands_to_its_fields(browser: webdriver.Chrome) -> None:
+def test_request_expands_to_fields_that_fit_a_narrow_window(page: webdriver.Chrome) -> None:
+    wait_for_text(page, ".case summary", "UnregisterController").click()
+    wait_for_text(page, ".case pre", f'"controllerId": {STALE_ID}')
+    # The documentation shows the page in this state.
+    page.execute_script("scrollTo(0, 0)")
+    save_screenshot(page, "failure-points")
 
-    wait_for_text(browser, ".case summary", "UnregisterController").click()
-    wait_for_text(browser, ".case pre", '"controllerId": 9990')
+    page.set_window_size(width=500, height=800)
 
-
-def check_page_fits_a_narrow_window(browser: webdriver.Chrome) -> None:
-    browser.set_window_size(500, 800)
-    assert fits_its_window(browser)
-
-
-def test_reader_can_navigate_from_a_cell_to_its_request(browser: webdriver.Chrome, tmp_path: Path) -> None:
-    open_report(browser, tmp_path)
-    check_cell_opens_its_case(browser)
-    check_cells_show_severity_and_selection_without_the_focus(browser)
-    check_request_expands_to_its_fields(browser)
-    browser.execute_script("scrollTo(0, 0)")
-    save_screenshot(browser, "failure-points")
-    check_page_fits_a_narrow_window(browser)
+    assert fits_its_window(page)

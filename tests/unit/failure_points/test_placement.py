@@ -1,6 +1,8 @@
-"""Tests that every-fault compares replica placement only where the client chose it."""
+"""Tests that every-fault compares replica placement only where the client chose it.
 
-from kafkaproto.constants import ConfigResourceType
+every-fault runs the nodes 3000 to 3002. Node 3000 leads, so it is the one that ``kill`` crashes.
+"""
+
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import every_fault
 from mockcontroller.failure_points.report import Outcome
@@ -13,14 +15,17 @@ from tests.unit.failure_points.broker_clients import (
 )
 
 
-def judge_creation(describe_topic):
-    """Judge a client that creates a topic after a kill. ``describe_topic`` gets the unfenced brokers."""
+def judge_creation(choose_layout):
+    """Return the result of a client that creates a topic after a kill.
+
+    ``choose_layout`` gets the sorted ids of the unfenced brokers, and returns the topic's fields for CreateTopics.
+    """
 
     def create(mock):
         read_metadata(mock)
         wait_until_dead_brokers_are_fenced(mock)
         brokers = sorted(broker.node_id for broker in read_metadata(mock).brokers)
-        topics = [{"name": "t", **describe_topic(brokers)}]
+        topics = [{"name": "t", **choose_layout(brokers)}]
         response = send(get_server(mock), "CreateTopics", version=7, topics=topics, timeout_ms=9000)
         assert response.topics[0].error_code == ErrorCode.NONE
 
@@ -41,20 +46,8 @@ def test_different_replication_factor_is_a_false_success():
 
 
 def test_different_explicit_assignment_is_a_false_success():
-    explicit = {"num_partitions": -1, "replication_factor": -1}
-    result = judge_creation(lambda brokers: {**explicit, "assignments": [{"broker_ids": brokers[:1]}]})
+    # CreateTopics requires both counts to be -1 beside an assignment.
+    unset_counts = {"num_partitions": -1, "replication_factor": -1}
+    result = judge_creation(lambda brokers: {**unset_counts, "assignments": [{"broker_ids": brokers[:1]}]})
     assert result.outcome is Outcome.FALSE_SUCCESS
     assert "replicas is [3001], expected [3000]" in result.difference[0]
-
-
-def test_a_differing_string_is_named_but_not_shown():
-    def configure(mock):
-        read_metadata(mock)
-        configs = [{"name": "retention.ms", "value": f"777{mock.active_id}"}]
-        resources = [{"resource_type": ConfigResourceType.TOPIC, "resource_name": "t", "configs": configs}]
-        send(get_server(mock), "IncrementalAlterConfigs", version=1, resources=resources)
-
-    (result,) = every_fault(configure, faults="elect@Metadata", topic=["t"], **BROKER_OPTIONS).results
-    assert result.difference == [
-        'different: ConfigRecord resourceType=2 resourceName="t" name="retention.ms": value differs'
-    ]

@@ -1,4 +1,4 @@
-"""P3: the fixture ``every_fault`` makes a subtest of each point, in sync and in trio tests."""
+"""The fixture ``every_fault`` makes a subtest of each case, in sync and trio tests (P3 in docs/requirements.md)."""
 
 from __future__ import annotations
 
@@ -6,7 +6,10 @@ import pytest
 
 pytest_plugins = ["pytester"]
 
-TESTS = """
+REQUEST_COUNT = 3
+"""The client sends ApiVersions, DescribeCluster and UnregisterController. Without retries, it fails at each."""
+
+TESTS = f"""
     from kafkaproto.client import AdminClient, ClientConfig
     from kafkaproto.client import blocking
 
@@ -20,7 +23,7 @@ TESTS = """
 
     def test_sync(every_fault):
         report = every_fault(unregister, register=["9990=4.0"], faults="drop=after")
-        assert len(report.wrong) == 3
+        assert len(report.wrong) == {REQUEST_COUNT}
 
     async def test_trio(every_fault):
         report = await every_fault(unregister_in_trio, register=["9990=4.0"], faults="drop=after")
@@ -28,13 +31,14 @@ TESTS = """
 """
 
 
-def test_each_point_is_a_subtest(pytester: pytest.Pytester) -> None:
+def test_each_case_is_reported_as_a_subtest(pytester: pytest.Pytester) -> None:
     pytester.makeini("[pytest]\ntrio_mode = true")
     pytester.makepyfile(TESTS)
     result = pytester.runpytest_subprocess("-v")
-    assert result.ret == 1
+    assert result.ret == pytest.ExitCode.TESTS_FAILED
     text = result.stdout.str()
-    assert text.count("SUBFAIL") >= 3
+    assert text.count("SUBFAIL") >= REQUEST_COUNT
     assert "drop=after@UnregisterController#1" in text
     assert "it failed although the change was made" in text
+    # The trio client retries, so it passes. The status after its name may be that of a subtest.
     assert "test_trio PASSED" in text or "test_trio SUBPASS" in text

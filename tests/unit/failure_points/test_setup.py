@@ -1,8 +1,13 @@
-"""The state with which every run starts."""
+"""The state with which each run of every-fault starts, as ``setup`` and ``topic`` define it.
+
+The nodes are 3000 to 3002 by default. ``report.wrong`` has the cases that the client failed.
+A topic is given as ``NAME:PARTITIONS:REPLICAS``, and both counts default to 1.
+"""
 
 import pytest
 
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.tools.arguments import USAGE
 from mockcontroller import every_fault
 from mockcontroller.failure_points.runner import BaselineFailedError
 from tests.unit.broker_role.requests import send
@@ -30,15 +35,19 @@ def test_the_setup_runs_once_and_every_run_sees_its_group():
 
 
 def test_a_failing_setup_ends_the_run():
+    def fail(_mock):
+        raise RuntimeError("the setup failed")
+
     with pytest.raises(BaselineFailedError, match="the setup exits with 1"):
-        every_fault(read_metadata, setup=lambda _: 1 / 0, **BROKER_OPTIONS)
+        every_fault(read_metadata, setup=fail, **BROKER_OPTIONS)
 
 
 def test_a_setup_command_changes_what_the_command_finds():
+    """The setup unregisters controller 9990, so the same command then fails even without a fault."""
     result = run_every_fault(
         "--register", "9990=4.0", "--setup", " ".join(UNREGISTER_COMMAND), "--", *UNREGISTER_COMMAND
     )
-    assert result.returncode == 2
+    assert result.returncode == USAGE
     assert "without any fault it exits with 1" in result.stderr
 
 

@@ -1,8 +1,8 @@
-"""Sends sample requests to a mock."""
+"""Sends a sample request of each API to a mock, and observes its effects."""
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator, AsyncIterator, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
 from typing import NamedTuple
 
@@ -13,6 +13,7 @@ from kafkaproto import Message, SchemaSet
 from kafkaproto.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from mockcontroller import AsyncMockCluster
+from mockcontroller.controller.controller import Controller
 from mockcontroller.embedded.handle import AsyncMockFault
 from mockcontroller.options.listener_config import LISTENER_KINDS, ListenerKind
 from tests.unit.controller.harness import Peer
@@ -20,7 +21,9 @@ from tests.unit.controller.large_messages import build_large_message
 from tests.unit.controller.plausible_requests import build_field_factories
 
 STALE = 9990
+"""The controller that the samples unregister, if the cluster has its registration."""
 NODE_ID = 3000
+"""The node that receives the requests."""
 SCRAM_SHA_256 = 1
 SILENCE_S = 20
 """Longer than any response takes. These tests use a clock that jumps."""
@@ -114,6 +117,27 @@ async def connect(
         yield Client(cluster, stream, fault)
 
 
+def _build_factories(controller: Controller) -> dict[str, Callable[..., object]]:
+    """Return, by field name, the functions that supply plausible values. `WRITE_VALUES` take precedence."""
+    factories = dict(build_field_factories(Peer(controller)))
+    for name, value in WRITE_VALUES.items():
+        factories[name] = lambda *_, value=value: value
+    return factories
+
+
+async def _exchange_and_restore(
+    cluster: AsyncMockCluster, listener: ListenerKind, frame: bytes
+) -> tuple[bytes, Sequence[str]]:
+    """Return the response to a frame and the types of its records. Resets the cluster if there are any records."""
+    async with connect(cluster, listener) as client:
+        await client.send(frame)
+        response = await client.receive()
+        written_record_types = client.written_record_types
+    if written_record_types:
+        await cluster.reset()
+    return response, written_record_types
+
+
 async def iter_sample_exchanges(cluster: AsyncMockCluster) -> AsyncGenerator[SampleExchange, None]:
     """Yield an exchange without faults for the latest version of each API, at each kind of listener.
 
@@ -121,17 +145,11 @@ async def iter_sample_exchanges(cluster: AsyncMockCluster) -> AsyncGenerator[Sam
     """
     controller = cluster.cluster.nodes[NODE_ID].controller
     codec = controller.schema_set
-    factories = dict(build_field_factories(Peer(controller)))
-    for name, value in WRITE_VALUES.items():
-        factories[name] = lambda *_, value=value: value
+    factories = _build_factories(controller)
     for listener in LISTENER_KINDS:
-        for key, (_, version) in controller.gates[listener].items():
+        version_ranges = controller.gates[listener]
+        for key, (_, version) in version_ranges.items():
             body = build_large_message(codec, codec.request(key), version, size=1, factories=factories, nested=True)
             frame = codec.encode_request(body, version, correlation_id=7, client_id="test")
-            async with connect(cluster, listener) as client:
-                await client.send(frame)
-                response = await client.receive()
-                written_record_types = client.written_record_types
-            if written_record_types:
-                await cluster.reset()
+            response, written_record_types = await _exchange_and_restore(cluster, listener, frame)
             yield SampleExchange(listener, key, version, frame, response, written_record_types)

@@ -1,37 +1,61 @@
-"""``mock-controller --fault`` (P1)."""
+"""``mock-controller --fault`` injects faults from the command line (P1 in docs/requirements.md)."""
 
 from __future__ import annotations
+
+from types import SimpleNamespace
 
 import pytest
 import trio
 
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.tools.arguments import USAGE
 from mockcontroller.options.faults import PARAMETERS
 from tests.unit.command.process import MockProcess, run_mock_controller
-from tests.unit.faults.unregistration import unregister
+from tests.unit.faults.unregistration import STALE, unregister
+
+DEFAULT_NODE_ID = 3000
+ERROR_FAULT = f'UnregisterController where={{"controllerId": {STALE}}} error=NOT_CONTROLLER'
+# An API key may stand for the API's name.
+COMMIT_FAULT = f"{ApiKey.UNREGISTER_CONTROLLER.value} commit=fail skip=1"
+UNTRIGGERED_FAULT = f"{ApiKey.ENVELOPE.value} hold"
 
 
-def test_faults_of_the_command_line_are_injected_or_reported_as_untriggered() -> None:
-    error_fault = 'UnregisterController where={"controllerId": 9990} error=NOT_CONTROLLER'
-    options = ["--register", "9990=4.0"]
-    # An API key may stand for the name: 94 is UnregisterController, and 58 is Envelope.
-    for fault in (error_fault, "94 commit=fail skip=1", "58 hold"):
+@pytest.fixture(scope="module")
+def unregistration():
+    """The client's retried ``failures`` and the mock's finished ``process``, after a run with all three faults."""
+    options = ["--register", f"{STALE}=4.0"]
+    for fault in (ERROR_FAULT, COMMIT_FAULT, UNTRIGGERED_FAULT):
         options += ["--fault", fault]
     with MockProcess(*options) as mock:
         failures = trio.run(unregister, mock.ready["bootstrap_controller"])
-        result = mock.end()
-    assert len(failures) == 2
-    assert all("NOT_CONTROLLER" in str(failure) for failure in failures)
-    assert result.returncode == 0
-    assert result.stderr.count(f"UnregisterController v0 triggers a fault: {error_fault}") == 1
-    assert "WARNING no request triggered the fault Envelope hold" in result.stderr
+        return SimpleNamespace(failures=failures, process=mock.end())
+
+
+def test_each_matching_fault_fails_one_attempt(unregistration) -> None:
+    injected_error, failed_commit = unregistration.failures
+    assert "NOT_CONTROLLER" in str(injected_error)
+    assert "NOT_CONTROLLER" in str(failed_commit)
+
+
+def test_triggered_fault_is_logged_once(unregistration) -> None:
+    assert unregistration.process.stderr.count(f"UnregisterController v0 triggers a fault: {ERROR_FAULT}") == 1
+
+
+def test_untriggered_fault_is_only_a_warning(unregistration) -> None:
+    assert unregistration.process.returncode == 0
+    assert "WARNING no request triggered the fault Envelope hold" in unregistration.process.stderr
 
 
 @pytest.mark.parametrize(
-    ("parameter", "reason"), [("eror=NOT_CONTROLLER", "did you mean error?"), ("kill=3009", "the nodes are 3000")]
+    ("parameter", "reason"),
+    [
+        pytest.param("eror=NOT_CONTROLLER", "did you mean error?", id="unknown parameter"),
+        pytest.param("kill=3009", f"the nodes are {DEFAULT_NODE_ID}", id="unknown node"),
+    ],
 )
 def test_invalid_fault_is_reported_in_one_line(parameter: str, reason: str) -> None:
     result = run_mock_controller("--fault", f"UnregisterController {parameter}")
-    assert result.returncode == 2
+    assert result.returncode == USAGE
     assert result.stdout == ""
     assert result.stderr.count("\n") == 1
     assert reason in result.stderr

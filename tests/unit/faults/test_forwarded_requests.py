@@ -1,4 +1,8 @@
-"""Faults on the requests that a broker forwards in an Envelope."""
+"""Faults on the requests that a broker forwards in an Envelope.
+
+`build_envelope` wraps a request of ``User:alice`` with the client id ``c``. The Envelope itself is sent without
+authentication to node 3000, which leads at the start. A fault triggers once unless it has ``times``.
+"""
 
 import pytest
 import trio
@@ -13,7 +17,7 @@ from tests.unit.faults.sample_requests import connect
 from tests.unit.handlers.envelopes import build_envelope
 
 CODEC = SchemaSet.bundled()
-VERSION = 7
+CREATE_TOPICS_VERSION = 7
 
 
 @pytest.fixture
@@ -29,7 +33,7 @@ def build_creation(*names):
 
 def encode_envelope(*names, **fields):
     return CODEC.encode_request(
-        build_envelope(build_creation(*names), VERSION, **fields), version=0, client_id="broker"
+        build_envelope(build_creation(*names), CREATE_TOPICS_VERSION, **fields), version=0, client_id="broker"
     )
 
 
@@ -41,12 +45,12 @@ async def send_envelope(cluster, *names, **fields):
     return CODEC.decode_response(frame, ApiKey.ENVELOPE, version=0).body if frame else None
 
 
-def read_inner(envelope):
-    return CODEC.decode_response(with_length(envelope.response_data), ApiKey.CREATE_TOPICS, VERSION).body
+def decode_inner_response(envelope):
+    return CODEC.decode_response(with_length(envelope.response_data), ApiKey.CREATE_TOPICS, CREATE_TOPICS_VERSION).body
 
 
 async def create_topics(cluster, *names):
-    response = read_inner(await send_envelope(cluster, *names))
+    response = decode_inner_response(await send_envelope(cluster, *names))
     return {topic.name: topic.error_code for topic in response.topics}
 
 
@@ -73,7 +77,9 @@ async def test_an_edit_changes_the_inner_response(cluster):
     assert list_topics(cluster) == ["a"]
 
 
-@pytest.mark.parametrize("selector", ["principal=User:alice", "client_id=c", "version=7", 'where={"timeoutMs": 1000}'])
+@pytest.mark.parametrize(
+    "selector", ["principal=User:alice", "client_id=c", f"version={CREATE_TOPICS_VERSION}", 'where={"timeoutMs": 1000}']
+)
 async def test_selectors_see_the_client_and_not_the_broker(cluster, selector):
     cluster.fault(f"{selector} error=POLICY_VIOLATION")
     assert await create_topics(cluster, "a") == {"a": ErrorCode.POLICY_VIOLATION}
@@ -96,6 +102,7 @@ async def test_a_drop_closes_the_connection_of_the_broker(cluster, when, topics)
 
 
 async def test_a_truncated_response_arrives_in_an_intact_envelope(cluster):
+    # Once the topic exists, each further creation gets the same response.
     await create_topics(cluster, "a")
     whole = await send_envelope(cluster, "a")
     cluster.fault("CreateTopics truncate=3")
@@ -110,7 +117,7 @@ async def test_throttling_one_client_does_not_mute_the_broker(cluster):
             await client.send(encode_envelope(name))
             frames.append(await client.receive())
     envelopes = [CODEC.decode_response(frame, ApiKey.ENVELOPE, version=0).body for frame in frames]
-    assert [read_inner(envelope).throttle_time_ms for envelope in envelopes] == [3_600_000, 0]
+    assert [decode_inner_response(envelope).throttle_time_ms for envelope in envelopes] == [3_600_000, 0]
 
 
 async def test_a_held_request_is_handled_after_its_release(cluster):
@@ -137,7 +144,7 @@ async def test_a_request_that_the_mock_forwards_itself_triggers_once(cluster):
     fault = cluster.fault("CreateTopics throttle_time_ms=1 times=always")
     await cluster.elect(3001)
     async with connect(cluster, "broker") as client:
-        await client.send(CODEC.encode_request(build_creation("a"), VERSION))
+        await client.send(CODEC.encode_request(build_creation("a"), CREATE_TOPICS_VERSION))
         await client.receive()
     assert fault.hits == 1
     assert list_topics(cluster) == ["a"]

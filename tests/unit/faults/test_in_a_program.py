@@ -1,4 +1,8 @@
-"""P1: injecting faults from Python: from a thread, in trio, and at several nodes."""
+"""Injecting faults from Python: from a thread, in trio, and at several nodes (P1 in docs/requirements.md).
+
+`unregister` retries, and returns the failures of its earlier attempts.
+A node is given as ``ID=RELEASE``, and the first one leads at the start.
+"""
 
 from __future__ import annotations
 
@@ -9,6 +13,7 @@ import trio
 import trio.testing
 
 from kafkaproto.client.errors import ClientError, ConnectionLostError
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import arunning, arunning_cluster, running, running_cluster
 from mockcontroller.embedded.handle import FaultNotTriggeredError
@@ -16,11 +21,13 @@ from mockcontroller.options.table import OptionError
 from tests.unit.faults.unregistration import STALE, unregister
 
 NODES = "3000=4.4,3001=4.4,3002=4.4"
-UNREGISTER_KEY = 94
+UNREGISTER_KEY = ApiKey.UNREGISTER_CONTROLLER.value
+STALE_REGISTRATION = f"{STALE}=4.0"
+"""The controller that `unregister` removes, with its release. It is registered but does not run."""
 
 
 async def test_injected_error_is_returned_once_and_only_the_retry_writes() -> None:
-    async with arunning(register=["9990=4.0"]) as mock:
+    async with arunning(register=[STALE_REGISTRATION]) as mock:
         fault = mock.fault("UnregisterController", error="NOT_CONTROLLER")
         record_count = len(mock.records)
         (failure,) = await unregister(mock)
@@ -30,17 +37,28 @@ async def test_injected_error_is_returned_once_and_only_the_retry_writes() -> No
         assert len(mock.records) == record_count + 1
 
 
-async def test_fault_triggers_only_on_matching_requests() -> None:
-    async with arunning(register=["9990=4.0"]) as mock:
-        unmatched_faults = [
-            mock.fault("UnregisterController", drop="before", optional=True, client_id="another"),
-            mock.fault("UnregisterController", drop="before", optional=True, version=7),
-            mock.fault("UnregisterController", drop="before", optional=True, principal="User:alice"),
-            mock.fault("UnregisterController", drop="before", optional=True, where={"controllerId": 1}),
-            mock.fault("UnregisterBroker", drop="before", optional=True),
-        ]
+@pytest.mark.parametrize(
+    ("api", "selector"),
+    [
+        pytest.param("UnregisterController", {"client_id": "another"}, id="other client"),
+        pytest.param("UnregisterController", {"version": 7}, id="other version"),
+        pytest.param("UnregisterController", {"principal": "User:alice"}, id="other principal"),
+        pytest.param("UnregisterController", {"where": {"controllerId": 1}}, id="other field value"),
+        pytest.param("UnregisterBroker", {}, id="other API"),
+    ],
+)
+async def test_fault_ignores_a_request_that_does_not_match(api, selector) -> None:
+    async with arunning(register=[STALE_REGISTRATION]) as mock:
+        fault = mock.fault(api, drop="before", optional=True, **selector)
+        await unregister(mock)
+        assert fault.hits == 0
+
+
+async def test_each_request_triggers_the_oldest_fault_that_is_due() -> None:
+    """DecommissionController is another name for the API key of UnregisterController."""
+    error = ErrorCode.NOT_CONTROLLER.value
+    async with arunning(register=[STALE_REGISTRATION]) as mock:
         second_request_fault = mock.fault("UnregisterController", drop="before", skip=1)
-        error = ErrorCode.NOT_CONTROLLER.value
         pattern_fault = mock.fault(UNREGISTER_KEY, error=error, where={"controllerId": STALE})
         predicate_fault = mock.fault(
             "DecommissionController", error=error, where=lambda request: request.json == {"controllerId": STALE}
@@ -48,16 +66,14 @@ async def test_fault_triggers_only_on_matching_requests() -> None:
 
         _, second_failure, _ = await unregister(mock)
 
-        # Two faults are due at the second request, and the older one triggers.
         assert type(second_failure) is ConnectionLostError
         assert second_request_fault.hits == 1
         assert pattern_fault.hits == 1
         assert predicate_fault.hits == 1
-        assert not any(fault.hits for fault in unmatched_faults)
 
 
 async def test_a_request_is_held_until_it_is_released() -> None:
-    async with arunning(register=["9990=4.0"]) as mock, trio.open_nursery() as nursery:
+    async with arunning(register=[STALE_REGISTRATION]) as mock, trio.open_nursery() as nursery:
         fault = mock.fault("UnregisterController", hold=True, times=None)
         nursery.start_soon(unregister, mock)
         await fault.wait()
@@ -67,7 +83,7 @@ async def test_a_request_is_held_until_it_is_released() -> None:
 
 
 async def test_drop_after_loses_the_response_but_applies_the_change() -> None:
-    async with arunning(register=["9990=4.0"]) as mock:
+    async with arunning(register=[STALE_REGISTRATION]) as mock:
         mock.fault("UnregisterController", drop="after")
         # The retry is rejected, since the controller is gone. The client concludes that its first request worked.
         (failure,) = await unregister(mock)
@@ -77,7 +93,7 @@ async def test_drop_after_loses_the_response_but_applies_the_change() -> None:
 
 
 def test_removing_a_fault_from_another_thread_releases_its_request() -> None:
-    with running(register=["9990=4.0"]) as mock, ThreadPoolExecutor() as threads:
+    with running(register=[STALE_REGISTRATION]) as mock, ThreadPoolExecutor() as threads:
         fault = mock.fault("UnregisterController hold")
         client = threads.submit(lambda: trio.run(unregister, mock.bootstrap))
         fault.wait()
@@ -88,7 +104,7 @@ def test_removing_a_fault_from_another_thread_releases_its_request() -> None:
 
 
 def test_wait_for_more_hits_times_out_with_the_actual_count() -> None:
-    with running(register=["9990=4.0"]) as mock:
+    with running(register=[STALE_REGISTRATION]) as mock:
         fault = mock.fault("UnregisterController drop=before")
         trio.run(unregister, mock.bootstrap)
         with pytest.raises(TimeoutError, match="1 requests triggered the fault UnregisterController drop=before"):
@@ -105,7 +121,7 @@ def test_wait_for_more_hits_times_out_with_the_actual_count() -> None:
     ],
 )
 async def test_request_triggers_a_leader_change(action: str, running_ids: list[int]) -> None:
-    async with arunning_cluster(nodes=NODES, register=["9990=4.0"]) as cluster:
+    async with arunning_cluster(nodes=NODES, register=[STALE_REGISTRATION]) as cluster:
         fault = cluster.fault(f"UnregisterController {action}")
         assert len(await unregister(cluster)) >= 1
         assert fault.hits == 1
@@ -134,16 +150,22 @@ def test_fault_that_kills_an_unknown_node_is_rejected() -> None:
 @pytest.mark.parametrize(
     ("text", "reason"),
     [
+        # A misspelt name gets a suggestion.
         ("UnregisterControler hold", "did you mean UnregisterController"),
         ("UnregisterController eror=NOT_CONTROLLER", "did you mean error"),
         ("UnregisterController error=NOT_CONTROLER", "did you mean NOT_CONTROLLER"),
         ("UnregisterController drop=befor", "did you mean before"),
+        # Parameters are missing, repeated or invalid.
         ("UnregisterController", "needs an action: lag, delay, hold"),
         ("UnregisterController hold times=0", "an integer of at least 1"),
         ("UnregisterController hold hold", "duplicate parameter"),
         ("UnregisterController delay=soon", "number of seconds"),
         ("UnregisterController hold where={", "invalid or too deeply nested JSON"),
-        ("UnregisterController error=41 commit=hold", "commit: has no effect with error"),
+        # One action makes another ineffective.
+        (
+            f"UnregisterController error={ErrorCode.NOT_CONTROLLER.value} commit=hold",
+            "commit: has no effect with error",
+        ),
         ("UnregisterController drop=after corrupt=4 truncate=1", "corrupt, truncate: has no effect with drop=after"),
     ],
 )
@@ -155,7 +177,7 @@ async def test_invalid_fault_reports_reason(text: str, reason: str) -> None:
 
 def test_block_with_an_untriggered_fault_fails() -> None:
     def run_mock() -> None:
-        with running(register=["9990=4.0"]) as mock:
+        with running(register=[STALE_REGISTRATION]) as mock:
             mock.fault("UnregisterBroker hold")
             mock.fault("DescribeQuorum hold optional")
             trio.run(unregister, mock.bootstrap)
@@ -174,42 +196,3 @@ async def test_untriggered_fault_does_not_hide_the_error_of_the_block() -> None:
 
     with pytest.raises(LookupError, match="mine"):
         await run_mock()
-
-
-def test_wait_for_returns_a_request_a_record_or_a_state() -> None:
-    with running(register=["9990=4.0"]) as mock, ThreadPoolExecutor() as threads:
-        client = threads.submit(lambda: trio.run(unregister, mock.bootstrap))
-        assert mock.wait_for("UnregisterController").json == {"controllerId": STALE}
-        assert mock.wait_for("UnregisterControllerRecord").controller_id == STALE
-        assert mock.wait_for(lambda: STALE not in mock.registrations)
-        client.result()
-
-
-def test_wait_for_ignores_requests_and_records_from_before_a_clear() -> None:
-    with running(register=["9990=4.0"]) as mock:
-        trio.run(unregister, mock.bootstrap)
-        mock.clear()
-        with pytest.raises(TimeoutError, match=r"no UnregisterController arrived; received: nothing \(after 0 s\)"):
-            mock.wait_for(UNREGISTER_KEY, timeout=0)
-        with pytest.raises(TimeoutError, match="no UnregisterControllerRecord was committed"):
-            mock.wait_for("UnregisterControllerRecord", timeout=0)
-
-
-def test_wait_for_rejects_an_unknown_name() -> None:
-    with running() as mock, pytest.raises(OptionError, match="did you mean UnregisterControllerRecord"):
-        mock.wait_for("UnregisterControlerRecord")
-
-
-async def test_wait_for_works_in_trio(autojump_clock: trio.testing.MockClock) -> None:
-    async with arunning_cluster(nodes=NODES, register=["9990=4.0"]) as cluster, trio.open_nursery() as nursery:
-        nursery.start_soon(unregister, cluster)
-        assert (await cluster.wait_for("UnregisterController")).node_id == 3000
-        await cluster.wait_for(lambda: STALE not in cluster.registrations)
-        nursery.start_soon(cluster.elect, 3002)
-        assert await cluster.wait_for(lambda: cluster.active_id == 3002)
-
-
-async def test_wait_for_times_out_in_trio(autojump_clock: trio.testing.MockClock) -> None:
-    async with arunning_cluster(nodes=NODES) as cluster:
-        with pytest.raises(TimeoutError, match="the condition did not become true"):
-            await cluster.wait_for(lambda: False, timeout=5)

@@ -1,4 +1,7 @@
-"""Faults that cannot reach their requests."""
+"""A fault that cannot reach its requests gets a warning, or is rejected.
+
+The mock controller has the default id 3000, and the first real broker has the id 1. A `Plan` starts neither.
+"""
 
 import pytest
 
@@ -11,8 +14,8 @@ from mockcontroller.options.table import OptionError
 from tests.unit.control.harness import control_port
 
 MOCK_BROKER = {"broker_listen": "127.0.0.1:0"}
-REAL = {"real_brokers": 1}
-PROXIED = {"real_brokers": 1, "proxy_brokers": True}
+REAL_BROKER = {"real_brokers": 1}
+PROXIED_BROKER = {"real_brokers": 1, "proxy_brokers": True}
 SASL = {"sasl_user": "alice=wonderland"}
 
 
@@ -23,6 +26,7 @@ def find_warning(options, fault):
 @pytest.mark.parametrize(
     ("options", "fault", "warning"),
     [
+        # The mock lacks the listener, version, authentication or API.
         ({}, "Produce hold", "needs --broker-listen, or --real-brokers 1 --proxy-brokers"),
         ({}, "lag", "needs --broker-listen"),
         ({}, "Produce node=3000 hold", "needs --broker-listen"),
@@ -30,17 +34,21 @@ def find_warning(options, fault):
         ({}, "principal=User:alice hold", "needs --sasl-user"),
         ({"api_versions": "CreateTopics=none"}, "CreateTopics hold", "--api-versions"),
         ({"release": "3.9", **MOCK_BROKER}, "StreamsGroupHeartbeat hold", "--release"),
+        # The mock authenticates a client before it applies faults.
         (SASL, "SaslAuthenticate hold", "only after authentication"),
-        (REAL, "Produce hold", "Produce requests to the real brokers need --proxy-brokers"),
-        (REAL, "Metadata hold", "need --proxy-brokers"),
-        (REAL, "Fetch hold", "it matches their replication"),
-        (REAL, "lag", "does not apply to real brokers"),
-        (REAL, "hold", "the real brokers' own requests"),
-        (PROXIED, "Produce node=3000 hold", "node 3000 does not serve Produce"),
-        (PROXIED, "BrokerHeartbeat node=1 hold", "node 1 does not serve BrokerHeartbeat"),
-        (PROXIED, "Produce version=2 hold", "the served versions of Produce are 3-"),
-        (PROXIED, "Fetch client_id=raft-client-1 hold", "need node=3000"),
-        (PROXIED, "WriteTxnMarkers hold", "to one another directly"),
+        # Without the proxy, the clients of a real broker bypass the mock.
+        (REAL_BROKER, "Produce hold", "Produce requests to the real brokers need --proxy-brokers"),
+        (REAL_BROKER, "Metadata hold", "need --proxy-brokers"),
+        (REAL_BROKER, "Fetch hold", "it matches their replication"),
+        (REAL_BROKER, "lag", "does not apply to real brokers"),
+        (REAL_BROKER, "hold", "the real brokers' own requests"),
+        # The selected node or version does not serve the API.
+        (PROXIED_BROKER, "Produce node=3000 hold", "node 3000 does not serve Produce"),
+        (PROXIED_BROKER, "BrokerHeartbeat node=1 hold", "node 1 does not serve BrokerHeartbeat"),
+        (PROXIED_BROKER, "Produce version=2 hold", "the served versions of Produce are 3-"),
+        # A broker's own requests bypass the proxy.
+        (PROXIED_BROKER, "Fetch client_id=raft-client-1 hold", "need node=3000"),
+        (PROXIED_BROKER, "WriteTxnMarkers hold", "to one another directly"),
     ],
 )
 def test_the_warning_names_what_is_missing(options, fault, warning):
@@ -50,22 +58,28 @@ def test_the_warning_names_what_is_missing(options, fault, warning):
 @pytest.mark.parametrize(
     ("options", "fault"),
     [
+        # The controller listener serves these. ApiVersions gets a response in any version.
         ({}, "hold"),
         ({}, "UnregisterController hold"),
         ({}, "ApiVersions version=99 hold"),
         (SASL, "principal=User:alice hold"),
+        # The mock's broker listener serves these.
         (MOCK_BROKER, "lag"),
         (MOCK_BROKER, "Produce hold"),
-        (REAL, "CreateTopics hold"),
-        (REAL, "Fetch node=3000 hold"),
-        (REAL, "BrokerHeartbeat hold"),
-        (PROXIED, "hold"),
-        (PROXIED, "Fetch hold"),
-        (PROXIED, "EndTxn node=1 hold"),
-        (PROXIED, "Produce version=3 hold"),
-        (PROXIED, "CreateTopics commit=fail"),
-        ({**PROXIED, "release": "3.9"}, "Produce version=2 hold"),
-        ({**PROXIED, **SASL}, "SaslAuthenticate hold"),
+        # A real broker sends or forwards these to the controller.
+        (REAL_BROKER, "CreateTopics hold"),
+        (REAL_BROKER, "Fetch node=3000 hold"),
+        (REAL_BROKER, "BrokerHeartbeat hold"),
+        # These pass through the proxy.
+        (PROXIED_BROKER, "hold"),
+        (PROXIED_BROKER, "Fetch hold"),
+        (PROXIED_BROKER, "EndTxn node=1 hold"),
+        (PROXIED_BROKER, "Produce version=3 hold"),
+        (PROXIED_BROKER, "CreateTopics commit=fail"),
+        # Kafka 3.9 still serves the oldest versions of Produce.
+        ({**PROXIED_BROKER, "release": "3.9"}, "Produce version=2 hold"),
+        # The proxy also sees the authentication.
+        ({**PROXIED_BROKER, **SASL}, "SaslAuthenticate hold"),
     ],
 )
 def test_a_fault_that_reaches_its_requests_has_no_warning(options, fault):
@@ -83,13 +97,13 @@ def test_an_api_has_a_warning_exactly_if_the_controller_does_not_serve_it():
 @pytest.mark.parametrize(
     ("options", "fault", "message"),
     [
-        (REAL, "node=1 hold", "node=1: that is a real broker, which needs --proxy-brokers"),
-        (PROXIED, "lag", "lag cannot be used with --proxy-brokers"),
-        (PROXIED, "kill=1", "kill=1: that is a real broker"),
-        (PROXIED, "elect=1", "elect=1: that is a real broker"),
-        (PROXIED, "Produce commit=fail", "commit cannot be used with Produce"),
-        (PROXIED, "CreateTopics node=1 commit=hold", "commit cannot be used with node=1"),
-        (PROXIED, "node=2 hold", "the nodes are 3000, 1"),
+        (REAL_BROKER, "node=1 hold", "node=1: that is a real broker, which needs --proxy-brokers"),
+        (PROXIED_BROKER, "lag", "lag cannot be used with --proxy-brokers"),
+        (PROXIED_BROKER, "kill=1", "kill=1: that is a real broker"),
+        (PROXIED_BROKER, "elect=1", "elect=1: that is a real broker"),
+        (PROXIED_BROKER, "Produce commit=fail", "commit cannot be used with Produce"),
+        (PROXIED_BROKER, "CreateTopics node=1 commit=hold", "commit cannot be used with node=1"),
+        (PROXIED_BROKER, "node=2 hold", "the nodes are 3000, 1"),
     ],
 )
 def test_an_action_that_cannot_work_at_a_real_broker_is_rejected(options, fault, message):
@@ -114,4 +128,5 @@ def test_the_control_port_shows_the_warning():
 
 
 def test_kill_without_an_id_is_not_taken_for_real_broker_1():
-    assert find_warning({**PROXIED, "fault": "kill"}, "kill") is None
+    """A bare ``kill`` is parsed as ``True``, which equals 1 in Python."""
+    assert find_warning({**PROXIED_BROKER, "fault": "kill"}, "kill") is None

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.messages import (
     CreateAclsRequest,
@@ -25,6 +27,20 @@ ANY_CODES = {
 """The fields of an ACL filter that match every code."""
 
 
+class CreationResult(NamedTuple):
+    """The result of one ACL in a CreateAcls request."""
+
+    error_code: int
+    has_message: bool
+
+
+class DeletionResult(NamedTuple):
+    """The result of one filter in a DeleteAcls request, with the sorted resource names of the deleted ACLs."""
+
+    error_code: int
+    resource_names: list[str]
+
+
 def build_acl(**fields: object) -> AclCreation:
     """Build an ACL that allows ``User:a`` to read the topic ``t``. ``fields`` override that."""
     default_fields = {
@@ -44,17 +60,17 @@ def build_delete_filter(**fields: object) -> DeleteAclsFilter:
     return DeleteAclsFilter(**(any_name | ANY_CODES | fields))
 
 
-async def create_acls(peer: Peer, *creations: AclCreation, version: int = 3) -> list[tuple[int, bool]]:
-    """Send CreateAcls. Return each ACL's error code, and whether it has an error message."""
+async def create_acls(peer: Peer, *creations: AclCreation, version: int = 3) -> list[CreationResult]:
+    """Send CreateAcls, and return the result of each ACL."""
     response = await peer.send(CreateAclsResponse, CreateAclsRequest(creations=list(creations)), version)
-    return [(result.error_code, bool(result.error_message)) for result in response.results]
+    return [CreationResult(result.error_code, has_message=bool(result.error_message)) for result in response.results]
 
 
-async def delete_acls(peer: Peer, *filters: DeleteAclsFilter, version: int = 3) -> list[tuple[int, list[str]]]:
-    """Send DeleteAcls. Return each filter's error code, and the sorted resource names of the ACLs that it deleted."""
+async def delete_acls(peer: Peer, *filters: DeleteAclsFilter, version: int = 3) -> list[DeletionResult]:
+    """Send DeleteAcls, and return the result of each filter."""
     response = await peer.send(DeleteAclsResponse, DeleteAclsRequest(filters=list(filters)), version)
     results = []
     for result in response.filter_results:
         resource_names = sorted(acl.resource_name for acl in result.matching_acls)
-        results.append((result.error_code, resource_names))
+        results.append(DeletionResult(result.error_code, resource_names))
     return results

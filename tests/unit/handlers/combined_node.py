@@ -11,7 +11,7 @@ OTHER_NODE_ID = 3001
 
 
 class CombinedNode:
-    """Node 3000 of an embedded cluster. Requests are given as for `build_request`."""
+    """The node `NODE_ID` of an embedded cluster. A request is an API name and fields, with dicts for structs."""
 
     def __init__(self, cluster):
         controller = cluster.cluster.nodes[NODE_ID].controller
@@ -32,6 +32,7 @@ class CombinedNode:
         assignments = [{"partition_index": index, "broker_ids": ids} for index, ids in enumerate(replicas)]
         topic = {
             "name": name,
+            # CreateTopics requires both counts to be -1 beside an assignment.
             "num_partitions": -1,
             "replication_factor": -1,
             "assignments": assignments,
@@ -46,6 +47,6 @@ class CombinedNode:
         """Deny everything from now on, except for these pairs of an operation and a resource name."""
 
         def authorize(_acls, _requester, operation, resource):
-            return Decision((operation, resource.name) in permissions, "the test")
+            return Decision(allowed=(operation, resource.name) in permissions, reason="the test")
 
         self.state.authorizer = authorize

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import kafkaproto
 from kafkaproto.messages import EnvelopeRequest
 from kafkaproto.messages.base import Message
@@ -13,7 +11,7 @@ PRINCIPAL = b"\0\0\x05User\x06alice\0\0"
 """``User:alice`` as Kafka serializes a principal."""
 
 
-def build_envelope(message: Message, version: int = 0, **fields: Any) -> EnvelopeRequest:
+def build_envelope(message: Message, version: int = 0, **fields: object) -> EnvelopeRequest:
     """Wrap a request of alice, with correlation id 3, as a broker does. ``fields`` override those of the Envelope."""
     frame = kafkaproto.encode_request(message, version, correlation_id=3, client_id="c")
     default_fields = {

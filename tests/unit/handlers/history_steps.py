@@ -9,16 +9,17 @@ import trio
 
 from .broker_requests import SHUT_DOWN
 from .config_requests import SET, TOPIC, alter_configs
-from .partitions import Cluster
+from .partitions import PREFERRED_ELECTION, UNCLEAN_ELECTION, Cluster
 
 BROKERS = (1, 2, 3, 4)
 NO_LEADER = -1
 """The leader of a partition without one."""
 
 _PARTITION_COUNT = 3
-_ELECTION_TYPE_COUNT = 2  # Preferred and unclean.
+_MAX_REPLICAS = 3
 _HEARTBEAT_INTERVAL_S = 3
 _HEARTBEATS_PER_SESSION = 4
+"""Enough intervals to outlast the default session timeout of 9 s."""
 _UNCLEAN_SHUTDOWN_EPOCH = -1
 _CONFIG_VALUES = {"min.insync.replicas": ["1", "2"], "unclean.leader.election.enable": ["true", "false"]}
 
@@ -34,15 +35,17 @@ async def take_step(cluster: Cluster, rng: random.Random, running_ids: set[int])
         case "alter ISR":
             await _alter_isr(cluster, rng, index)
         case "reassign":
-            replicas = rng.sample(BROKERS, rng.randint(1, 3))
+            replicas = rng.sample(BROKERS, rng.randint(1, _MAX_REPLICAS))
             # None cancels a reassignment.
             await cluster.reassign(rng.choice([replicas, None]), index=index)
         case "elect":
-            await cluster.elect(election_type=rng.randrange(_ELECTION_TYPE_COUNT), index=index)
+            await cluster.elect(election_type=rng.choice([PREFERRED_ELECTION, UNCLEAN_ELECTION]), index=index)
         case "stop or start" if broker_id in running_ids:
             await _shut_down(cluster, broker_id, running_ids)
         case "stop or start" | "start" if broker_id not in running_ids:
             await _restart(cluster, rng, broker_id, running_ids)
+        case "start":
+            pass  # The broker is already running.
         case "crash":
             running_ids.discard(broker_id)
         case "configure":

@@ -1,5 +1,6 @@
 """Replays the recorded registrations and heartbeats of a real 4.4.0 broker, and compares the responses."""
 
+import copy
 import gzip
 import json
 from pathlib import Path
@@ -16,6 +17,10 @@ from .broker_requests import CLUSTER_OPTIONS
 
 SESSIONS = Path(__file__).parents[2] / "golden" / "sessions" / "sessions.jsonl.gz"
 REPLAYED_APIS = (ApiKey.BROKER_REGISTRATION, ApiKey.BROKER_HEARTBEAT)
+MIN_RECORDED_HEARTBEATS = 8
+"""Each replay has at least this many, so fewer mean that the recording was not read completely."""
+STOCK_RECORD_VERSION = 4
+"""The version of RegisterBrokerRecord without static configs, which version 5 adds."""
 
 
 def read_exchanges(scenarios):
@@ -52,7 +57,7 @@ async def replay(peer, exchanges):
     """
     offset_shift = 0
     differing_responses = []
-    for request, version, recorded in exchanges:
+    for request, version, recorded in copy.deepcopy(exchanges):
         if isinstance(request, BrokerHeartbeatRequest):
             request.broker_epoch += offset_shift
             request.current_metadata_offset += offset_shift
@@ -75,22 +80,24 @@ def list_registration_records(peer):
 @pytest.mark.parametrize(
     ("scenarios", "difference_count"),
     [
-        (["broker-join-44"], 0),
+        pytest.param(["broker-join-44"], 0, id="first start"),
         # The recorded broker led a partition, which the real controller moved first. That took one more heartbeat.
-        (["broker-rejoin-44", "broker-shutdown-44"], 1),
+        pytest.param(["broker-rejoin-44", "broker-shutdown-44"], 1, id="restart and shutdown"),
     ],
 )
 @pytest.mark.parametrize("static_configs", [False, True])
-async def test_recorded_broker_gets_the_responses_of_a_real_controller(scenarios, difference_count, static_configs):
-    """C1: the draft's later versions of BrokerRegistration do not affect a broker that lacks them."""
+async def test_recorded_broker_is_served_and_registered_as_by_a_real_controller(
+    scenarios, difference_count, static_configs
+):
+    """Support for static configs (C1 in docs/requirements.md) does not affect a broker that sends none."""
     exchanges = list(read_exchanges(scenarios))
     heartbeats = [request for request, _, _ in exchanges if isinstance(request, BrokerHeartbeatRequest)]
-    assert len(heartbeats) >= 8
+    assert len(heartbeats) >= MIN_RECORDED_HEARTBEATS
 
     async with running_controller(CLUSTER_OPTIONS, static_configs=static_configs) as peer:
         differing_responses = await replay(peer, exchanges)
         records = list_registration_records(peer)
 
     assert len(differing_responses) == difference_count
-    assert {record.version for record in records} == {4}
+    assert {record.version for record in records} == {STOCK_RECORD_VERSION}
     assert not any(getattr(record.message, "static_configs", None) for record in records)

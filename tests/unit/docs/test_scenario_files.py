@@ -1,0 +1,59 @@
+"""Scenario files are validated, and supply the options of a cluster (P4 in docs/requirements.md)."""
+
+from __future__ import annotations
+
+import json
+import tomllib
+from pathlib import Path
+
+import jsonschema  # type: ignore[import-untyped]
+import pytest
+
+from mockcontroller import running_cluster
+from mockcontroller.options.scenario import SCHEMA, list_scenarios
+from mockcontroller.options.table import OptionError
+
+
+def test_each_scenario_matches_the_json_schema() -> None:
+    schema = json.loads(SCHEMA.read_text("utf-8"))
+    for name in list_scenarios():
+        jsonschema.validate(tomllib.loads((SCHEMA.parent / f"{name}.toml").read_text("utf-8")), schema)
+
+
+def test_json_schema_rejects_an_unknown_option() -> None:
+    schema = json.loads(SCHEMA.read_text("utf-8"))
+    with pytest.raises(jsonschema.ValidationError):
+        jsonschema.validate({"options": {"nods": "3000=4.4"}}, schema)
+
+
+def test_explicit_options_override_the_scenario() -> None:
+    """The scenario has the nodes 3000 to 3002, and by itself kills both 3001 and 3002."""
+    with running_cluster(scenario="lost-majority", killed=[3002]) as cluster:
+        assert cluster.active_id == 3000
+        assert sorted(cluster.nodes) == [3000, 3001]
+
+
+@pytest.mark.parametrize(
+    ("text", "reason"),
+    [
+        pytest.param("about = 1 = 2", "scenario", id="invalid TOML"),
+        pytest.param("options = 3", "an [options] table", id="options are not a table"),
+        pytest.param("[options]\nnodes = '3000=4.4'\nnods = 3", "'nods' (did you mean nodes?)", id="unknown option"),
+        pytest.param("steps = []", "expected only 'about' and an [options] table", id="unknown key"),
+        pytest.param(
+            "[options]\nnodes = '3000=4.4'\nkilled = [3007]", "killed 3007: the nodes are 3000", id="unknown node"
+        ),
+    ],
+)
+def test_invalid_scenario_reports_reason(text: str, reason: str, tmp_path: Path) -> None:
+    path = tmp_path / "mine.toml"
+    path.write_text(text, "utf-8")
+    with pytest.raises(OptionError) as error, running_cluster(scenario=str(path)):
+        pytest.fail("the cluster started")
+    assert reason in str(error.value)
+
+
+def test_unknown_scenario_gets_a_suggestion() -> None:
+    with pytest.raises(OptionError) as error, running_cluster(scenario="lost-majorty"):
+        pytest.fail("the cluster started")
+    assert "unknown scenario (did you mean lost-majority?)" in str(error.value)
