@@ -1,16 +1,17 @@
-"""Tests how clients authenticate under a mock's security options, and which principals they get (L2, L4)."""
+"""Tests how clients authenticate under a mock's security options, and which principals they get.
+
+Covers L2 and L4 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
 import datetime
 import hashlib
-import re
 import stat
 import time
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from pathlib import Path
-from typing import Any
 
 import pytest
 import trio
@@ -32,7 +33,7 @@ from tests.certificates import Certificates
 SECRET = "secret-of-alice-0d51"
 USER = f"alice={SECRET}"
 PROBE_TIMEOUT_S = 5
-SCRAM_SHA_256 = 1
+SCRAM_SHA_256 = 1  # The mechanism's id in AlterUserScramCredentials.
 
 
 def get_file_mode(path: str | Path) -> int:
@@ -96,7 +97,7 @@ async def test_client_certificate_is_generated_if_required() -> None:
 
 
 async def test_tls_dir_keeps_the_authority_for_later_mocks(tmp_path: Path) -> None:
-    directory = tmp_path / "new" / "folder"
+    directory = tmp_path / "new" / "directory"
     async with arunning(tls="auto", tls_dir=directory, sasl_user=USER) as mock:
         assert Path(mock.ca_file) == directory / "ca.pem"
         earlier_settings = read_properties(Path(mock.client_properties))
@@ -122,13 +123,18 @@ async def test_own_pkcs12_stores_work_with_principal_mapping(tmp_path: Path) -> 
         assert await authenticate(mock, trust_store) == "User:ANONYMOUS"
 
 
-async def test_every_node_requires_credentials_that_survive_a_reset() -> None:
+async def test_every_node_requires_credentials() -> None:
     async with arunning_cluster(nodes="3000=4.4,3001=4.4", tls="auto", sasl_user=[USER]) as cluster:
         settings = read_properties(Path(cluster.client_properties))
         for node in cluster.nodes.values():
             assert await authenticate(node, settings) == "User:alice"
             with pytest.raises(AuthenticationError):
                 await authenticate(node, settings | build_credentials("PLAIN", "wrong"))
+
+
+async def test_credentials_survive_a_reset() -> None:
+    async with arunning_cluster(nodes="3000=4.4,3001=4.4", tls="auto", sasl_user=[USER]) as cluster:
+        settings = read_properties(Path(cluster.client_properties))
         await cluster.reset()
         assert await authenticate(cluster.active, settings) == "User:alice"
 
@@ -204,75 +210,45 @@ async def check_rejection_is_logged(caplog, *, options, client_settings, reason)
 @pytest.mark.parametrize(
     ("options", "client_settings", "reason"),
     [
-        (
+        pytest.param(
             {"sasl_user": USER},
             {"security.protocol": "SASL_PLAINTEXT", **build_credentials("PLAIN", "wrong")},
             "its PLAIN authentication failed: 'alice' sent an invalid password",
+            id="invalid password",
         ),
-        ({"tls": "auto"}, {}, "the TLS handshake; it may not trust this listener's certificate"),
-        ({"tls": "auto"}, {"security.protocol": "PLAINTEXT"}, "it does not use TLS, which this listener requires"),
-        ({}, {}, "it looks like TLS (a ClientHello), and this listener is plaintext"),
+        pytest.param(
+            {"tls": "auto"},
+            {},
+            "the TLS handshake; it may not trust this listener's certificate",
+            id="untrusted listener",
+        ),
+        pytest.param(
+            {"tls": "auto"},
+            {"security.protocol": "PLAINTEXT"},
+            "it does not use TLS, which this listener requires",
+            id="plaintext client",
+        ),
+        pytest.param(
+            {}, {}, "it looks like TLS (a ClientHello), and this listener is plaintext", id="plaintext listener"
+        ),
     ],
-    ids=["invalid password", "untrusted listener", "plaintext client", "plaintext listener"],
 )
 async def test_rejected_connection_is_logged_promptly(options, client_settings, reason, caplog) -> None:
     await check_rejection_is_logged(caplog, options=options, client_settings=client_settings, reason=reason)
 
 
 async def test_expired_client_certificate_is_logged_promptly(tmp_path, caplog) -> None:
-    company = Certificates(tmp_path, trustme.CA())
-    expired = company.write_key_store("client", not_after=datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC))
-    server = {**company.write_key_store("127.0.0.1"), **company.write_trust_store(), "ssl.client.auth": "required"}
+    certificates = Certificates(tmp_path, trustme.CA())
+    expired = certificates.write_key_store("client", not_after=datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC))
+    server = {
+        **certificates.write_key_store("127.0.0.1"),
+        **certificates.write_trust_store(),
+        "ssl.client.auth": "required",
+    }
     tls = ["listener.security.protocol.map=CONTROLLER:SSL", *(f"{name}={value}" for name, value in server.items())]
     await check_rejection_is_logged(
         caplog,
         options={"override": tls},
-        client_settings=company.write_trust_store() | expired,
+        client_settings=certificates.write_trust_store() | expired,
         reason="its certificate is rejected: certificate has expired",
     )
-
-
-@pytest.mark.parametrize(
-    ("options", "message"),
-    [
-        ({"tls": "yes"}, "--tls: must be auto"),
-        ({"tls_dir": "x"}, "--tls-dir requires --tls auto"),
-        ({"sasl_user": SECRET}, "--sasl-user: expected NAME=PASSWORD"),
-        ({"sasl_user": f"={SECRET}"}, "--sasl-user: expected NAME=PASSWORD"),
-        (
-            {"sasl_user": USER, "override": "listener.security.protocol.map=CONTROLLER:SSL"},
-            "ssl.keystore.location: is missing",
-        ),
-        (
-            {"sasl_user": USER, "override": "listener.security.protocol.map=CONTROLLER:PLAINTEXT"},
-            "--sasl-user: no",
-        ),
-        ({"tls": "auto", "override": "ssl.keystore.location=/a"}, "--tls: no listener needs a key"),
-        ({"tls": "auto", "advertise": "a_b:1"}, "--tls: a certificate can't name one of the hosts"),
-        ({"override": f"ssl.engine.factory.class={SECRET}"}, "ssl.engine.factory.class: is not supported here"),
-        ({"override": f"sasl.enabld.mechanisms={SECRET}"}, "sasl.enabld.mechanisms: Kafka has no such setting"),
-        ({"override": f"principal.builder.class={SECRET}"}, "principal.builder.class: is not supported here"),
-        (
-            {"override": "listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT"},
-            "sasl.enabled.mechanisms: must have",
-        ),
-    ],
-)
-def test_invalid_security_options_are_reported_without_secrets(options: dict[str, Any], message: str) -> None:
-    with pytest.raises(ValueError, match=f"^{re.escape(message)}") as raised:
-        Plan.of(options)
-    assert SECRET not in str(raised.value)
-
-
-def test_unusable_tls_dir_is_rejected(tmp_path: Path) -> None:
-    (tmp_path / "authority.pem").write_text("nothing")
-    with pytest.raises(ValueError, match=r"^--tls-dir: .*authority\.pem is damaged"):
-        Plan.of({"tls": "auto", "tls_dir": tmp_path})
-    with pytest.raises(ValueError, match=r"^--tls-dir: /dev/null"):
-        Plan.of({"tls": "auto", "tls_dir": "/dev/null/x"})
-
-
-def test_unsupported_settings_are_accepted_at_kafkas_default() -> None:
-    default = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"
-    plan = Plan.of({"override": [f"principal.builder.class={default}", "ssl.engine.factory.class="]})
-    assert plan.security.access == {}

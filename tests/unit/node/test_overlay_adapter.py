@@ -1,12 +1,15 @@
-"""Tests ``--overlay``, which lets clients send proposed messages to unchanged handlers."""
+"""Tests ``--overlay``, which lets clients send proposed messages to unchanged handlers.
+
+The definitions come from docs/schema-overlays.md, which proposes a version 1 of UnregisterController.
+"""
 
 from __future__ import annotations
 
 import json
 import re
 import socket
+from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -19,6 +22,7 @@ from tests.unit.controller.harness import CONTROLLER_ENDPOINTS
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 
+STALE_ID = 9990
 PAGE = (ROOT / "docs/schema-overlays.md").read_text("utf-8")
 # Captures the file name after the opening fence, and the block's content.
 JSON_FILE_BLOCK = re.compile(r"^```json (\S+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
@@ -38,7 +42,8 @@ def test_documented_example_runs(tmp_path: Path) -> None:
         Reader(tmp_path, session).read(PAGE)
 
 
-def send_request(port: int, codec: SchemaSet, name: str, version: int, **fields: object) -> Any:
+def send_request(port, codec, name, version, **fields):
+    """Send one request on a new connection, and return the body of the response."""
     request: Message = codec.message(name)(**fields)
     key = request.schema().api_key
     assert key is not None
@@ -49,46 +54,56 @@ def send_request(port: int, codec: SchemaSet, name: str, version: int, **fields:
 
 def test_overlay_leaves_old_versions_and_other_apis_unchanged(overlay_dir: Path) -> None:
     kafka = SchemaSet.bundled()
-    with running(overlay=overlay_dir, register=["9990=4.0"]) as mock:
-        response = send_request(mock.port, kafka, "UnregisterControllerRequest", version=0, controller_id=9990)
+    with running(overlay=overlay_dir, register=[f"{STALE_ID}=4.0"]) as mock:
+        response = send_request(mock.port, kafka, "UnregisterControllerRequest", version=0, controller_id=STALE_ID)
         assert response.error_code == ErrorCode.NONE
         cluster = send_request(
             mock.port, kafka, "DescribeClusterRequest", version=1, endpoint_type=CONTROLLER_ENDPOINTS
         )
-        assert [node.broker_id for node in cluster.brokers] == [3000]
+        assert [node.broker_id for node in cluster.brokers] == [mock.node_id]
 
 
 def test_injected_error_uses_the_proposed_version(overlay_dir: Path) -> None:
     proposal = SchemaSet.bundled().overlaid(overlay_dir)
-    with running(overlay=overlay_dir, register=["9990=4.0"]) as mock:
+    with running(overlay=overlay_dir, register=[f"{STALE_ID}=4.0"]) as mock:
         mock.fault("UnregisterController", error="NOT_CONTROLLER")
-        response = send_request(mock.port, proposal, "UnregisterControllerRequest", version=1, controller_id=9990)
+        response = send_request(mock.port, proposal, "UnregisterControllerRequest", version=1, controller_id=STALE_ID)
         assert response.error_code == ErrorCode.NOT_CONTROLLER
-        assert 9990 in mock.registrations
+        assert STALE_ID in mock.registrations
 
 
-@pytest.mark.parametrize(
-    ("change", "options", "message"),
-    [
-        ({"replaces": None}, {}, "does not replace it"),
-        ({"validVersions": "x"}, {}, "UnregisterControllerRequest.json"),
-        (
-            {"name": "BrokerRegistrationRequest", "replaces": "BrokerRegistrationRequest"},
-            {"static_configs": True},
-            "BrokerRegistrationRequest is defined in",
-        ),
-    ],
-)
-def test_invalid_definitions_are_rejected(
-    overlay_dir: Path, change: dict[str, object], options: dict[str, Any], message: str
-) -> None:
-    """``change`` replaces keys of the documented definition, and removes those that it sets to ``None``."""
+@contextmanager
+def edit_request_definition(overlay_dir):
+    """Yield the proposed definition of UnregisterControllerRequest, and write it back afterwards."""
     path = overlay_dir / "UnregisterControllerRequest.json"
-    changed = {**json.loads(path.read_text("utf-8")), **change}
-    path.write_text(json.dumps({name: value for name, value in changed.items() if value is not None}), "utf-8")
-    with pytest.raises(OptionError, match=r"^overlay") as error, running(overlay=overlay_dir, **options):
+    definition = json.loads(path.read_text("utf-8"))
+    yield definition
+    path.write_text(json.dumps(definition), "utf-8")
+
+
+def fail_to_start(**options) -> str:
+    """Check that the mock rejects its overlay, and return the error message."""
+    with pytest.raises(OptionError, match=r"^overlay") as error, running(**options):
         pytest.fail("the mock started")
-    assert message in str(error.value)
+    return str(error.value)
+
+
+def test_definition_of_an_existing_message_must_declare_the_replacement(overlay_dir: Path) -> None:
+    with edit_request_definition(overlay_dir) as definition:
+        del definition["replaces"]
+    assert "does not replace it" in fail_to_start(overlay=overlay_dir)
+
+
+def test_invalid_definition_is_reported_with_its_file_name(overlay_dir: Path) -> None:
+    with edit_request_definition(overlay_dir) as definition:
+        definition["validVersions"] = "x"
+    assert "UnregisterControllerRequest.json" in fail_to_start(overlay=overlay_dir)
+
+
+def test_message_that_the_static_configs_option_replaces_cannot_be_replaced_again(overlay_dir: Path) -> None:
+    with edit_request_definition(overlay_dir) as definition:
+        definition.update(name="BrokerRegistrationRequest", replaces="BrokerRegistrationRequest")
+    assert "BrokerRegistrationRequest is defined in" in fail_to_start(overlay=overlay_dir, static_configs=True)
 
 
 def test_missing_overlay_directory_is_rejected() -> None:

@@ -1,10 +1,12 @@
-"""Tests configuring listeners through options, through server.properties, and through both (L2)."""
+"""Tests configuring listeners through options, through server.properties, and through both (L2).
+
+Requirement ids are defined in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
 import re
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -39,24 +41,29 @@ def summarize(listeners: tuple[ListenerConfig, ...]) -> list[str]:
 @pytest.mark.parametrize(
     ("options", "expected"),
     [
-        ({}, ["controller CONTROLLER=PLAINTEXT 127.0.0.1:9093 127.0.0.1:9093"]),
-        ({"tls": "auto", "listen": "h:1"}, ["controller CONTROLLER=SSL h:1 h:1"]),
-        ({"sasl_user": "a=b", "listen": "h:1"}, ["controller CONTROLLER=SASL_PLAINTEXT h:1 h:1"]),
-        (
+        pytest.param({}, ["controller CONTROLLER=PLAINTEXT 127.0.0.1:9093 127.0.0.1:9093"], id="defaults"),
+        pytest.param({"tls": "auto", "listen": "h:1"}, ["controller CONTROLLER=SSL h:1 h:1"], id="TLS"),
+        pytest.param(
+            {"sasl_user": "a=b", "listen": "h:1"}, ["controller CONTROLLER=SASL_PLAINTEXT h:1 h:1"], id="SASL"
+        ),
+        pytest.param(
             {"tls": "auto", "sasl_user": ["a=b"], "broker_listen": ":1", "broker_advertise": "h:2"},
             ["controller CONTROLLER=SASL_SSL 127.0.0.1:9093 127.0.0.1:9093", "broker SASL_SSL=SASL_SSL :1 h:2"],
+            id="TLS and SASL at both listeners",
         ),
-        (
+        pytest.param(
             {"override": ["listener.security.protocol.map=CONTROLLER:SSL"], "listen": "h:1"},
             ["controller CONTROLLER=SSL h:1 h:1"],
+            id="explicit protocol map",
         ),
-        (
+        pytest.param(
             {"override": "listeners=CONTROLLER://h:1,SSL://h:2", "tls": "auto"},
             ["controller CONTROLLER=SSL h:1 h:1", "broker SSL=SSL h:2 h:2"],
+            id="explicit listeners",
         ),
     ],
 )
-def test_security_options_select_the_protocols(options: dict[str, Any], expected: list[str]) -> None:
+def test_security_options_select_the_protocols(options: dict[str, object], expected: list[str]) -> None:
     assert summarize(listeners_of(options)) == expected
 
 
@@ -74,11 +81,14 @@ def test_listeners_are_read_from_server_properties(config_file: Path) -> None:
         "broker PLAINTEXT=PLAINTEXT :9092 kafka.example:9092",
         "broker INNER=SSL 127.0.0.1:9192 127.0.0.1:9192",
     ]
-    assert [listener.settings for listener in listeners] == [
-        {"ssl.keystore.location": "/a.p12", "scram-sha-512.connections.max.reauth.ms": "5"},
-        {"ssl.keystore.location": "/a.p12", "ssl.client.auth": "required"},
-        {"ssl.keystore.location": "/b.p12", "ssl.client.auth": "required"},
-    ]
+
+
+def test_listener_settings_override_the_general_ones(config_file: Path) -> None:
+    controller, plaintext, inner = listeners_of({"config": config_file})
+    # As in Kafka, a SASL_SSL listener does not inherit the general ssl.client.auth.
+    assert controller.settings == {"ssl.keystore.location": "/a.p12", "scram-sha-512.connections.max.reauth.ms": "5"}
+    assert plaintext.settings == {"ssl.keystore.location": "/a.p12", "ssl.client.auth": "required"}
+    assert inner.settings == {"ssl.keystore.location": "/b.p12", "ssl.client.auth": "required"}
 
 
 def test_c8_repr_hides_setting_values(config_file: Path) -> None:
@@ -102,32 +112,39 @@ def test_override_replaces_the_listeners_of_the_file(config_file: Path) -> None:
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        ({"config": "/none/there"}, "--config: /none/there: No such file"),
-        ({"override": "x"}, "--override: expected NAME=VALUE"),
-        ({"override": "listeners=x"}, "listeners: 'x' is not a valid listener: expected NAME://HOST:PORT"),
-        ({"override": "listeners=X://h"}, "listeners: 'h' has no port"),
-        (
+        pytest.param({"config": "/none/there"}, "--config: /none/there: No such file", id="missing file"),
+        pytest.param({"override": "x"}, "--override: expected NAME=VALUE", id="override without a value"),
+        pytest.param(
+            {"override": "listeners=x"},
+            "listeners: 'x' is not a valid listener: expected NAME://HOST:PORT",
+            id="listener without an address",
+        ),
+        pytest.param({"override": "listeners=X://h"}, "listeners: 'h' has no port", id="listener without a port"),
+        pytest.param(
             {"override": ["listeners=SSL://h:1", "advertised.listeners=SSL://0.0.0.0:1"]},
             "advertised.listeners: clients can't connect to 0.0.0.0:1; set",
+            id="advertised wildcard",
         ),
-        (
+        pytest.param(
             {"override": "listener.security.protocol.map=X:SSL"},
-            "listener.security.protocol.map: must have",
+            "listener.security.protocol.map: must have one of",
+            id="listener without a protocol",
         ),
-        (
+        pytest.param(
             {"override": "listener.security.protocol.map=CONTROLLER:TLS"},
-            "listener.security.protocol.map: must",
+            "listener.security.protocol.map: must have one of",
+            id="unknown protocol",
         ),
-        (
+        pytest.param(
             {"override": "listener.name.controller.ssl.cient.auth=required"},
             "listener.name.controller.ssl.cient.auth: ",
+            id="misspelt listener setting",
         ),
-        (
-            {"broker_advertise": "h:1"},
-            "--broker-advertise requires",
+        pytest.param(
+            {"broker_advertise": "h:1"}, "--broker-advertise requires", id="advertised broker without a listener"
         ),
     ],
 )
-def test_invalid_listener_options_are_rejected(options: dict[str, Any], message: str) -> None:
+def test_invalid_listener_options_are_rejected(options: dict[str, object], message: str) -> None:
     with pytest.raises(ValueError, match=f"^{re.escape(message)}"):
         listeners_of(options)

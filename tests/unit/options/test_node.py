@@ -1,28 +1,34 @@
-"""Tests the defaults, parsing and validation of a node's options."""
+"""Tests the defaults, parsing and validation of a node's options.
+
+A "patched" node simulates Kafka with the patch that decommissions controllers, and a "vanilla" node stock Kafka.
+``encoding``, ``guards`` and ``escalate`` configure the patch. The default node id is 3000.
+"""
 
 from __future__ import annotations
 
-import json
-from pathlib import Path
-
 import pytest
 
-from kafkaproto.errors import SchemaError
-from kafkaproto.protocol.bootstrap_features import bootstrap_feature_levels
-from kafkaproto.protocol.releases import DECOMMISSION_MARKER, RELEASES, load_facts, release_facts
-from kafkaproto.schema.directories import data_directory
+from kafkaproto.protocol.releases import RELEASES
 from mockcontroller.options.behaviour import Behaviour
 from mockcontroller.options.cluster import node_configs
 from mockcontroller.options.node import NodeConfig, StaleRegistration
 from mockcontroller.options.table import OF_ONE_NODE, OPTIONS, REPEATED, OptionError
 from mockcontroller.options.typed import NodeOptions
 
+# Levels of metadata.version.
+LEVEL_3_3_IV3 = 7
+LEVEL_3_6_IV2 = 14
+LEVEL_3_7_IV0 = 15
+LEVEL_3_7_IV4 = 19
+LEVEL_4_0 = 25
+LEVEL_4_4 = 33
+
 
 def test_default_is_a_patched_4_4_alone_in_a_dynamic_quorum() -> None:
     config = NodeConfig.of()
     assert config.node_id == 3000
     assert config.release == "4.4"
-    assert config.metadata_version == 33
+    assert config.metadata_version == LEVEL_4_4
     assert config.quorum == "dynamic"
     assert config.voters == (3000,)
     assert config.static_voters == ()
@@ -32,39 +38,47 @@ def test_default_is_a_patched_4_4_alone_in_a_dynamic_quorum() -> None:
     )
 
 
-def test_escalation_is_on_where_the_release_knows_level_33() -> None:
-    """D7: only 4.4 can delete a registration."""
+def test_escalation_is_on_only_where_the_release_can_delete_a_registration() -> None:
+    """With escalation, decommissioning deletes a registration instead of marking it (D7 of docs/requirements.md)."""
     assert [release for release in RELEASES if NodeConfig.of(release=release).behaviour.escalate] == ["4.4"]
 
 
-def test_static_quorum_fills_the_static_list() -> None:
+def test_static_quorum_fills_the_static_voter_list() -> None:
     config = NodeConfig.of(quorum="static", voters="3000, 3001,3002")
     assert config.voters == config.static_voters == (3000, 3001, 3002)
 
 
-def test_static_list_is_the_voter_set_of_a_static_quorum() -> None:
+def test_static_voter_list_is_the_voter_set_of_a_static_quorum() -> None:
     config = NodeConfig.of(quorum="static", voters="3000,9990", static_voters="3000,3001")
     assert config.voters == config.static_voters == (3000, 3001)
 
 
-def test_static_list_of_a_static_quorum_must_include_the_node() -> None:
+def test_static_voter_list_of_a_static_quorum_must_include_the_node() -> None:
     with pytest.raises(OptionError, match="--static-voters 3001: this node"):
         NodeConfig.of(quorum="static", voters="3000", static_voters="3001")
 
 
-def test_static_list_does_not_change_the_voters_of_a_dynamic_quorum() -> None:
+def test_static_voter_list_does_not_change_the_voters_of_a_dynamic_quorum() -> None:
     config = NodeConfig.of(voters="3000,9990", static_voters="3001")
     assert config.voters == (3000, 9990)
     assert config.static_voters == (3001,)
 
 
-@pytest.mark.parametrize(("text", "level"), [("15", 15), ("3.7-IV0", 15), ("3.7", 19), (15, 15)])
+@pytest.mark.parametrize(
+    ("text", "level"),
+    [
+        pytest.param("15", LEVEL_3_7_IV0, id="level as text"),
+        pytest.param("3.7-IV0", LEVEL_3_7_IV0, id="full name"),
+        pytest.param("3.7", LEVEL_3_7_IV4, id="latest level of a release"),
+        pytest.param(15, LEVEL_3_7_IV0, id="level as a number"),
+    ],
+)
 def test_metadata_version_may_be_a_level_or_a_name(text: int | str, level: int) -> None:
     assert NodeConfig.of(release="4.0", metadata_version=text).metadata_version == level
 
 
 def test_metadata_version_defaults_to_the_latest_of_the_release() -> None:
-    assert NodeConfig.of(release="4.0").metadata_version == 25
+    assert NodeConfig.of(release="4.0").metadata_version == LEVEL_4_0
 
 
 def test_register_option_gives_id_release_and_address() -> None:
@@ -111,65 +125,40 @@ def test_guards_none_disables_all_guards() -> None:
 @pytest.mark.parametrize(
     ("options", "option_name"),
     [
-        ({"release": "3.8"}, "--release"),
-        ({"node_id": -1}, "--node-id"),
-        ({"node_id": "three"}, "--node-id"),
-        ({"behaviour": "mended"}, "--behaviour"),
-        ({"encoding": "G"}, "--encoding"),
-        ({"guards": "live,none"}, "--guards"),
-        ({"behaviour": "vanilla", "encoding": "A"}, "vanilla"),
-        ({"behaviour": "vanilla", "escalate": True}, "vanilla"),
-        ({"release": "4.2", "escalate": True}, "--escalate"),
-        ({"metadata_version": "4.5-IV0"}, "--metadata-version"),
-        ({"metadata_version": 6}, "--metadata-version"),
-        ({"release": "4.0", "metadata_version": 33}, "--metadata-version"),
-        ({"quorum": "mixed"}, "--quorum"),
-        ({"voters": "3001"}, "--voters"),
-        ({"voters": "3000,3000"}, "--voters"),
-        ({"voters": "3000,x"}, "--voters"),
-        ({"quorum": "static", "static_voters": ""}, "--static-voters"),
-        ({"cluster_id": ""}, "--cluster-id"),
-        ({"register": ["9990"]}, "--register"),
-        ({"register": ["9990=3.6"]}, "--register"),
-        ({"register": ["9990=4.0@host"]}, "--register"),
-        ({"register": ["9990=4.0@host:0"]}, "--register"),
-        ({"register": ["9990=4.0", "9990=4.1"]}, "--register"),
-        ({"register": ["3000=4.0"]}, "--register"),
-        ({"register": ["9990=4.0"], "metadata_version": 14}, "--register"),
+        pytest.param({"release": "3.8"}, "--release", id="release too old"),
+        pytest.param({"node_id": -1}, "--node-id", id="negative id"),
+        pytest.param({"node_id": "three"}, "--node-id", id="id is not a number"),
+        pytest.param({"behaviour": "mended"}, "--behaviour", id="unknown behaviour"),
+        pytest.param({"encoding": "G"}, "--encoding", id="unknown encoding"),
+        pytest.param({"guards": "live,none"}, "--guards", id="none beside a guard"),
+        pytest.param({"behaviour": "vanilla", "encoding": "A"}, "vanilla", id="encoding without the patch"),
+        pytest.param({"behaviour": "vanilla", "escalate": True}, "vanilla", id="escalation without the patch"),
+        pytest.param({"release": "4.2", "escalate": True}, "--escalate", id="escalation before 4.4"),
+        pytest.param({"metadata_version": "4.5-IV0"}, "--metadata-version", id="unknown level name"),
+        pytest.param({"metadata_version": LEVEL_3_3_IV3 - 1}, "--metadata-version", id="level below the minimum"),
+        pytest.param(
+            {"release": "4.0", "metadata_version": LEVEL_4_4}, "--metadata-version", id="level too high for the release"
+        ),
+        pytest.param({"quorum": "mixed"}, "--quorum", id="unknown kind of quorum"),
+        pytest.param({"voters": "3001"}, "--voters", id="node is not a voter"),
+        pytest.param({"voters": "3000,3000"}, "--voters", id="duplicate voter"),
+        pytest.param({"voters": "3000,x"}, "--voters", id="voter is not a number"),
+        pytest.param({"quorum": "static", "static_voters": ""}, "--static-voters", id="empty static quorum"),
+        pytest.param({"cluster_id": ""}, "--cluster-id", id="empty cluster id"),
+        pytest.param({"register": ["9990"]}, "--register", id="registration without a release"),
+        pytest.param({"register": ["9990=3.6"]}, "--register", id="release without registrations"),
+        pytest.param({"register": ["9990=4.0@host"]}, "--register", id="registration without a port"),
+        pytest.param({"register": ["9990=4.0@host:0"]}, "--register", id="registration with port 0"),
+        pytest.param({"register": ["9990=4.0", "9990=4.1"]}, "--register", id="duplicate registration"),
+        pytest.param({"register": ["3000=4.0"]}, "--register", id="registration of the node itself"),
+        pytest.param(
+            {"register": ["9990=4.0"], "metadata_version": LEVEL_3_6_IV2},
+            "--register",
+            id="level without registrations",
+        ),
     ],
 )
 def test_invalid_option_is_named_in_one_line(options: dict[str, object], option_name: str) -> None:
     with pytest.raises(OptionError, match=option_name) as error:
         NodeConfig.of(**options)  # type: ignore[arg-type]
     assert "\n" not in str(error.value)
-
-
-@pytest.mark.parametrize(
-    ("level", "levels"),
-    [
-        (33, {"metadata.version": 33, "eligible.leader.replicas.version": 1, "group.version": 1, "share.version": 2,
-              "streams.version": 1, "transaction.version": 2}),
-        (30, {"metadata.version": 30, "eligible.leader.replicas.version": 1, "group.version": 1, "share.version": 1,
-              "streams.version": 1, "transaction.version": 2}),
-        (25, {"metadata.version": 25, "group.version": 1, "transaction.version": 2}),
-        (21, {"metadata.version": 21}),
-        (7, {"metadata.version": 7}),
-    ],
-)  # fmt: skip
-def test_bootstrap_levels_match_kafka_4_4(level: int, levels: dict[str, int]) -> None:
-    """Real 4.4.0 finalizes these features, in this order, when it is formatted at that level."""
-    assert list(bootstrap_feature_levels(release_facts("4.4"), level).items()) == list(levels.items())
-
-
-def test_facts_that_declare_the_marker_fail_to_load(tmp_path: Path) -> None:
-    """D13: the marker can't be finalized, since no release can have it as a feature."""
-    facts = json.loads((data_directory() / "releases" / "kafka-4.4.0.json").read_text(encoding="utf-8"))
-    facts["features"].append({"name": DECOMMISSION_MARKER, "min": 0, "max": 1, "levels": []})
-    file = tmp_path / "kafka-4.4.0.json"
-    file.write_text(json.dumps(facts), encoding="utf-8")
-    with pytest.raises(SchemaError, match=DECOMMISSION_MARKER):
-        load_facts(file)
-
-
-def test_no_bundled_release_declares_the_marker() -> None:
-    assert all(DECOMMISSION_MARKER not in release_facts(release).features for release in RELEASES)

@@ -12,6 +12,8 @@ from tests.unit.broker_role.requests import create_assigned_topic, send
 ANY_PORT = "127.0.0.1:0"
 MIN_ISR = "min.insync.replicas"
 SECRET = "hunter2"
+TOPIC_NAME = "t"  # The topic that `create_assigned_topic` creates.
+ALL_BROKERS = ""  # The resource name of the cluster-wide default.
 TOPIC = ConfigResourceType.TOPIC
 BROKER = ConfigResourceType.BROKER
 CLUSTER_DEFAULT = ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG
@@ -32,25 +34,34 @@ def test_metadata_creates_a_topic_only_if_the_broker_allows_it(value, created):
         server = mock.bootstrap_server
         response = send(server, "Metadata", version=12, topics=[{"name": "missing"}], allow_auto_topic_creation=True)
         assert response.topics[0].error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-        create_assigned_topic(server, [3000])  # Commits after the automatic creation, if there is one.
+        create_assigned_topic(server, replicas=[mock.node_id])  # Commits after the automatic creation, if there is one.
         response = send(server, "Metadata", version=12, topics=None)
-        assert [topic.name for topic in response.topics] == [*created, "t"]
-        assert list_synonyms(server, BROKER, "3000", "auto.create.topics.enable")[0] == (value.lower(), STATIC)
+        assert [topic.name for topic in response.topics] == [*created, TOPIC_NAME]
+        assert list_synonyms(server, BROKER, str(mock.node_id), "auto.create.topics.enable")[0] == (
+            value.lower(),
+            STATIC,
+        )
 
 
-@pytest.mark.parametrize(("release", "cluster_default"), [("4.4", [("2", CLUSTER_DEFAULT)]), ("3.9", [])])
+@pytest.mark.parametrize(
+    ("release", "cluster_default"),
+    [
+        pytest.param("4.4", [("2", CLUSTER_DEFAULT)], id="ELR adds a cluster default"),
+        pytest.param("3.9", [], id="release without ELR"),
+    ],
+)
 def test_brokers_and_topics_report_a_static_min_isr(release, cluster_default):
     with running_cluster(nodes=f"1={release}", broker_listen=ANY_PORT, override=f"{MIN_ISR}=2") as mock:
         server = mock.bootstrap_server
-        create_assigned_topic(server, [1])
-        assert list_synonyms(server, BROKER, "") == cluster_default
+        create_assigned_topic(server, replicas=[1])
+        assert list_synonyms(server, BROKER, ALL_BROKERS) == cluster_default
         assert list_synonyms(server, BROKER, "1") == [*cluster_default, ("2", STATIC), ("1", DEFAULT)]
-        assert list_synonyms(server, TOPIC, "t") == [*cluster_default, ("2", STATIC), ("1", DEFAULT)]
+        assert list_synonyms(server, TOPIC, TOPIC_NAME) == [*cluster_default, ("2", STATIC), ("1", DEFAULT)]
 
 
 def test_enabling_elr_makes_the_static_min_isr_the_cluster_default():
     with running(metadata_version="4.0", override=f"{MIN_ISR}=2") as mock:
-        assert list_synonyms(mock.bootstrap, BROKER, "") == []
+        assert list_synonyms(mock.bootstrap, BROKER, ALL_BROKERS) == []
         update = {
             "feature": "eligible.leader.replicas.version",
             "max_version_level": 1,
@@ -58,14 +69,14 @@ def test_enabling_elr_makes_the_static_min_isr_the_cluster_default():
         }
         response = send(mock.bootstrap, "UpdateFeatures", version=1, feature_updates=[update])
         assert response.error_code == ErrorCode.NONE
-        assert list_synonyms(mock.bootstrap, BROKER, "") == [("2", CLUSTER_DEFAULT)]
+        assert list_synonyms(mock.bootstrap, BROKER, ALL_BROKERS) == [("2", CLUSTER_DEFAULT)]
 
 
 def test_data_directory_keeps_its_cluster_default(tmp_path):
     with running(data_dir=tmp_path, override=f"{MIN_ISR}=2") as mock:
-        assert list_synonyms(mock.bootstrap, BROKER, "") == [("2", CLUSTER_DEFAULT)]
+        assert list_synonyms(mock.bootstrap, BROKER, ALL_BROKERS) == [("2", CLUSTER_DEFAULT)]
     with running(data_dir=tmp_path, override=f"{MIN_ISR}=3") as mock:
-        assert list_synonyms(mock.bootstrap, BROKER, "3000")[:2] == [("2", CLUSTER_DEFAULT), ("3", STATIC)]
+        assert list_synonyms(mock.bootstrap, BROKER, str(mock.node_id))[:2] == [("2", CLUSTER_DEFAULT), ("3", STATIC)]
 
 
 def test_real_brokers_get_the_configs_unless_they_have_their_own():
@@ -95,15 +106,17 @@ def test_file_sets_the_configs_and_only_its_invalid_values_get_a_warning(tmp_pat
 @pytest.mark.parametrize(
     ("name", "options", "ending"),
     [
-        ("log.retention.ms", {}, "this mock"),
-        ("no.such.config", {}, "this mock"),
-        ("ssl.key.password", {}, "this mock"),
-        ("sasl.login.class", {"sasl_user": "a=b"}, "this mock"),
-        ("listener.name.controller.max.connections", {}, "this mock"),
-        ("listener.name.other.ssl.key.password", {}, "no listener OTHER"),
-        ("security.protocol", {}, "a client setting"),
-        ("num.partitions", {}, "use --num-partitions"),
-        ("log.retention.ms", {"real_brokers": 1}, "use --real-broker-property"),
+        pytest.param("log.retention.ms", {}, "this mock", id="unused config"),
+        pytest.param("no.such.config", {}, "this mock", id="unknown config"),
+        pytest.param("ssl.key.password", {}, "this mock", id="TLS setting without TLS"),
+        pytest.param("sasl.login.class", {"sasl_user": "a=b"}, "this mock", id="unused SASL setting"),
+        pytest.param("listener.name.controller.max.connections", {}, "this mock", id="unused listener setting"),
+        pytest.param("listener.name.other.ssl.key.password", {}, "no listener OTHER", id="unknown listener"),
+        pytest.param("security.protocol", {}, "a client setting", id="client setting"),
+        pytest.param("num.partitions", {}, "use --num-partitions", id="config with its own option"),
+        pytest.param(
+            "log.retention.ms", {"real_brokers": 1}, "use --real-broker-property", id="config for real brokers"
+        ),
     ],
 )
 def test_ignored_override_gets_one_warning_without_its_value(name, options, ending, caplog):

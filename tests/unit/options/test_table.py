@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from typing import Any
 
 import pytest
 
@@ -12,23 +11,27 @@ from mockcontroller.command.main import main
 from mockcontroller.options.table import OPTIONS, OptionError, Scope, check, flag
 
 TWO_NODES = {"nodes": "3000=4.4,3001=4.4"}
+DEFAULT_NODE_ID = 3000
+NUMERIC_SECRET = 987654
+USAGE_EXIT_CODE = 2
 
 
-def get_library_error(options: dict[str, Any]) -> str:
-    start: Any = running_cluster if "nodes" in options else running
+def fail_to_start(options: dict[str, object]) -> str:
+    """Check that the library rejects the options, and return its error message."""
+    start = running_cluster if "nodes" in options else running
     with pytest.raises(OptionError) as raised, start(**options):
         pytest.fail("the mock started")
     return str(raised.value)
 
 
-def check_command_error(options: dict[str, Any], message: str, capsys: pytest.CaptureFixture[str]) -> None:
+def check_command_error(options: dict[str, object], message: str, capsys: pytest.CaptureFixture[str]) -> None:
     """Check that the command exits with a usage error that has this message."""
     arguments = []
     for name, value in options.items():
         arguments += [flag(name), str(value)]
     with pytest.raises(SystemExit) as raised:
         main(arguments)
-    assert raised.value.code == 2
+    assert raised.value.code == USAGE_EXIT_CODE
     assert capsys.readouterr().err == f"mock-controller: {message} (see mock-controller --help)\n"
 
 
@@ -74,9 +77,9 @@ def convert_flags_to_keywords(message: str) -> str:
     ids=lambda value: "+".join(value) if isinstance(value, dict) else "",
 )
 def test_library_and_command_report_the_same_error(
-    options: dict[str, Any], message: str, capsys: pytest.CaptureFixture[str]
+    options: dict[str, object], message: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert get_library_error(options) == convert_flags_to_keywords(message)
+    assert fail_to_start(options) == convert_flags_to_keywords(message)
     check_command_error(options, message, capsys)
 
 
@@ -93,15 +96,15 @@ def test_running_cluster_requires_the_nodes_option() -> None:
 def test_library_rejects_process_options() -> None:
     process_options = [name for name, option in OPTIONS.items() if option.scope is Scope.PROCESS]
     for name in process_options:
-        assert get_library_error({name: "x"}) == f"{name}: available only on the command line"
+        assert fail_to_start({name: "x"}) == f"{name}: available only on the command line"
 
 
 def test_option_set_to_none_takes_its_default() -> None:
-    options: dict[str, Any] = dict.fromkeys(
+    options: dict[str, object] = dict.fromkeys(
         name for name, option in OPTIONS.items() if option.scope is not Scope.PROCESS
     )
     with running(**options) as mock:
-        assert mock.node_id == 3000
+        assert mock.node_id == DEFAULT_NODE_ID
 
 
 def test_several_nodes_advertise_a_host() -> None:
@@ -132,9 +135,9 @@ def test_docstrings_list_every_option() -> None:
         {"fault": 4},
         {"super_users": 4},
         {"voters": [None]},
-        {"sasl_user": 987654},
-        {"sasl_user": [987654]},
-        {"control_token": 987654},
+        {"sasl_user": NUMERIC_SECRET},
+        {"sasl_user": [NUMERIC_SECRET]},
+        {"control_token": NUMERIC_SECRET},
     ],
     ids=str,
 )
@@ -142,4 +145,4 @@ def test_value_of_an_invalid_type_is_rejected_without_being_quoted(options: dict
     (name,) = options
     with pytest.raises(OptionError, match=OPTIONS[name].flag) as raised:
         check(options)
-    assert "987654" not in str(raised.value), "it may be a secret"
+    assert str(NUMERIC_SECRET) not in str(raised.value), "it may be a secret"

@@ -1,4 +1,4 @@
-"""Builds what nodes report: descriptions of the quorum, and probes."""
+"""Builds what nodes report to the planner: DescribeQuorum results, and probes of API versions and static configs."""
 
 import uuid
 
@@ -12,8 +12,9 @@ from mockcontroller.upgrade.members import find_release_ranges
 from tests.unit.client.scripted_cluster import ALL_VERSIONS, EPOCH, LEADER_ID, NOW_MS
 
 START_MS = NOW_MS - 500
-"""The leader's time at the first description. Later descriptions have `NOW_MS`."""
+"""The leader's time at the first of the descriptions that the planner compares. Later ones have `NOW_MS`."""
 NEVER = -1
+"""The timestamp that DescribeQuorum reports for a replica that has never fetched or caught up."""
 HIGH_WATERMARK = 100
 DIRECTORY_ID = uuid.UUID(int=77)
 
@@ -32,7 +33,14 @@ def build_replica(node_id, *, fetched_ms=NOW_MS, caught_up_ms=NOW_MS, end_offset
 def build_quorum(*followers, observers=(), now_ms=NOW_MS, epoch=EPOCH):
     """Build the leader's description of the quorum. Its own fetch timestamp is its current time."""
     voters = (build_replica(LEADER_ID, fetched_ms=now_ms), *followers)
-    return QuorumInfo(LEADER_ID, epoch, HIGH_WATERMARK, voters, tuple(observers), endpoints={})
+    return QuorumInfo(
+        leader_id=LEADER_ID,
+        leader_epoch=epoch,
+        high_watermark=HIGH_WATERMARK,
+        voters=voters,
+        observers=tuple(observers),
+        endpoints={},
+    )
 
 
 def build_activity(*followers, observers=()):
@@ -41,11 +49,14 @@ def build_activity(*followers, observers=()):
 
 
 def build_probe(release="4.1", *, apis=(ApiKey.DESCRIBE_CONFIGS,), static=None):
-    """Build the probe of a node, which reports no features if ``release`` is ``None``."""
+    """Build the probe of a node with the features of ``release`` and the ``static`` configs.
+
+    Either is ``None`` for a node that does not report it.
+    """
     versions = NodeApiVersions(
         apis=dict.fromkeys(apis, ALL_VERSIONS),
         supported_features={} if release is None else find_release_ranges(release),
         finalized_features={},
         finalized_features_epoch=0,
     )
-    return Probe(Address("node.invalid", 9093), versions, static)
+    return Probe(address=Address("node.invalid", 9093), versions=versions, static=static)

@@ -1,4 +1,4 @@
-"""An in-memory cluster that responds to every request of an inspection."""
+"""An in-memory cluster that responds to every request with which the upgrade planner inspects a cluster."""
 
 from kafkaproto.messages import (
     ApiVersionsResponse,
@@ -24,19 +24,25 @@ from tests.unit.client.scripted_cluster import (
     BROKER_ID,
     DENIED,
     FOLLOWER,
+    FOLLOWER_ID,
     LEADER,
+    LEADER_ID,
     NOW_MS,
     THIRD,
+    THIRD_ID,
     ScriptedCluster,
 )
 from tests.unit.planner.descriptions import NEVER
 from tests.unit.storage.samples import build_feature
 
+# Levels of metadata.version.
 LEVEL_3_9 = 21
 LEVEL_4_0 = 25
+
 NO_LEADER = -1
 LEADER_WAIT_S = 5
-VOTER_LIST = f"1@{LEADER},2@{FOLLOWER},3@{THIRD}"
+"""How long an inspection waits for a leader."""
+VOTER_LIST = f"{LEADER_ID}@{LEADER},{FOLLOWER_ID}@{FOLLOWER},{THIRD_ID}@{THIRD}"
 
 _DENIALS = {
     ApiKey.DESCRIBE_CLUSTER: DescribeClusterResponse(error_code=DENIED),
@@ -48,7 +54,11 @@ _DENIALS = {
 
 
 class LiveCluster(ScriptedCluster):
-    """A static quorum at 3.9-IV0. Each replica fetches between two descriptions, unless it is in ``silent_ids``."""
+    """A static quorum at 3.9-IV0, with controllers at LEADER, FOLLOWER and THIRD, and a broker at BROKER_ADDRESS.
+
+    Each replica fetches between two DescribeQuorum requests, unless it is in ``silent_ids``. ``notices`` collects the
+    messages that an inspection has for the operator.
+    """
 
     def __init__(self, nursery):
         super().__init__(nursery)
@@ -76,6 +86,7 @@ class LiveCluster(ScriptedCluster):
             self.script(address, api_key, _DENIALS[api_key])
 
     def stop(self, *addresses):
+        """Make connections to these addresses fail."""
         for address in addresses:
             del self.endpoints[address]
 
@@ -92,6 +103,7 @@ class LiveCluster(ScriptedCluster):
         return await inspect_cluster_async(connect=self.connect, on_notice=self.notices.append, **(defaults | options))
 
     def _describe_quorum(self, node_id, request):
+        """Advance the clock, and let the replicas fetch before the leader responds."""
         self._now_ms += 1
         for replica in (*self.voters, *self.observers):
             replica.last_fetch_timestamp = NEVER if replica.replica_id in self.silent_ids else self._now_ms

@@ -1,4 +1,8 @@
-"""Tests how the results of ``--kafka-home`` become verdicts, with a stand-in for the Java validator."""
+"""Tests how the results of ``--kafka-home`` become verdicts, with a stand-in for the Java validator.
+
+The validator runs the target release's own checks, and returns a `Rejection` for each failure. The planner turns it
+into an `Objection`, whose reason is `Unknown` if incomplete input may have caused the failure.
+"""
 
 from dataclasses import replace
 from unittest.mock import Mock
@@ -45,6 +49,7 @@ def validator(tmp_path, monkeypatch):
 
 
 def validate(facts, *, record_offsets=(), snapshot_count=0, **options):
+    """Return the verdicts on a cluster with records at these offsets, the first ``snapshot_count`` from a snapshot."""
     with BinaryValidation(Inputs(kafka_home=".", release_version=TARGET, **options)) as validation:
         validation.inputs.record_copy.records = [(offset, b"record") for offset in record_offsets]
         validation.inputs.record_copy.snapshot_count = snapshot_count
@@ -52,6 +57,7 @@ def validate(facts, *, record_offsets=(), snapshot_count=0, **options):
 
 
 def validate_node(properties):
+    """Return the objections to a node that will start with these properties."""
     facts = replace(build_cluster(), static_configs={NODE_ID: StaticConfig(current={}, next=properties)})
     return validate(facts).nodes[NODE_ID]
 
@@ -82,12 +88,12 @@ def test_validation_is_announced_with_the_number_of_records():
     assert notices == ["Kafka 4.1 validates the configs and 2 metadata records"]
 
 
-def test_rejected_value_is_certain_even_in_an_excerpt(validator):
+def test_rejected_value_is_certain_even_in_a_partial_file(validator):
     validator.validate_node.return_value = [Rejection("num.io.threads", "Too low.")]
     assert validate_node({"num.io.threads": "0"}) == (Objection("num.io.threads", "Too low."),)
 
 
-def test_rejection_of_an_excerpt_as_a_whole_is_unknown(validator):
+def test_rejection_of_a_partial_file_as_a_whole_is_unknown(validator):
     validator.validate_node.return_value = [Rejection(subject=None, reason="No roles.")]
     (objection,) = validate_node({"num.io.threads": "8"})
     assert objection.reason == Unknown("without the rest of the file, Kafka rejects them: No roles")
@@ -116,8 +122,10 @@ def test_unknown_password_is_validated_with_a_substitute(validator):
 
 @pytest.mark.parametrize(
     ("name", "reason"),
-    [("listeners", "Inconsistent"), ("broker.rack", "Set broker.rack")],
-    ids=["read-by-a-rule", "named-by-kafka"],
+    [
+        pytest.param("listeners", "Inconsistent", id="config that a consistency rule reads"),
+        pytest.param("broker.rack", "Set broker.rack", id="config that the rejection names"),
+    ],
 )
 def test_rejection_that_a_withheld_value_may_have_caused_is_unknown(validator, name, reason):
     validator.validate_node.return_value = [Rejection(subject=None, reason=reason)]
@@ -140,7 +148,12 @@ def test_topics_with_equal_configs_share_one_validation(validator):
 
 
 @pytest.mark.parametrize(
-    ("record_index", "position"), [(0, "offset 3 of the snapshot"), (1, "offset 70"), (None, None)]
+    ("record_index", "position"),
+    [
+        pytest.param(0, "offset 3 of the snapshot", id="record in the snapshot"),
+        pytest.param(1, "offset 70", id="record in the log"),
+        pytest.param(None, None, id="no particular record"),
+    ],
 )
 def test_rejected_record_is_reported_at_its_position(validator, record_index, position):
     validator.replay.return_value = [Rejection(record_index, "No such topic.")]

@@ -1,4 +1,10 @@
-"""Tests reading the partitions and configs from brokers, whose views may be stale or partial."""
+"""Tests reading the partitions and configs from brokers, whose views may be stale or partial.
+
+The ``cluster`` fixture is an in-memory cluster whose only broker is BROKER_ID at BROKER_ADDRESS. ``cluster.script``
+sets its successive responses to an API. A `Gap` is something that the planner could not read. It has
+``concerns_stops`` if it affects whether a node can be stopped safely. A topic is hidden if a broker stores it, but
+Metadata omits it.
+"""
 
 from dataclasses import replace
 
@@ -74,7 +80,13 @@ async def test_isr_is_unconfirmed_if_the_leader_does_not_respond(cluster):
     assert not layout.is_confirmed
 
 
-@pytest.mark.parametrize(("isr", "is_confirmed"), [([OTHER_BROKER_ID], True), ([BROKER_ID], False)])
+@pytest.mark.parametrize(
+    ("isr", "is_confirmed"),
+    [
+        pytest.param([OTHER_BROKER_ID], True, id="in-sync replica is stopped"),
+        pytest.param([BROKER_ID], False, id="in-sync replica runs"),
+    ],
+)
 async def test_leaderless_partition_is_confirmed_only_if_no_in_sync_replica_runs(cluster, isr, is_confirmed):
     cluster.script(BROKER_ADDRESS, ApiKey.METADATA, build_metadata(leader_id=NO_LEADER, isr=isr))
     facts = await read_partitions(cluster)
@@ -106,7 +118,7 @@ async def test_failed_metadata_request_is_an_error(cluster):
         await read_partitions(cluster)
 
 
-async def test_topic_with_an_error_casts_doubt_on_stops(cluster):
+async def test_topic_with_an_error_is_a_gap_that_affects_stopping_nodes(cluster):
     topic = MetadataResponseTopic(name=TOPIC, error_code=ErrorCode.LEADER_NOT_AVAILABLE)
     cluster.script(BROKER_ADDRESS, ApiKey.METADATA, MetadataResponse(topics=[topic]))
     facts = await read_partitions(cluster)
@@ -165,9 +177,9 @@ async def test_user_topic_that_only_a_log_directory_shows_is_hidden(cluster):
 @pytest.mark.parametrize(
     ("error_code", "reason"),
     [
-        (DENIED, "needs DESCRIBE permission"),
-        (ErrorCode.NONE, "needs DESCRIBE permission"),
-        (ErrorCode.UNKNOWN_SERVER_ERROR, "UNKNOWN_SERVER_ERROR"),
+        pytest.param(DENIED, "needs DESCRIBE permission", id="explicit denial"),
+        pytest.param(ErrorCode.NONE, "needs DESCRIBE permission", id="empty response, the denial before version 3"),
+        pytest.param(ErrorCode.UNKNOWN_SERVER_ERROR, "UNKNOWN_SERVER_ERROR", id="other error"),
     ],
 )
 async def test_hidden_topics_are_unknown_if_no_log_directory_is_described(cluster, error_code, reason):

@@ -1,20 +1,24 @@
-"""Tests the inspection of a controller's metadata directory."""
+"""Tests the inspection of a controller's metadata directory.
+
+`write_cluster_directory` writes a log whose leader epoch is LOG_EPOCH. ``connection.options`` of the result are the
+options by which the suggested commands reach the cluster.
+"""
 
 import pytest
 
-from kafkaproto.client import ClientConfig
+from kafkaproto.client import Address, ClientConfig
 from kafkaproto.messages import BeginTransactionRecord, QuorumStateData
 from kafkaproto.protocol.releases import METADATA_VERSION
 from kafkaproto.records.snapshot import SnapshotWriter
 from kafkaproto.records.state_files import write_quorum_state
 from mockcontroller.planner import inspect_directory
 from mockcontroller.storage.errors import DirectoryError
-from tests.unit.client.scripted_cluster import FORWARD
 from tests.unit.planner.live_cluster import LEVEL_3_9, LEVEL_4_0, NO_LEADER
 from tests.unit.storage.samples import LOG_EPOCH, PARTITION, build_feature, build_registration, write_cluster_directory
-from tests.unit.upgrade.clusters import VOTERS
 
 VOTER_ID = 1
+DECLARED_ADDRESS = Address("forward.invalid", 19093)
+"""The address that the operator gives for the voter."""
 
 
 def write_election(root, *, leader_id, epoch):
@@ -27,14 +31,26 @@ def write_single_voter(root, *, registered_host):
     return write_cluster_directory(root, voters=[VOTER_ID], leader_id=VOTER_ID, extra_records=[registration])
 
 
-@pytest.mark.parametrize(("has_meta", "problem"), [(True, "belongs to cluster"), (False, "has no cluster id")])
+@pytest.mark.parametrize(
+    ("has_meta", "problem"),
+    [
+        pytest.param(True, "belongs to cluster", id="another cluster id"),
+        pytest.param(False, "has no cluster id", id="no meta.properties"),
+    ],
+)
 def test_directory_without_the_expected_cluster_id_is_rejected(tmp_path, has_meta, problem):
     write_cluster_directory(tmp_path, with_meta_properties=has_meta)
     with pytest.raises(DirectoryError, match=problem):
         inspect_directory(tmp_path, config=ClientConfig(expect_cluster_id="another"))
 
 
-@pytest.mark.parametrize(("stored_id", "expected_id"), [(0, 0), (NO_LEADER, 2)])
+@pytest.mark.parametrize(
+    ("stored_id", "expected_id"),
+    [
+        pytest.param(0, 0, id="quorum state has a leader"),
+        pytest.param(NO_LEADER, 2, id="only the log has a leader"),
+    ],
+)
 def test_leader_comes_from_the_quorum_state_or_else_from_the_log(tmp_path, stored_id, expected_id):
     write_cluster_directory(tmp_path, voters=[0, 1, 2], leader_id=2)
     write_election(tmp_path, leader_id=stored_id, epoch=LOG_EPOCH + 1)
@@ -60,7 +76,7 @@ def test_no_records_are_missing_without_a_later_leader(tmp_path, leader_id, epoc
     assert not reports_missing_records(tmp_path)
 
 
-def test_open_transaction_does_not_count(tmp_path):
+def test_records_of_an_open_transaction_are_ignored(tmp_path):
     write_cluster_directory(
         tmp_path, level=LEVEL_3_9, extra_records=[BeginTransactionRecord(), build_feature(level=LEVEL_4_0)]
     )
@@ -73,7 +89,13 @@ def test_caller_receives_the_image(tmp_path):
     assert [image.features.metadata_version for image in images] == [LEVEL_3_9]
 
 
-@pytest.mark.parametrize(("end_offset", "hides_history"), [(0, False), (1, True)])
+@pytest.mark.parametrize(
+    ("end_offset", "hides_history"),
+    [
+        pytest.param(0, False, id="bootstrap snapshot"),
+        pytest.param(1, True, id="snapshot that replaces a record"),
+    ],
+)
 def test_only_a_snapshot_that_replaces_records_hides_history(tmp_path, end_offset, hides_history):
     with SnapshotWriter(tmp_path, end_offset=end_offset, epoch=0, timestamp=0) as snapshot:
         snapshot.append(build_feature(), version=0)
@@ -82,21 +104,21 @@ def test_only_a_snapshot_that_replaces_records_hides_history(tmp_path, end_offse
 
 def test_declared_address_replaces_a_registered_wildcard(tmp_path):
     write_single_voter(tmp_path, registered_host="0.0.0.0")
-    facts = inspect_directory(tmp_path, voter_addresses={VOTER_ID: FORWARD})
-    assert str(FORWARD) in facts.connection.options
+    facts = inspect_directory(tmp_path, voter_addresses={VOTER_ID: DECLARED_ADDRESS})
+    assert str(DECLARED_ADDRESS) in facts.connection.options
 
 
 def test_declared_address_does_not_replace_a_registered_host(tmp_path):
     write_single_voter(tmp_path, registered_host="registered.invalid")
-    facts = inspect_directory(tmp_path, voter_addresses={VOTER_ID: FORWARD})
-    assert str(FORWARD) not in facts.connection.options
+    facts = inspect_directory(tmp_path, voter_addresses={VOTER_ID: DECLARED_ADDRESS})
+    assert str(DECLARED_ADDRESS) not in facts.connection.options
 
 
 def test_voter_list_in_a_file_replaces_a_registered_wildcard(tmp_path):
     directory = write_single_voter(tmp_path / "data", registered_host="0.0.0.0")
     path = tmp_path / "server.properties"
-    path.write_text(f"node.id={VOTER_ID}\n{VOTERS}={VOTER_ID}@{FORWARD}\n")
-    assert str(FORWARD) in inspect_directory(directory, server_properties=path).connection.options
+    path.write_text(f"node.id={VOTER_ID}\ncontroller.quorum.voters={VOTER_ID}@{DECLARED_ADDRESS}\n")
+    assert str(DECLARED_ADDRESS) in inspect_directory(directory, server_properties=path).connection.options
 
 
 def test_commands_have_a_placeholder_if_only_a_wildcard_is_known(tmp_path):

@@ -1,4 +1,9 @@
-"""Tests what the nodes' files add to the facts."""
+"""Tests what the files of ``--server-properties`` add to the planner's facts about a cluster.
+
+A node runs with its ``current`` static configs, and will restart with the ``next`` ones. A `Gap` is something that
+the planner could not read. By default `build_cluster` returns the facts of a healthy cluster of release 4.1 with
+voters 1, 2 and 3, of which 1 leads.
+"""
 
 from pathlib import Path
 
@@ -67,9 +72,15 @@ def test_controller_that_only_a_voter_list_names_is_added():
     assert facts.controllers[listed_id].running == UNREADABLE
 
 
-@pytest.mark.parametrize(("stored_id", "is_certain"), [(1, True), (2, False)])
+@pytest.mark.parametrize(
+    ("stored_id", "is_certain"),
+    [
+        pytest.param(1, True, id="own id"),
+        pytest.param(2, False, id="id of another node"),
+    ],
+)
 def test_log_directory_certainly_belongs_to_a_node_only_if_it_stores_its_id(tmp_path, stored_id, is_certain):
-    write_meta_properties(tmp_path / "meta.properties", MetaProperties(CLUSTER_ID, stored_id))
+    write_meta_properties(tmp_path / "meta.properties", MetaProperties(CLUSTER_ID, node_id=stored_id))
     (identity,) = file_facts.read_stored_identities([build_file(node_id=1, properties={"log.dirs": str(tmp_path)})])
     assert identity.stored_node_id == stored_id
     assert identity.is_certain is is_certain

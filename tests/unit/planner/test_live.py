@@ -1,4 +1,9 @@
-"""Tests when an inspection retries, fails, or goes on without the metadata log."""
+"""Tests when an inspection retries, fails, or goes on without the metadata log.
+
+The ``cluster`` fixture is an in-memory static quorum at 3.9-IV0. Controllers 1, 2 and 3 have the addresses LEADER,
+FOLLOWER and THIRD, and broker 4 has BROKER_ADDRESS. An inspection waits LEADER_WAIT_S for a leader, on a virtual
+clock that starts at 0.
+"""
 
 import pytest
 import trio
@@ -9,7 +14,7 @@ from kafkaproto.messages import FetchResponse, SaslAuthenticateResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.planner import Unknown
-from tests.unit.client.scripted import CLOSE, SILENCE
+from tests.unit.client.scripted import CLOSE, HANG, SILENCE
 from tests.unit.client.scripted_cluster import BROKER_ADDRESS, LEADER, LOGIN
 from tests.unit.planner.live_cluster import LEADER_WAIT_S
 
@@ -43,7 +48,7 @@ async def test_permanent_fetch_error_is_raised(cluster, autojump_clock):
         await cluster.inspect(LEADER)
 
 
-async def test_broker_that_holds_describe_quorum_is_awaited_only_once(cluster, autojump_clock):
+async def test_broker_that_never_responds_to_describe_quorum_is_awaited_only_once(cluster, autojump_clock):
     cluster.script(BROKER_ADDRESS, ApiKey.DESCRIBE_QUORUM, SILENCE)
     facts = await cluster.inspect(BROKER_ADDRESS)
     assert facts.quorum.has_leader == Unknown(f"no leader described the quorum within {LEADER_WAIT_S} s")
@@ -52,9 +57,11 @@ async def test_broker_that_holds_describe_quorum_is_awaited_only_once(cluster, a
 
 async def test_firewalled_controllers_share_one_time_limit(cluster, autojump_clock):
     for address in cluster.controllers.values():
-        cluster.endpoints[address] = None
+        cluster.endpoints[address] = HANG
     facts = await cluster.inspect(BROKER_ADDRESS)
-    assert facts.log.reason.startswith("no controller responded within 12 s")
+    connection_timeout_s = ClientConfig().connection_setup_timeout_ms // 1000
+    retry_allowance_s = 2
+    assert facts.log.reason.startswith(f"no controller responded within {connection_timeout_s + retry_allowance_s} s")
 
 
 async def test_leader_that_was_reached_through_a_broker_gets_the_full_wait(cluster, autojump_clock):

@@ -1,4 +1,8 @@
-"""Tests how two descriptions of the quorum show which nodes fetch."""
+"""Tests how two descriptions of the quorum show which nodes fetch.
+
+The leader describes the quorum at START_MS, and 500 ms later at NOW_MS. A node counts as recently active for
+RUNNING_MS after a fetch. `watch_fetches` waits up to WATCH_S for such a node to fetch again.
+"""
 
 from unittest.mock import AsyncMock
 
@@ -11,7 +15,14 @@ from tests.unit.client.scripted_cluster import EPOCH, FOLLOWER_ID, LEADER_ID, NO
 from tests.unit.planner.descriptions import HIGH_WATERMARK, NEVER, START_MS, build_activity, build_quorum, build_replica
 
 
-@pytest.mark.parametrize(("fetched_ms", "is_fetching"), [(NEVER, False), (START_MS, False), (START_MS + 1, True)])
+@pytest.mark.parametrize(
+    ("fetched_ms", "is_fetching"),
+    [
+        pytest.param(NEVER, False, id="never"),
+        pytest.param(START_MS, False, id="at the first description"),
+        pytest.param(START_MS + 1, True, id="after the first description"),
+    ],
+)
 def test_only_a_fetch_after_the_first_description_counts(fetched_ms, is_fetching):
     activity = build_activity(build_replica(FOLLOWER_ID, fetched_ms=fetched_ms))
     assert activity.is_fetching(FOLLOWER_ID) is is_fetching
@@ -27,20 +38,38 @@ def test_leader_is_always_caught_up():
 
 @pytest.mark.parametrize(
     ("end_offset", "lag_ms", "is_caught_up"),
-    [(HIGH_WATERMARK, RUNNING_MS - 1, True), (HIGH_WATERMARK, RUNNING_MS, False), (HIGH_WATERMARK - 1, 0, False)],
+    [
+        pytest.param(HIGH_WATERMARK, RUNNING_MS - 1, True, id="lag below the limit"),
+        pytest.param(HIGH_WATERMARK, RUNNING_MS, False, id="lag at the limit"),
+        pytest.param(HIGH_WATERMARK - 1, 0, False, id="committed record missing"),
+    ],
 )
 def test_follower_is_caught_up_with_all_committed_records_and_a_short_lag(end_offset, lag_ms, is_caught_up):
     follower = build_replica(FOLLOWER_ID, end_offset=end_offset, caught_up_ms=NOW_MS - lag_ms)
     assert build_activity(follower).is_caught_up(follower) is is_caught_up
 
 
-@pytest.mark.parametrize(("fetched_ms", "silence_ms"), [(NOW_MS, None), (NEVER, None), (NOW_MS - 700, 700)])
+@pytest.mark.parametrize(
+    ("fetched_ms", "silence_ms"),
+    [
+        pytest.param(NOW_MS, None, id="still fetching"),
+        pytest.param(NEVER, None, id="never fetched"),
+        pytest.param(NOW_MS - 700, 700, id="last fetch before the first description"),
+    ],
+)
 def test_silence_is_reported_only_for_a_node_that_stopped_fetching(fetched_ms, silence_ms):
     activity = build_activity(build_replica(FOLLOWER_ID, fetched_ms=fetched_ms))
     assert activity.find_silence_ms(FOLLOWER_ID) == silence_ms
 
 
-@pytest.mark.parametrize(("age_ms", "is_settled"), [(0, True), (RUNNING_MS - 1, False), (RUNNING_MS, True)])
+@pytest.mark.parametrize(
+    ("age_ms", "is_settled"),
+    [
+        pytest.param(0, True, id="fetching"),
+        pytest.param(RUNNING_MS - 1, False, id="recently active"),
+        pytest.param(RUNNING_MS, True, id="inactive for long"),
+    ],
+)
 def test_activity_is_unsettled_while_a_recently_active_node_is_silent(age_ms, is_settled):
     activity = build_activity(build_replica(FOLLOWER_ID, fetched_ms=NOW_MS - age_ms))
     assert activity.is_settled is is_settled
@@ -56,9 +85,8 @@ async def test_watch_ends_as_soon_as_the_follower_fetches_again(autojump_clock):
 async def test_watch_gives_up_on_a_silent_follower_without_flooding_the_leader(autojump_clock):
     max_requests = 30
     silent = build_quorum(build_replica(FOLLOWER_ID, fetched_ms=START_MS))
-    activity = await watch_fetches(
-        build_quorum(now_ms=START_MS), describe=AsyncMock(side_effect=[silent] * max_requests)
-    )
+    describe = AsyncMock(side_effect=[silent] * max_requests)  # Any further request raises an error.
+    activity = await watch_fetches(build_quorum(now_ms=START_MS), describe=describe)
     assert not activity.is_fetching(FOLLOWER_ID)
     assert WATCH_S <= trio.current_time() < WATCH_S + 1
 

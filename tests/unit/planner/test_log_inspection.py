@@ -1,4 +1,10 @@
-"""Tests the inspection of a running cluster whose metadata log can be read."""
+"""Tests the inspection of a running cluster whose metadata log can be read.
+
+The ``cluster`` fixture is an in-memory static quorum at 3.9-IV0. Controllers 1, 2 and 3 have the addresses LEADER,
+FOLLOWER and THIRD, and broker 4 has BROKER_ADDRESS. Every node reports ``cluster.settings`` as its static configs,
+and ``cluster.attempts`` lists the dialled addresses. FORWARD is an address that no node advertises, like that of a
+port-forward. A `Gap` is something that the planner could not read.
+"""
 
 import pytest
 
@@ -29,13 +35,13 @@ from tests.unit.client.scripted_cluster import (
 )
 from tests.unit.planner.live_cluster import LEVEL_3_9
 from tests.unit.storage.samples import build_feature
-from tests.unit.upgrade.clusters import VOTERS
 
 LEVEL_3_6 = 14
 STANDBY_ID = 9
 
 
 def remove_level_from_log(cluster):
+    """Replace the log with one that has only a broker's registration, and so no metadata.version."""
     cluster.batches.clear()
     cluster.register_broker()
 
@@ -68,7 +74,7 @@ async def test_fenced_broker_is_not_dialled(cluster):
 
 
 async def test_controller_that_fetches_as_an_observer_is_dialled(cluster):
-    cluster.settings[VOTERS] = f"{STANDBY_ID}@{FORWARD}"
+    cluster.settings["controller.quorum.voters"] = f"{STANDBY_ID}@{FORWARD}"
     cluster.observers.append(ReplicaState(replica_id=STANDBY_ID))
     await cluster.inspect(LEADER)
     assert FORWARD in cluster.attempts
@@ -76,15 +82,21 @@ async def test_controller_that_fetches_as_an_observer_is_dialled(cluster):
 
 async def test_controller_of_a_combined_node_is_dialled(cluster):
     cluster.register_broker()
-    cluster.settings = {VOTERS: f"{BROKER_ID}@{FORWARD}", "process.roles": "broker,controller"}
+    cluster.settings = {"controller.quorum.voters": f"{BROKER_ID}@{FORWARD}", "process.roles": "broker,controller"}
     await cluster.inspect(LEADER)
     assert FORWARD in cluster.attempts
 
 
-@pytest.mark.parametrize("roles", ["broker", None])
+@pytest.mark.parametrize(
+    "roles",
+    [
+        pytest.param("broker", id="only a broker"),
+        pytest.param(None, id="unknown roles"),
+    ],
+)
 async def test_controller_with_the_id_of_a_possibly_separate_broker_is_not_dialled(cluster, roles):
     cluster.register_broker()
-    cluster.settings = {VOTERS: f"{BROKER_ID}@{FORWARD}", "process.roles": roles}
+    cluster.settings = {"controller.quorum.voters": f"{BROKER_ID}@{FORWARD}", "process.roles": roles}
     await cluster.inspect(LEADER)
     assert FORWARD not in cluster.attempts
 
@@ -93,7 +105,7 @@ async def test_unreachable_node_causes_a_warning(cluster):
     cluster.stop(THIRD)
     await cluster.inspect(LEADER)
     (notice,) = cluster.notices
-    assert notice.startswith("warning: controller 3 could not be asked")
+    assert notice.startswith(f"warning: controller {THIRD_ID} could not be asked")
 
 
 async def test_declared_voters_that_the_leader_contradicts_are_a_gap(cluster):
@@ -136,13 +148,14 @@ async def test_broker_without_a_matching_listener_names_the_option_for_its_setti
 
 
 async def test_commands_use_the_registered_address_if_no_broker_responds(cluster):
+    """The suggested commands need a broker here, since controllers do not register before 3.7."""
     cluster.commit(build_feature(level=LEVEL_3_6))
     cluster.register_broker(fenced=True)
     facts = await cluster.inspect(LEADER)
     assert str(BROKER_ADDRESS) in facts.connection.options
 
 
-async def test_nodes_with_an_unverified_cluster_id_cast_doubt_on_stops(cluster):
+async def test_unverified_cluster_id_is_a_gap_that_affects_stopping_nodes(cluster):
     cluster.register_broker()
     cluster.deny(ApiKey.DESCRIBE_CLUSTER)
     facts = await cluster.inspect(LEADER, broker_config=ClientConfig())

@@ -1,4 +1,8 @@
-"""Tests reading the files of ``--server-properties``: known values, unknown values and rejected files."""
+"""Tests reading the files of ``--server-properties``: known values, unknown values and rejected files.
+
+A file is a properties file, or a container's environment file. An `Unknown` is ``inherent`` if no file can show the
+value, as opposed to one that the operator can correct.
+"""
 
 from __future__ import annotations
 
@@ -22,10 +26,10 @@ def in_empty_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
-def write_and_read(text: str, prefix: str = "0=", name: str = "node.conf", encoding: str = "utf-8") -> NodeFile:
-    """Write a file and read it as the argument ``ID=FILE``. An empty ``prefix`` omits the id."""
-    Path(name).write_bytes(text.encode(encoding))
-    (file,) = read_node_files([prefix + name])
+def write_and_read(text: str, *, argument: str = "0=node.conf", encoding: str = "utf-8") -> NodeFile:
+    """Write ``node.conf``, and read it through an argument of the form ``[ID=]FILE``."""
+    Path("node.conf").write_bytes(text.encode(encoding))
+    (file,) = read_node_files([argument])
     return file
 
 
@@ -43,7 +47,7 @@ def list_reasons(file: NodeFile) -> list[str]:
 
 def test_properties_file_gives_its_id_and_stripped_values() -> None:
     file = write_and_read(
-        f"broker.id = 3 \nlog.dirs: /a,\\\n  /b\nacme.tier=gold\nssl.key.password={SECRET}\n", prefix=""
+        f"broker.id = 3 \nlog.dirs: /a,\\\n  /b\nacme.tier=gold\nssl.key.password={SECRET}\n", argument="node.conf"
     )
     assert file.path == Path("node.conf")
     assert file.node_id == 3
@@ -57,7 +61,7 @@ def test_properties_file_gives_its_id_and_stripped_values() -> None:
 
 @pytest.mark.parametrize("text", ["node.id=3", "KAFKA_NODE_ID=3", "KAFKA_CFG_BROKER_ID=3"])
 def test_given_id_wins_and_the_declared_one_is_kept(text: str) -> None:
-    file = write_and_read(text)
+    file = write_and_read(text, argument="0=node.conf")
     assert file.node_id == 0
     assert file.declared_node_id == 3
 
@@ -66,7 +70,7 @@ def test_id_from_a_provider_is_not_declared(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setenv("NODE", "4")
     provider = "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
     file = write_and_read(
-        f"config.providers=env\nconfig.providers.env.class={provider}\nnode.id=${{env:NODE}}", prefix=""
+        f"config.providers=env\nconfig.providers.env.class={provider}\nnode.id=${{env:NODE}}", argument="node.conf"
     )
     assert file.node_id == 4
     assert file.declared_node_id is None
@@ -215,7 +219,7 @@ def test_environment_file_gives_configs_and_the_cluster_id(encoding: str, newlin
         "KAFKA_JMX_PORT=9999",
         "PATH=$PATH:/opt/kafka/bin",
     ]
-    file = write_and_read(newline.join(lines), prefix="", encoding=encoding)
+    file = write_and_read(newline.join(lines), argument="node.conf", encoding=encoding)
     assert file.node_id == 7
     assert file.cluster_id == "abc"
     assert file.not_understood == ()
@@ -245,7 +249,15 @@ def test_config_in_the_other_convention_is_unknown(usual: str, stray: str) -> No
     assert "depends on the image" in configs[FETCHERS].reason
 
 
-@pytest.mark.parametrize("value", ['"0', "'0'1", "0 \\", "{{ n }}"])
+@pytest.mark.parametrize(
+    "value",
+    [
+        pytest.param('"0', id="unclosed quote"),
+        pytest.param("'0'1", id="text after a quote"),
+        pytest.param("0 \\", id="line continuation"),
+        pytest.param("{{ n }}", id="template"),
+    ],
+)
 def test_variable_that_is_not_understood_is_unknown(value: str) -> None:
     configs = read_configs(f"KAFKA_NUM_REPLICA_FETCHERS={value}\nKAFKA_NODE_ID=0")
     assert configs["node.id"] == "0"
@@ -272,7 +284,7 @@ def test_other_parts_of_an_environment_file_are_reported(line: str, reason: str)
 @pytest.mark.parametrize("cluster_id", ["abc", ""])
 def test_node_may_have_a_meta_properties_beside_its_configuration(cluster_id: str) -> None:
     Path("meta").write_text(META_PROPERTIES.replace("abc", cluster_id))
-    Path("a=b").write_text("node.id=0")
+    Path("a=b").write_text("node.id=0")  # The name must not be mistaken for ID=FILE.
     meta, configuration = read_node_files(["meta", "a=b"])
     assert meta.node_id == 0
     assert meta.cluster_id == cluster_id
@@ -292,19 +304,27 @@ def test_two_files_of_one_kind_are_rejected(first: str, second: str) -> None:
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("process.roles=broker", "no valid node.id; give the id as ID=FILE$"),
-        ("", "no valid node.id.*is empty"),
-        ('node.id="1"', "no valid node.id.*has quotes"),
-        ("KAFKA_NODE_ID=$ID\nKAFKA_BROKER_ID=1", "no valid node.id.*has a substitution"),
-        ("node.id=1\ncontroller.quorum.voters=a:1", "controller.quorum.voters: "),
-        ("KAFKA_NODE_ID=1\nKAFKA_CONTROLLER_QUORUM_VOTERS=a:1", "controller.quorum.voters: "),
-        ("node.id=1\nlog.dirs=C:\\users", r"has a \\u without"),
-        ("node.id=1\n\0", "contains NUL bytes"),
+        pytest.param("process.roles=broker", "no valid node.id; give the id as ID=FILE$", id="no id"),
+        pytest.param("", "no valid node.id.*is empty", id="empty file"),
+        pytest.param('node.id="1"', "no valid node.id.*has quotes", id="quoted id"),
+        pytest.param(
+            "KAFKA_NODE_ID=$ID\nKAFKA_BROKER_ID=1", "no valid node.id.*has a substitution", id="substituted id"
+        ),
+        pytest.param(
+            "node.id=1\ncontroller.quorum.voters=a:1", "controller.quorum.voters: ", id="invalid voters property"
+        ),
+        pytest.param(
+            "KAFKA_NODE_ID=1\nKAFKA_CONTROLLER_QUORUM_VOTERS=a:1",
+            "controller.quorum.voters: ",
+            id="invalid voters variable",
+        ),
+        pytest.param("node.id=1\nlog.dirs=C:\\users", r"has a \\u without", id="invalid Unicode escape"),
+        pytest.param("node.id=1\n\0", "contains NUL bytes", id="binary file"),
     ],
 )
 def test_invalid_file_is_rejected(text: str, message: str) -> None:
     with pytest.raises(ToolError, match=f"^--server-properties node.conf: {message}"):
-        write_and_read(text, prefix="")
+        write_and_read(text, argument="node.conf")
 
 
 def test_missing_file_is_rejected() -> None:
@@ -312,19 +332,25 @@ def test_missing_file_is_rejected() -> None:
         read_node_files(["0=nosuch"])
 
 
-def test_no_reason_quotes_a_value() -> None:
+def draw_file_with_secrets(rng: random.Random) -> str:
+    """Draw three settings whose values mix the secret with syntax that the reader may not understand."""
     names = ["ssl.key.password", FETCHERS, "KAFKA_SSL_KEY_PASSWORD", "KAFKA_CFG_LISTENERS", "export KAFKA_OPTS", "a b"]
     parts = [SECRET, SECRET, '"', "'", "\\", " ", "#", "$", "${", "{{", ",", ":", "\n", "--override"]
+    lines = []
+    for _ in range(3):
+        name = rng.choice(names)
+        value = "".join(rng.choices(parts, k=4))
+        lines.append(f"{name}={value}")
+    return "\n".join(lines)
+
+
+def test_no_reason_quotes_a_value() -> None:
+    file_count = 300
     rng = random.Random(1)
     reasons = []
-    for _ in range(300):
-        lines = []
-        for _ in range(3):
-            name = rng.choice(names)
-            value = "".join(rng.choices(parts, k=4))
-            lines.append(f"{name}={value}")
-        reasons += list_reasons(write_and_read("\n".join(lines)))
-    assert len(reasons) > 300
+    for _ in range(file_count):
+        reasons += list_reasons(write_and_read(draw_file_with_secrets(rng)))
+    assert len(reasons) > file_count, "too few values were unknown for a meaningful test"
     for reason in reasons:
         assert SECRET not in reason
         assert "node.conf" in reason

@@ -1,4 +1,9 @@
-"""Tests how probes and fetches become the state of each node."""
+"""Tests how probes and fetches become the state of each node.
+
+A probe has a node's own responses to ApiVersions and DescribeConfigs. An activity has the leader's descriptions of
+the quorum at START_MS and NOW_MS: a node is fetching if it fetched after the first. By default `build_cluster`
+returns the facts of a healthy cluster of release 4.1 with voters 1, 2 and 3, of which 1 leads.
+"""
 
 from dataclasses import replace
 
@@ -48,20 +53,25 @@ def test_static_configs_come_from_the_role_that_describes_them():
     assert facts.static_configs[LEADER_ID].current == {"broker.rack": "a"}
 
 
-@pytest.mark.parametrize(
-    ("reported_ids", "is_dynamic", "has_gap"),
-    [
-        pytest.param([1, 2, 3], False, False, id="same voters"),
-        pytest.param([1, 2], False, True, id="other voters, static quorum"),
-        pytest.param([1, 2], TIMED_OUT, True, id="other voters, unknown kind of quorum"),
-        pytest.param([1, 2], True, False, id="other voters, dynamic quorum"),
-    ],
-)
-def test_wrongly_declared_voters_cast_doubt_on_stops_unless_the_quorum_is_dynamic(reported_ids, is_dynamic, has_gap):
+def has_voter_gap(*, declared_ids, reported_ids, is_dynamic):
+    """Return whether the voters that the operator declared leave it in doubt that a node can be stopped safely."""
     facts = build_cluster()
-    quorum = replace(facts.quorum, is_dynamic=is_dynamic, declared_voter_ids=frozenset({1, 2, 3}))
+    quorum = replace(facts.quorum, is_dynamic=is_dynamic, declared_voter_ids=frozenset(declared_ids))
     facts = compare_declared_voters(replace(facts, quorum=quorum), reported_ids)
-    assert any(gap.concerns_stops for gap in facts.gaps) is has_gap
+    return any(gap.concerns_stops for gap in facts.gaps)
+
+
+def test_declared_voters_that_the_leader_confirms_are_no_gap():
+    assert not has_voter_gap(declared_ids=[1, 2, 3], reported_ids=[1, 2, 3], is_dynamic=False)
+
+
+@pytest.mark.parametrize("is_dynamic", [False, TIMED_OUT], ids=["static quorum", "unknown kind of quorum"])
+def test_declared_voters_that_the_leader_contradicts_are_a_gap(is_dynamic):
+    assert has_voter_gap(declared_ids=[1, 2, 3], reported_ids=[1, 2], is_dynamic=is_dynamic)
+
+
+def test_declared_voters_are_ignored_in_a_dynamic_quorum():
+    assert not has_voter_gap(declared_ids=[1, 2, 3], reported_ids=[1, 2], is_dynamic=True)
 
 
 def test_unregistered_observer_is_a_running_controller_with_unknown_ranges():
@@ -70,7 +80,13 @@ def test_unregistered_observer_is_a_running_controller_with_unknown_ranges():
     assert isinstance(observer.ranges, Unknown)
 
 
-@pytest.mark.parametrize(("reported_release", "expected_release"), [("4.2", "4.2"), (None, "4.1")])
+@pytest.mark.parametrize(
+    ("reported_release", "expected_release"),
+    [
+        pytest.param("4.2", "4.2", id="reports newer ranges"),
+        pytest.param(None, "4.1", id="reports no ranges"),
+    ],
+)
 def test_ranges_that_a_controller_reports_replace_the_registered_ones(reported_release, expected_release):
     follower = observe_follower(build_cluster("4.1"), build_activity(), build_probe(reported_release))
     assert follower.ranges == find_release_ranges(expected_release)
@@ -88,7 +104,14 @@ def test_follower_that_responds_without_fetching_runs_but_is_not_caught_up():
     assert follower.caught_up is False
 
 
-@pytest.mark.parametrize(("fetched_ms", "has_reported"), [(NEVER, False), (0, True), (NOW_MS, True)])
+@pytest.mark.parametrize(
+    ("fetched_ms", "has_reported"),
+    [
+        pytest.param(NEVER, False, id="never"),
+        pytest.param(0, True, id="long ago"),
+        pytest.param(NOW_MS, True, id="just now"),
+    ],
+)
 def test_voter_has_reported_once_the_leader_knows_any_fetch(fetched_ms, has_reported):
     activity = build_activity(build_replica(FOLLOWER_ID, fetched_ms=fetched_ms))
     assert observe_follower(build_cluster(), activity).has_reported is has_reported

@@ -1,4 +1,9 @@
-"""Tests the inspection of a cluster by a client that may not fetch the metadata log."""
+"""Tests the inspection of a cluster by a client that may not fetch the metadata log.
+
+The ``cluster`` fixture is an in-memory static quorum at 3.9-IV0. Controllers 1, 2 and 3 have the addresses LEADER,
+FOLLOWER and THIRD, and broker 4 has BROKER_ADDRESS. Every node reports ``cluster.settings`` as its static configs,
+and ``cluster.attempts`` lists the dialled addresses.
+"""
 
 import pytest
 
@@ -11,13 +16,14 @@ from mockcontroller.upgrade.facts import DryRun
 from tests.unit.client.scripted import CLUSTER_ID, SILENCE
 from tests.unit.client.scripted_cluster import BROKER_ADDRESS, FOLLOWER, FOLLOWER_ID, LEADER, LEADER_ID, THIRD, THIRD_ID
 from tests.unit.planner.live_cluster import LEVEL_3_9, LEVEL_4_0, NO_LEADER, VOTER_LIST
-from tests.unit.upgrade.clusters import VOTERS
 
 NOT_LOADED_EPOCH = -1
+"""The finalized features epoch of a node that has not loaded its metadata yet."""
 
 
 @pytest.fixture
 def cluster(cluster):
+    """The shared cluster, which here denies Fetch as for a client without CLUSTER_ACTION permission."""
     cluster.deny(ApiKey.FETCH)
     return cluster
 
@@ -58,6 +64,7 @@ async def test_only_fetching_voters_are_probed_at_their_registered_addresses(clu
 
 
 async def test_leader_is_found_among_the_bootstrap_nodes_without_alter_permission(cluster, autojump_clock):
+    """A controller requires ALTER permission for DescribeCluster, which would name the leader."""
     cluster.deny(ApiKey.DESCRIBE_CLUSTER)
     facts = await cluster.inspect(FOLLOWER, LEADER)
     assert facts.quorum.leader_id == LEADER_ID
@@ -107,7 +114,7 @@ async def test_denied_dry_run_is_unknown(cluster):
 
 
 async def test_without_a_leader_only_responding_voters_count_as_running(cluster, autojump_clock):
-    cluster.settings[VOTERS] = VOTER_LIST
+    cluster.settings["controller.quorum.voters"] = VOTER_LIST
     cluster.stop(THIRD)
     facts = await inspect_without_leader(cluster)
     assert facts.controllers[FOLLOWER_ID].running is True
@@ -116,7 +123,7 @@ async def test_without_a_leader_only_responding_voters_count_as_running(cluster,
 
 async def test_voter_list_of_a_broker_identifies_unregistered_controllers(cluster, autojump_clock):
     cluster.controllers = {}
-    cluster.settings[VOTERS] = VOTER_LIST
+    cluster.settings["controller.quorum.voters"] = VOTER_LIST
     facts = await inspect_without_leader(cluster)
     assert facts.controllers[FOLLOWER_ID].running is True
 

@@ -1,4 +1,8 @@
-"""Tests the detection of the decommission patch."""
+"""Tests the detection of the decommission patch.
+
+The patch adds UnregisterController (API key 94) to older releases. Stock Kafka has that API from 4.4 on.
+``declared`` is whether ``--behaviour`` says that the cluster is patched, or ``None`` without the option.
+"""
 
 import pytest
 
@@ -11,7 +15,10 @@ from tests.unit.upgrade.clusters import build_cluster
 
 @pytest.mark.parametrize(
     ("apis", "is_patched", "evidence"),
-    [([ApiKey.UNREGISTER_CONTROLLER], True, "has API key 94"), ([], False, "does not have API key 94")],
+    [
+        pytest.param([ApiKey.UNREGISTER_CONTROLLER], True, "has API key 94", id="patched"),
+        pytest.param([], False, "does not have API key 94", id="stock"),
+    ],
 )
 def test_apis_of_the_leader_reveal_the_patch_for_all_controllers(apis, is_patched, evidence):
     facts = add_patch_state(build_cluster(), declared=None, probes={LEADER_ID: build_probe("4.1", apis=apis)})
@@ -19,7 +26,13 @@ def test_apis_of_the_leader_reveal_the_patch_for_all_controllers(apis, is_patche
     assert evidence in facts.assumptions[0]
 
 
-@pytest.mark.parametrize("release", ["4.4", None])
+@pytest.mark.parametrize(
+    "release",
+    [
+        pytest.param("4.4", id="release with the API"),
+        pytest.param(None, id="unknown release"),
+    ],
+)
 def test_api_does_not_prove_the_patch_if_stock_kafka_may_have_it(release):
     probe = build_probe(release, apis=[ApiKey.UNREGISTER_CONTROLLER])
     facts = add_patch_state(build_cluster(), declared=None, probes={LEADER_ID: probe})

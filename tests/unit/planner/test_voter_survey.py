@@ -1,4 +1,10 @@
-"""Tests what the controllers reveal about a quorum whose leader cannot be reached."""
+"""Tests what the controllers reveal about a quorum whose leader cannot be reached.
+
+The ``cluster`` fixture is an in-memory static quorum at 3.9-IV0. Controllers 1, 2 and 3 have the addresses LEADER,
+FOLLOWER and THIRD, and broker 4 has BROKER_ADDRESS. Every node reports ``cluster.settings`` as its static configs,
+and ``cluster.attempts`` lists the dialled addresses. FORWARD is an address that no node advertises, like that of a
+port-forward.
+"""
 
 import pytest
 
@@ -20,19 +26,19 @@ from tests.unit.client.scripted_cluster import (
     THIRD_ID,
 )
 from tests.unit.planner.live_cluster import LEVEL_3_9, NO_LEADER, VOTER_LIST
-from tests.unit.upgrade.clusters import VOTERS
 
 TIMED_OUT = Unknown("timed out")
+"""Why the leader was not reached. ``has_leader`` keeps this value if the survey cannot rule out a leader."""
 
 
 @pytest.fixture
 def cluster(cluster):
-    cluster.settings[VOTERS] = VOTER_LIST
+    cluster.settings["controller.quorum.voters"] = VOTER_LIST
     return cluster
 
 
-async def run_survey(cluster, seed, **settings):
-    discovery = cluster.make_discovery(seed, **settings)
+async def run_survey(cluster, bootstrap, **settings):
+    discovery = cluster.make_discovery(bootstrap, **settings)
     inputs = Inputs(config=discovery.pool.config, connect=cluster.connect)
     return await survey_voters(discovery, inputs, possible_ids=(), no_leader_reason=TIMED_OUT)
 
@@ -54,13 +60,19 @@ async def test_broker_does_not_count_as_a_controller(cluster):
     assert await run_survey(cluster, BROKER_ADDRESS) is None
 
 
-async def test_quorum_is_leaderless_if_no_seed_knows_a_leader(cluster):
+async def test_quorum_is_leaderless_if_no_bootstrap_node_knows_a_leader(cluster):
     cluster.leader_id = NO_LEADER
     survey = await run_survey(cluster, FOLLOWER)
     assert survey.quorum.has_leader is False
 
 
-@pytest.mark.parametrize(("leader_id", "has_leader"), [(NO_LEADER, False), (0, TIMED_OUT)])
+@pytest.mark.parametrize(
+    ("leader_id", "has_leader"),
+    [
+        pytest.param(NO_LEADER, False, id="no leader"),
+        pytest.param(0, TIMED_OUT, id="node 0 leads"),
+    ],
+)
 async def test_describe_cluster_reveals_a_missing_leader_if_fetch_is_denied(cluster, leader_id, has_leader):
     cluster.leader_id = leader_id
     cluster.deny(ApiKey.FETCH)
@@ -68,7 +80,13 @@ async def test_describe_cluster_reveals_a_missing_leader_if_fetch_is_denied(clus
     assert survey.quorum.has_leader == has_leader
 
 
-@pytest.mark.parametrize(("stopped", "has_leader"), [([LEADER], TIMED_OUT), ([LEADER, THIRD], False)])
+@pytest.mark.parametrize(
+    ("stopped", "has_leader"),
+    [
+        pytest.param([LEADER], TIMED_OUT, id="two of three respond"),
+        pytest.param([LEADER, THIRD], False, id="one of three responds"),
+    ],
+)
 async def test_named_leader_is_ruled_out_only_if_no_majority_responds(cluster, stopped, has_leader):
     cluster.stop(*stopped)
     survey = await run_survey(cluster, FOLLOWER)
@@ -77,7 +95,12 @@ async def test_named_leader_is_ruled_out_only_if_no_majority_responds(cluster, s
 
 @pytest.mark.parametrize(
     ("other_mappings", "has_leader"),
-    [([], TIMED_OUT), ([f"{LEADER}=forward.invalid:1", f"{THIRD}=forward.invalid:3"], False)],
+    [
+        pytest.param([], TIMED_OUT, id="only the follower is forwarded"),
+        pytest.param(
+            [f"{LEADER}=forward.invalid:1", f"{THIRD}=forward.invalid:3"], False, id="every voter is forwarded"
+        ),
+    ],
 )
 async def test_port_forwards_prove_a_lost_majority_only_if_each_voter_has_one(cluster, other_mappings, has_leader):
     cluster.stop(LEADER, THIRD)
@@ -93,7 +116,7 @@ async def test_unregistered_leader_is_identified_by_its_own_node_id(cluster):
     assert survey.candidate_ids == {LEADER_ID}
 
 
-async def test_seed_that_cannot_be_identified_is_a_gap(cluster):
+async def test_bootstrap_node_that_cannot_be_identified_is_a_gap(cluster):
     cluster.add_node(FOLLOWER_ID, FORWARD)
     cluster.deny(ApiKey.DESCRIBE_CONFIGS)
     survey = await run_survey(cluster, FORWARD)

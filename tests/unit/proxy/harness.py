@@ -24,7 +24,7 @@ ANY_PORT = Address("127.0.0.1", 0)
 
 
 class Peer:
-    """One end of a connection."""
+    """One end of a connection. ``read`` returns the next frame, or ``None`` once the connection is closed."""
 
     def __init__(self, stream):
         self.stream = stream
@@ -57,8 +57,21 @@ class ProxyHarness:
 
     @asynccontextmanager
     async def connect(self):
+        """Connect a client to the proxy, accept the proxy's connection as the broker, and yield both ends."""
         async with await trio.open_tcp_stream(*self.address) as client, await self.broker_listener.accept() as broker:
             yield Link(Peer(client), Peer(broker))
+
+
+def _build_hooks(cluster, received):
+    """Build hooks that record each request in ``received``, and inject the faults of the mock's cluster."""
+
+    def record_request(context):
+        return received.note_proxied(context, BROKER_ID)
+
+    def inject_faults(broker, context):
+        return FaultInjector(broker, cluster.faults, cluster).answer(context)
+
+    return ProxyHooks(on_request=record_request, answer=inject_faults)
 
 
 @asynccontextmanager
@@ -67,14 +80,13 @@ async def run_proxy(protocol="PLAINTEXT", **limits):
     received = ReceivedRequests()
     received.with_completions = True
     (broker_listener,), broker_port = await open_listeners(ANY_PORT)
-    config = ListenerConfig("PLAINTEXT", "broker", ANY_PORT, protocol=protocol)
-    listeners = (await listen_for([BROKER_ID], [config]))[BROKER_ID]
+    config = ListenerConfig(name="PLAINTEXT", kind="broker", listen=ANY_PORT, protocol=protocol)
+    broker_addresses = {config.name: Address(ANY_PORT.host, broker_port)}
+    listeners_by_node = await listen_for([BROKER_ID], [config])
+    listeners = listeners_by_node[BROKER_ID]
+    proxy_address = listeners[0].config.listen
     async with broker_listener, arunning_cluster(nodes="3000=4.4") as mock, trio.open_nursery() as nursery:
-        hooks = ProxyHooks(
-            on_request=lambda context: received.note_proxied(context, BROKER_ID),
-            answer=lambda broker, context: FaultInjector(broker, mock.cluster.faults, mock.cluster).answer(context),
-        )
-        proxy = BrokerProxy(BROKER_ID, {"PLAINTEXT": ANY_PORT._replace(port=broker_port)}, Limits(**limits), hooks)
+        proxy = BrokerProxy(BROKER_ID, broker_addresses, Limits(**limits), _build_hooks(mock.cluster, received))
         await nursery.start(proxy.serve, listeners)
-        yield ProxyHarness(mock, received, listeners[0].config.listen, broker_listener)
+        yield ProxyHarness(mock, received, proxy_address, broker_listener)
         nursery.cancel_scope.cancel()

@@ -1,4 +1,7 @@
-"""Tests how the proxy learns the principal of a client that authenticates through it."""
+"""Tests how the proxy learns the principal of a client that authenticates through it.
+
+A test acts as both the client and the broker, at the two ends of a ``link`` through the proxy.
+"""
 
 import pytest
 
@@ -33,8 +36,13 @@ async def send_token(link, token, error_code=ErrorCode.NONE):
     await exchange(link, messages.SaslAuthenticateRequest(auth_bytes=token), response, version=2)
 
 
-async def find_principal(proxy, link):
+async def send_heartbeat(link):
     await exchange(link, messages.HeartbeatRequest(), messages.HeartbeatResponse(), version=4)
+
+
+async def probe_principal(proxy, link):
+    """Send an ordinary request, and return the principal that the proxy records for it."""
+    await send_heartbeat(link)
     return proxy.received[-1].principal
 
 
@@ -45,16 +53,17 @@ async def test_principal_is_read_from_sasl_authenticate(mechanism, tokens, princ
         for token in tokens:
             await send_token(link, token)
         assert {request.principal for request in proxy.received} == {"User:ANONYMOUS"}
-        assert await find_principal(proxy, link) == principal
+        assert await probe_principal(proxy, link) == principal
 
 
 @pytest.mark.parametrize(("mechanism", "tokens", "principal"), AUTHENTICATIONS)
 async def test_principal_is_read_from_raw_tokens(mechanism, tokens, principal, caplog):
+    """After SaslHandshake version 0, tokens are sent as bare frames instead of SaslAuthenticate requests."""
     async with run_proxy() as proxy, proxy.connect() as link:
         await send_handshake(link, mechanism, version=0)
         for token in tokens:
             await link.exchange(with_length(token), with_length(b""))
-        assert await find_principal(proxy, link) == principal
+        assert await probe_principal(proxy, link) == principal
     assert caplog.text == ""
 
 
@@ -63,18 +72,20 @@ async def test_rejected_proof_gives_no_principal():
         await send_handshake(link, "SCRAM-SHA-256", version=1)
         await send_token(link, b"n,,n=alice,r=nonce")
         await send_token(link, b"c=biws,r=nonce,p=wrong", error_code=ErrorCode.SASL_AUTHENTICATION_FAILED)
-        assert await find_principal(proxy, link) == "User:ANONYMOUS"
+        assert await probe_principal(proxy, link) == "User:ANONYMOUS"
 
 
-async def test_client_that_has_not_authenticated_triggers_no_fault():
+async def test_client_triggers_a_fault_only_after_it_has_authenticated():
     async with run_proxy("SASL_PLAINTEXT") as proxy, proxy.connect() as link:
         fault = proxy.mock.fault("Heartbeat error=NOT_COORDINATOR")
-        await find_principal(proxy, link)
+        await send_heartbeat(link)
         assert fault.hits == 0
+
         await send_handshake(link, "PLAIN", version=1)
         await send_token(link, b"\0alice\0secret")
         await link.client.send(CODEC.encode_request(messages.HeartbeatRequest(), version=4))
         await fault.wait()
+        assert fault.hits == 1
 
 
 async def test_injected_authentication_failure_closes_the_connection():

@@ -1,4 +1,10 @@
-"""Tests how the proxy forwards frames and injects faults between a client and a broker."""
+"""Tests how the proxy forwards frames and injects faults between a client and a broker.
+
+A test acts as both the client and the broker, at the two ends of a ``link`` through the proxy. ``read`` returns the
+next frame, or ``None`` once the proxy has closed the connection.
+"""
+
+import struct
 
 import pytest
 import trio
@@ -19,6 +25,7 @@ from tests.unit.proxy.harness import BROKER_ID, CODEC, Peer, run_proxy
 PRODUCE_VERSION = 9
 HEARTBEAT_VERSION = 4
 TLS_HANDSHAKE_HEADER = b"\x16\x03\x01\x02\x00"
+API_VERSION_AT = LENGTH_BYTES + 2  # In a request, the version follows the length and the API key.
 
 
 @pytest.fixture
@@ -31,6 +38,13 @@ async def proxy():
 async def link(proxy):
     async with proxy.connect() as connected:
         yield connected
+
+
+@pytest.fixture
+def manual_clock(autojump_clock):
+    """A clock that jumps only on request, as tests with real sockets need."""
+    autojump_clock.autojump_threshold = float("inf")
+    return autojump_clock
 
 
 def build_heartbeat(correlation_id=1):
@@ -51,7 +65,7 @@ def build_produce(*topics, acks):
     return CODEC.encode_request(messages.ProduceRequest(acks=acks, topic_data=topic_data), PRODUCE_VERSION)
 
 
-def append_bytes(frame):
+def add_trailing_bytes(frame):
     return with_length(frame[LENGTH_BYTES:] + b"ignored by the codec")
 
 
@@ -62,8 +76,8 @@ async def read_response(link, api_key, version, codec=CODEC):
 
 async def test_frames_pass_with_their_original_bytes(proxy, link):
     await link.exchange(
-        append_bytes(build_heartbeat()),
-        append_bytes(build_heartbeat_response(error_code=ErrorCode.REBALANCE_IN_PROGRESS)),
+        add_trailing_bytes(build_heartbeat()),
+        add_trailing_bytes(build_heartbeat_response(error_code=ErrorCode.REBALANCE_IN_PROGRESS)),
     )
     (request,) = proxy.received
     assert request.api == "Heartbeat"
@@ -80,9 +94,9 @@ async def test_injected_response_keeps_its_place_among_pipelined_requests(proxy,
         await link.broker.send(build_heartbeat_response(correlation_id))
     responses = [await link.client.read() for _ in range(3)]
     assert responses == [
-        build_heartbeat_response(1),
+        build_heartbeat_response(correlation_id=1),
         build_heartbeat_response(correlation_id=2, error_code=ErrorCode.NOT_COORDINATOR),
-        build_heartbeat_response(3),
+        build_heartbeat_response(correlation_id=3),
     ]
 
 
@@ -148,7 +162,13 @@ async def test_drop_before_keeps_the_request_from_the_broker(proxy, link):
     assert [request.completion.outcome for request in proxy.received] == [None]
 
 
-@pytest.mark.parametrize(("drop", "delivered_share"), [("after", 0), ("within", 0.5)])
+@pytest.mark.parametrize(
+    ("drop", "delivered_share"),
+    [
+        pytest.param("after", 0, id="nothing is delivered"),
+        pytest.param("within", 0.5, id="half is delivered"),
+    ],
+)
 async def test_dropped_response_was_handled_by_the_broker(proxy, link, drop, delivered_share):
     proxy.mock.fault("Heartbeat", drop=drop)
     await link.client.send(build_heartbeat())
@@ -159,19 +179,18 @@ async def test_dropped_response_was_handled_by_the_broker(proxy, link, drop, del
     assert delivered == response[: int(len(response) * delivered_share)]
 
 
-async def test_throttled_connection_is_muted_for_the_reported_time(proxy, link, autojump_clock):
-    autojump_clock.autojump_threshold = float("inf")  # Real sockets need a clock that jumps only on request.
+async def test_throttled_connection_is_muted_for_the_reported_time(proxy, link, manual_clock):
     proxy.mock.fault("Heartbeat throttle_time_ms=5000")
-    await link.client.send(build_heartbeat(1) + build_heartbeat(2))
+    await link.client.send(build_heartbeat(correlation_id=1) + build_heartbeat(correlation_id=2))
     await link.broker.read()
-    await link.broker.send(build_heartbeat_response(1))
+    await link.broker.send(build_heartbeat_response(correlation_id=1))
     response = await read_response(link, ApiKey.HEARTBEAT, HEARTBEAT_VERSION)
     assert response.throttle_time_ms == 5000
 
     await trio.testing.wait_all_tasks_blocked()
     assert len(proxy.received) == 1
-    autojump_clock.jump(5)
-    assert await link.broker.read() == build_heartbeat(2)
+    manual_clock.jump(seconds=5)
+    assert await link.broker.read() == build_heartbeat(correlation_id=2)
 
 
 async def test_client_is_disconnected_when_the_broker_closes_between_requests(link):
@@ -181,11 +200,11 @@ async def test_client_is_disconnected_when_the_broker_closes_between_requests(li
 
 
 async def test_last_response_of_a_closing_broker_reaches_the_client(link):
-    await link.client.send(build_heartbeat(1) + build_heartbeat(2))
+    await link.client.send(build_heartbeat(correlation_id=1) + build_heartbeat(correlation_id=2))
     await link.broker.read()
-    await link.broker.send(build_heartbeat_response(1))
+    await link.broker.send(build_heartbeat_response(correlation_id=1))
     await link.broker.stream.send_eof()
-    assert await link.client.read() == build_heartbeat_response(1)
+    assert await link.client.read() == build_heartbeat_response(correlation_id=1)
     assert await link.client.read() is None
 
 
@@ -214,7 +233,10 @@ async def test_tls_is_named_and_never_reaches_the_broker(link, caplog):
 
 
 async def test_failing_predicate_closes_only_its_connection(proxy, link):
-    fault = proxy.mock.fault("Heartbeat hold optional", where=lambda request: 1 / 0)
+    def failing_predicate(request):
+        raise ZeroDivisionError
+
+    fault = proxy.mock.fault("Heartbeat hold optional", where=failing_predicate)
     await link.client.send(build_heartbeat())
     assert await link.client.read() is None
     fault.remove()
@@ -223,16 +245,16 @@ async def test_failing_predicate_closes_only_its_connection(proxy, link):
 
 
 async def test_unknown_api_versions_version_is_recorded_and_rejected_by_the_broker(proxy, link):
-    frame = CODEC.encode_request(messages.ApiVersionsRequest(), version=3)
+    unknown_version = 99
+    frame = bytearray(CODEC.encode_request(messages.ApiVersionsRequest(), version=3))
+    struct.pack_into(">h", frame, API_VERSION_AT, unknown_version)
     rejection = CODEC.encode_response(
         messages.ApiVersionsResponse(error_code=ErrorCode.UNSUPPORTED_VERSION), version=0, correlation_id=0
     )
-    version_offset = LENGTH_BYTES + 2
-    version_99 = frame[:version_offset] + (99).to_bytes(2, "big") + frame[version_offset + 2 :]
-    await link.exchange(version_99, rejection)
+    await link.exchange(bytes(frame), rejection)
 
     (request,) = proxy.received
-    assert request.api_version == 99
+    assert request.api_version == unknown_version
     assert request.completion.outcome == "UNSUPPORTED_VERSION"
 
 
@@ -247,13 +269,12 @@ async def test_version_that_kafka_4_removed_triggers_faults(proxy, link):
     assert errors_of(response) == [ErrorCode.NOT_LEADER_OR_FOLLOWER]
 
 
-async def test_only_a_client_that_awaits_no_response_is_idle(autojump_clock):
-    autojump_clock.autojump_threshold = float("inf")
+async def test_only_a_client_that_awaits_no_response_is_idle(manual_clock):
     async with run_proxy(idle_timeout=10) as proxy, proxy.connect() as idle, proxy.connect() as polling:
         await polling.client.send(build_heartbeat())
         await polling.broker.read()
         await trio.testing.wait_all_tasks_blocked()
-        autojump_clock.jump(11)
+        manual_clock.jump(seconds=11)
         assert await idle.client.read() is None
         await polling.broker.send(build_heartbeat_response())
         assert await polling.client.read() == build_heartbeat_response()

@@ -1,4 +1,8 @@
-"""The writer's lock, failures and processes. A script stands in for Java; tests/interop has a real JVM."""
+"""Tests the locking, failures and processes of the writer of a JVM's class data sharing archive.
+
+The writer starts a Kafka node, whose JVM archives its classes at exit. An archive is due while it should be written.
+A script stands in for Java; tests/interop has a real JVM.
+"""
 
 import os
 import select
@@ -16,6 +20,7 @@ from tests.unit.real_kafka.fake_installations import posix_only, write_cached_re
 
 pytestmark = posix_only
 
+# Handles the three uses of Java: the version check, the node (whose starts it logs), and the check of the new archive.
 JAVA = """\
 case "$*" in
   -version) echo 'version "17"' ;;
@@ -23,7 +28,7 @@ case "$*" in
   *--dry-run*) echo '[class,load] kafka.Kafka source: {source}' ;;
 esac"""
 WORKING_NODE = "echo classes >node.jsa; echo Kafka Server started; exec tail -f /dev/null"
-IMPORTS = "from mockcontroller.real_kafka import archive_writer, tools; kafka = tools.KafkaTools('4.4.0')"
+SCRIPT_PREAMBLE = "from mockcontroller.real_kafka import archive_writer, tools; kafka = tools.KafkaTools('4.4.0')"
 
 
 @pytest.fixture
@@ -47,7 +52,7 @@ def count_node_starts(cache):
 
 def test_concurrent_writers_start_one_node(make_tools, tmp_path):
     archive = make_tools().class_archive
-    command = [sys.executable, "-c", f"{IMPORTS}; archive_writer.ArchiveWriter(kafka).write()"]
+    command = [sys.executable, "-c", f"{SCRIPT_PREAMBLE}; archive_writer.ArchiveWriter(kafka).write()"]
     writers = [subprocess.Popen(command) for _ in range(3)]
     assert [writer.wait() for writer in writers] == [0, 0, 0]
     assert count_node_starts(tmp_path) == 1
@@ -57,9 +62,9 @@ def test_concurrent_writers_start_one_node(make_tools, tmp_path):
 @pytest.mark.parametrize(
     ("java", "reason"),
     [
-        ({"node": "echo no base archive"}, "the node did not start:\nno base archive"),
-        ({"node": "echo Kafka Server started"}, "the node wrote no archive"),
-        ({"source": "file:kafka.jar"}, "the JVM does not use the archive"),
+        pytest.param({"node": "echo no base archive"}, "the node did not start:\nno base archive", id="node fails"),
+        pytest.param({"node": "echo Kafka Server started"}, "the node wrote no archive", id="no archive"),
+        pytest.param({"source": "file:kafka.jar"}, "the JVM does not use the archive", id="unusable archive"),
     ],
 )
 def test_a_failure_is_recorded_and_not_repeated(make_tools, tmp_path, java, reason):
@@ -97,7 +102,7 @@ def run_unfinished_writer(make_tools, directory):
     fifo = directory / "alive"
     os.mkfifo(fifo)
     tools = make_tools(node=f"exec tail -f /dev/null >{fifo}")
-    command = [sys.executable, "-c", f"{IMPORTS}; kafka.storage(); import sys; sys.stdin.read()"]
+    command = [sys.executable, "-c", f"{SCRIPT_PREAMBLE}; kafka.storage(); import sys; sys.stdin.read()"]
     with subprocess.Popen(command, stdin=subprocess.PIPE) as owner, fifo.open("rb") as alive:
         yield tools, owner, alive
 
@@ -109,12 +114,22 @@ def test_a_second_writer_neither_waits_nor_starts_a_node(make_tools, tmp_path):
     assert tools.class_archive.is_due()
 
 
-@pytest.mark.parametrize("killed", [False, True])
-def test_the_node_ends_with_its_owner_and_the_archive_stays_due(make_tools, tmp_path, killed):
-    with run_unfinished_writer(make_tools, tmp_path) as (tools, owner, alive):
-        if killed:
-            owner.kill()
+def check_node_exits(fifo):
+    timeout_s = 60
+    readable, _, _ = select.select([fifo], [], [], timeout_s)
+    assert readable, "the node still holds the FIFO open"
+
+
+def test_the_node_ends_when_its_owner_exits_and_the_archive_stays_due(make_tools, tmp_path):
+    with run_unfinished_writer(make_tools, tmp_path) as (tools, owner, fifo):
         owner.communicate()
-        readable, _, _ = select.select([alive], [], [], 60)
-        assert readable, "the node still holds the FIFO open"
+        check_node_exits(fifo)
+    assert tools.class_archive.is_due()
+
+
+def test_the_node_ends_when_its_owner_is_killed_and_the_archive_stays_due(make_tools, tmp_path):
+    with run_unfinished_writer(make_tools, tmp_path) as (tools, owner, fifo):
+        owner.kill()
+        owner.communicate()
+        check_node_exits(fifo)
     assert tools.class_archive.is_due()

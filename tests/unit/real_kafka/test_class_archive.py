@@ -1,4 +1,7 @@
-"""Which archive a JVM gets. The files are stand-ins; tests/interop has a real JVM."""
+"""Tests which class data sharing archive a JVM gets, and when a new one is due to be written.
+
+The files are stand-ins; tests/interop has a real JVM.
+"""
 
 import os
 
@@ -14,7 +17,13 @@ from mockcontroller.real_kafka.class_archive import (
 )
 
 
+def create_file(path):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.touch()
+
+
 def install(archive, content=b"classes"):
+    """Install a file with this content as the archive, and return its path."""
     archive.directory.mkdir(exist_ok=True)
     written = archive.directory.parent / "written"
     written.write_bytes(content)
@@ -38,7 +47,15 @@ def test_an_installed_archive_is_used_and_not_due(archive):
     assert not archive.is_due()
 
 
-@pytest.mark.parametrize("content", [b"", b"class", b"clasSes", b"classes and more"])
+@pytest.mark.parametrize(
+    "content",
+    [
+        pytest.param(b"", id="empty"),
+        pytest.param(b"class", id="truncated"),
+        pytest.param(b"clasSes", id="changed byte"),
+        pytest.param(b"classes and more", id="extended"),
+    ],
+)
 def test_a_damaged_archive_is_ignored_and_replaced(archive, content):
     path = install(archive)
     # A new file, since two writes within one tick of the clock can have the same timestamps.
@@ -51,19 +68,34 @@ def test_a_damaged_archive_is_ignored_and_replaced(archive, content):
     assert list(archive.directory.iterdir()) == [rewritten]
 
 
+@pytest.fixture
+def locate(tmp_path):
+    """Create two jars and a JDK, and return a function that locates their archive."""
+    all_jars = ("lib/a.jar", "lib/b.jar")
+    for name in (*all_jars, "jdk/bin/java"):
+        create_file(tmp_path / name)
+
+    def locate_archive(jars=all_jars, java_version="17.0.1"):
+        return ClassArchive.locate(tmp_path, [tmp_path / jar for jar in jars], tmp_path / "jdk/bin/java", java_version)
+
+    return locate_archive
+
+
+def test_another_java_version_gets_another_archive(locate):
+    assert locate(java_version="17.0.1") != locate(java_version="17.0.2")
+
+
+def test_another_set_of_jars_gets_another_archive(locate):
+    assert locate(jars=["lib/a.jar"]) != locate(jars=["lib/a.jar", "lib/b.jar"])
+
+
 @pytest.mark.parametrize("changed", ["lib/a.jar", "jdk/bin/java", "jdk/lib/server/classes.jsa"])
-def test_the_key_changes_with_the_jars_and_the_jvm(tmp_path, changed):
-    jars = [tmp_path / "lib/a.jar", tmp_path / "lib/b.jar"]
-    java = tmp_path / "jdk/bin/java"
-    for path in (*jars, java, tmp_path / changed):
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.touch()
-    archive = ClassArchive.locate(tmp_path, jars, java, "17.0.1")
-    assert ClassArchive.locate(tmp_path, jars, java, "17.0.1") == archive
-    assert ClassArchive.locate(tmp_path, jars, java, "17.0.2") != archive
-    assert ClassArchive.locate(tmp_path, jars[:1], java, "17.0.1") != archive
-    os.utime(tmp_path / changed, (1, 1))
-    assert ClassArchive.locate(tmp_path, jars, java, "17.0.1") != archive
+def test_the_archive_stays_the_same_until_a_jar_or_the_jvm_is_modified(locate, tmp_path, changed):
+    create_file(tmp_path / changed)
+    archive = locate()
+    assert locate() == archive
+    os.utime(tmp_path / changed, times=(1, 1))
+    assert locate() != archive
 
 
 def test_only_the_newest_archives_are_kept(archive):
@@ -82,16 +114,23 @@ def test_a_failure_postpones_the_next_attempt(archive):
     assert archive.is_due()
 
 
-@pytest.mark.parametrize(
-    ("options", "env", "allowed"),
-    [
-        ([], {}, True),
-        (["-Da=b"], {DISABLING_VARIABLE: "0", "JAVA_TOOL_OPTIONS": ""}, True),
-        ([], {DISABLING_VARIABLE: "1"}, False),
-        (["-Da=b", "-XX:ArchiveClassesAtExit=own.jsa"], {}, False),
-        (["-Djava.system.class.loader=Own"], {}, False),
-        *(([], {name: "-Xshare:on"}, False) for name in JVM_OPTION_VARIABLES),
-    ],
-)
-def test_options_that_may_conflict_disable_the_archive(options, env, allowed):
-    assert is_archive_allowed(options, env) == allowed
+def test_the_archive_is_allowed_by_default():
+    assert is_archive_allowed([], env={})
+
+
+def test_harmless_options_and_variables_allow_the_archive():
+    assert is_archive_allowed(["-Da=b"], env={DISABLING_VARIABLE: "0", "JAVA_TOOL_OPTIONS": ""})
+
+
+def test_a_variable_disables_the_archive():
+    assert not is_archive_allowed([], env={DISABLING_VARIABLE: "1"})
+
+
+@pytest.mark.parametrize("options", [["-Da=b", "-XX:ArchiveClassesAtExit=own.jsa"], ["-Djava.system.class.loader=Own"]])
+def test_options_that_may_conflict_disable_the_archive(options):
+    assert not is_archive_allowed(options, env={})
+
+
+@pytest.mark.parametrize("variable", JVM_OPTION_VARIABLES)
+def test_jvm_options_in_the_environment_disable_the_archive(variable):
+    assert not is_archive_allowed([], env={variable: "-Xshare:on"})

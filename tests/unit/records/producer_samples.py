@@ -5,6 +5,9 @@ from typing import NamedTuple
 
 from crc32c import crc32c
 
+ABSENT = -1
+"""Kafka's value for a missing sequence, offset, timestamp or epoch."""
+
 SNAPSHOT_NAME = f"{5:020}.snapshot"
 INDEX_NAME = f"{0:020}.txnindex"
 
@@ -23,15 +26,17 @@ class ProducerEntry(NamedTuple):
 
     producer_id: int
     epoch: int = 0
-    last_sequence: int = -1
-    last_offset: int = -1
+    last_sequence: int = ABSENT
+    last_offset: int = ABSENT
     offset_delta: int = 0
-    timestamp: int = -1
-    coordinator_epoch: int = -1
-    transaction_first_offset: int = -1
+    timestamp: int = ABSENT
+    coordinator_epoch: int = ABSENT
+    transaction_first_offset: int = ABSENT
 
 
 class DamagedFile(NamedTuple):
+    """A file that cannot be read, and the start of the error that ``dump-log`` reports for it."""
+
     name: str
     data: bytes
     error_prefix: str
@@ -45,6 +50,7 @@ def build_snapshot(producers, version=1, trailing=b""):
 
 
 def build_aborted_transaction(producer_id=0, first_offset=3, last_offset=4, last_stable_offset=5, version=0):
+    """Build one entry of a transaction index."""
     return struct.pack(">hqqqq", version, producer_id, first_offset, last_offset, last_stable_offset)
 
 
@@ -55,13 +61,13 @@ def draw_producer(rng):
         last_offset=offset,
         last_sequence=rng.choice([0, 1, 7, 2**31 - 1]),
         offset_delta=rng.choice([0, 3, 500]),
-        transaction_first_offset=rng.choice([-1, 0, offset]),
-        timestamp=rng.choice([-1, 2**40]),
-        coordinator_epoch=rng.choice([-1, 9]),
+        transaction_first_offset=rng.choice([ABSENT, 0, offset]),
+        timestamp=rng.choice([ABSENT, 2**40]),
+        coordinator_epoch=rng.choice([ABSENT, 9]),
         producer_id=rng.randrange(2**62),
         epoch=rng.randrange(2**15),
     )
-    without_batch = producer._replace(last_sequence=-1, last_offset=-1, offset_delta=0)
+    without_batch = producer._replace(last_sequence=ABSENT, last_offset=ABSENT, offset_delta=0)
     return rng.choice([producer, without_batch])
 
 
@@ -75,6 +81,10 @@ OPEN_PRODUCER = ProducerEntry(
     coordinator_epoch=2,
     transaction_first_offset=90,
 )
+"""A producer with an open transaction."""
+
+# A snapshot has its version at byte 0, its checksum at byte 2, and the last field of its first producer at byte 48.
+# An index consists of entries of 34 bytes, each of which starts with its version.
 DAMAGED = {
     "empty snapshot": DamagedFile(SNAPSHOT_NAME, b"", "at byte 0: version"),
     "snapshot version": DamagedFile(SNAPSHOT_NAME, build_snapshot([OPEN_PRODUCER], version=2), "at byte 0: version"),

@@ -1,11 +1,13 @@
-"""Tests the compression formats that Kafka uses, and the limit on the decompressed size of a batch (K3, K5)."""
+"""Tests the compression formats that Kafka uses, and the limit on the decompressed size of a batch (K3, K5).
+
+Requirement ids are defined in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
 import gzip
 import random
 import struct
-import time
 import tracemalloc
 from collections.abc import Callable
 
@@ -14,7 +16,7 @@ import pytest
 
 from kafkaproto.records import BatchError, Compression, DecompressedSizeError, Record, decode_batch, encode_batch
 from kafkaproto.records.compression import DECOMPRESSED_LIMIT, TooLargeError, compress, decompress
-from tests.unit.records.samples import ATTRIBUTES_AT, COUNT_AT, RECORDS_AT, seal
+from tests.unit.records.samples import ATTRIBUTES_AT, RECORDS_AT, seal
 
 CODECS = [codec for codec in Compression if codec is not Compression.NONE]
 MIB = 1024 * 1024
@@ -23,6 +25,14 @@ ZSTD_FRAME_HEADER = b"\x28\xb5\x2f\xfd\x00\x38"  # magic, no flags, a window of 
 ZSTD_RLE_BLOCK = 0b010
 ZSTD_LAST_BLOCK = 0b001
 SIZES = [1, 1000, 32 * 1024, 32 * 1024 + 1, 300_000]  # A snappy block holds 32 KiB.
+SEVERAL_SNAPPY_BLOCKS = b"abc" * 50_000
+LZ4_FLAGS_AT = 4
+
+
+def _build_batch(codec: Compression, compressed: bytes) -> bytes:
+    """Build a batch that declares one record, with a valid checksum around arbitrary bytes."""
+    header = encode_batch([Record(b"x")], compression=codec)[:RECORDS_AT]
+    return seal(header + compressed)
 
 
 def build_half_compressible(size: int) -> bytes:
@@ -49,24 +59,34 @@ def test_one_byte_over_the_limit_is_rejected(codec: Compression, size: int) -> N
 def test_lz4_blocks_are_independent() -> None:
     """Kafka rejects frames whose blocks are linked."""
     frame = compress(Compression.LZ4, b"a" * 500_000)
-    flags = frame[4]
+    flags = frame[LZ4_FLAGS_AT]
     assert flags >> 6 == 1  # version
     assert flags & 0b0010_0000  # block independence
 
 
-def test_snappy_is_written_with_xerial_framing_and_also_read_without_it() -> None:
-    data = b"abc" * 50_000
-    framed = compress(Compression.SNAPPY, data)
-    assert framed.startswith(XERIAL_HEADER)
-    assert decompress(Compression.SNAPPY, framed + framed) == data + data
-    assert decompress(Compression.SNAPPY, bytes(cramjam.snappy.compress_raw(data))) == data
+def test_snappy_is_written_with_xerial_framing() -> None:
+    assert compress(Compression.SNAPPY, SEVERAL_SNAPPY_BLOCKS).startswith(XERIAL_HEADER)
 
 
-def test_concatenated_members_and_frames_are_read_under_one_limit() -> None:
-    assert decompress(Compression.GZIP, gzip.compress(b"a") + gzip.compress(b"b")) == b"ab"
+def test_snappy_is_also_read_without_framing() -> None:
+    unframed = bytes(cramjam.snappy.compress_raw(SEVERAL_SNAPPY_BLOCKS))
+    assert decompress(Compression.SNAPPY, unframed) == SEVERAL_SNAPPY_BLOCKS
+
+
+def test_concatenated_snappy_streams_are_read() -> None:
+    stream = compress(Compression.SNAPPY, SEVERAL_SNAPPY_BLOCKS)
+    assert decompress(Compression.SNAPPY, stream * 2) == SEVERAL_SNAPPY_BLOCKS * 2
+
+
+def test_concatenated_zstd_frames_are_read() -> None:
     assert decompress(Compression.ZSTD, compress(Compression.ZSTD, b"a") + compress(Compression.ZSTD, b"b")) == b"ab"
+
+
+def test_concatenated_gzip_members_are_read_under_one_limit() -> None:
+    members = gzip.compress(b"a") + gzip.compress(b"b")
+    assert decompress(Compression.GZIP, members) == b"ab"
     with pytest.raises(TooLargeError):
-        decompress(Compression.GZIP, gzip.compress(b"a") + gzip.compress(b"b"), limit=1)
+        decompress(Compression.GZIP, members, limit=1)
 
 
 @pytest.mark.parametrize("codec", CODECS)
@@ -95,13 +115,6 @@ def test_flipped_byte_is_not_mistaken_for_excessive_size(codec: Compression) -> 
     assert not isinstance(caught.value, DecompressedSizeError)
 
 
-def _build_batch(codec: Compression, compressed: bytes, count: int = 1) -> bytes:
-    """Build a batch with a valid checksum around arbitrary bytes."""
-    head = bytearray(encode_batch([Record(b"x")], compression=codec)[:RECORDS_AT])
-    struct.pack_into(">i", head, COUNT_AT, count)
-    return seal(bytes(head) + compressed)
-
-
 def build_zstd_bomb(size: int) -> bytes:
     """Build a frame of blocks that repeat one byte: 128 KiB from four bytes each."""
     block_size = 128 * 1024
@@ -116,29 +129,27 @@ def build_snappy_bomb(blocks: int) -> bytes:
     return XERIAL_HEADER + (struct.pack(">i", len(block)) + block) * blocks
 
 
-BOMBS: dict[str, tuple[Compression, Callable[[], bytes]]] = {
-    "10 MB of zstd, 320 GiB": (Compression.ZSTD, lambda: build_zstd_bomb(320 * 1024 * MIB)),
-    "zstd, 10 GiB": (Compression.ZSTD, lambda: build_zstd_bomb(10 * 1024 * MIB)),
-    "gzip, 400 MiB in members": (Compression.GZIP, lambda: gzip.compress(b"\0" * (4 * MIB)) * 100),
-    "snappy, 400 MiB in blocks": (Compression.SNAPPY, lambda: build_snappy_bomb(100)),
-    "lz4, 200 MiB": (Compression.LZ4, lambda: compress(Compression.LZ4, b"\0" * (200 * MIB))),
-}
-
-
-@pytest.mark.parametrize("name", BOMBS)
-def test_bomb_costs_no_more_than_the_limit(name: str) -> None:
-    codec, build_bomb = BOMBS[name]
+@pytest.mark.parametrize(
+    ("codec", "build_bomb"),
+    [
+        pytest.param(Compression.ZSTD, lambda: build_zstd_bomb(320 * 1024 * MIB), id="10 MB of zstd, 320 GiB"),
+        pytest.param(Compression.ZSTD, lambda: build_zstd_bomb(10 * 1024 * MIB), id="zstd, 10 GiB"),
+        pytest.param(Compression.GZIP, lambda: gzip.compress(b"\0" * (4 * MIB)) * 100, id="gzip, 400 MiB in members"),
+        pytest.param(Compression.SNAPPY, lambda: build_snappy_bomb(blocks=100), id="snappy, 400 MiB in blocks"),
+        pytest.param(Compression.LZ4, lambda: compress(Compression.LZ4, b"\0" * (200 * MIB)), id="lz4, 200 MiB"),
+    ],
+)
+def test_bomb_is_rejected_with_bounded_memory(codec: Compression, build_bomb: Callable[[], bytes]) -> None:
+    """The bound allows for the default limit of 64 MiB, a margin of half of it, and two copies of the input."""
     compressed = build_bomb()
     batch = decode_batch(_build_batch(codec, compressed))
     tracemalloc.start()
-    start = time.perf_counter()
     try:
-        with pytest.raises(DecompressedSizeError, match="are more than 67108864 bytes decompressed"):
+        with pytest.raises(DecompressedSizeError, match=f"are more than {64 * MIB} bytes decompressed"):
             batch.records()
         _, peak = tracemalloc.get_traced_memory()
     finally:
         tracemalloc.stop()
-    print(f"{name}: {len(compressed):,} bytes, peak {peak / MIB:.0f} MiB, {time.perf_counter() - start:.2f} s")
     assert peak < 1.5 * DECOMPRESSED_LIMIT + 2 * len(compressed)
 
 
@@ -154,7 +165,7 @@ def test_caller_can_set_the_limit() -> None:
 @pytest.mark.parametrize("codec_id", [5, 6, 7])
 def test_unknown_codec_is_rejected(codec_id: int) -> None:
     data = bytearray(encode_batch([Record(b"x")]))
-    data[ATTRIBUTES_AT + 1] = codec_id
+    data[ATTRIBUTES_AT + 1] = codec_id  # The codec is in the lowest three bits of this int16.
     with pytest.raises(BatchError, match=f"unknown compression codec {codec_id}") as caught:
         decode_batch(seal(data)).records()
     assert caught.value.path == "attributes"

@@ -9,8 +9,13 @@ from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.bench.traffic import build_produce_exchange
 from tests.unit.records.compression_samples import BATCHES, RECORDS
 
-READABLE = [pytest.param(data, id=name) for name, (data, reason) in BATCHES.items() if not reason]
-UNREADABLE = [pytest.param(data, reason, id=name) for name, (data, reason) in BATCHES.items() if reason]
+ALL_BATCHES = [pytest.param(sample.data, id=name) for name, sample in BATCHES.items()]
+READABLE = [pytest.param(sample.data, id=name) for name, sample in BATCHES.items() if sample.is_readable]
+UNREADABLE = [
+    pytest.param(sample.data, sample.rejection, id=name) for name, sample in BATCHES.items() if not sample.is_readable
+]
+REPORT_MARKER = "Kafka "
+"""Occurs in the output only where a tool reports what Kafka cannot read."""
 
 
 def dump_segment(data, directory):
@@ -26,11 +31,11 @@ def explain_produce_request(data):
 
 def check_reported(capsys, reason):
     output = "".join(capsys.readouterr())
-    assert "Kafka " in output
+    assert REPORT_MARKER in output
     assert reason in output
 
 
-@pytest.mark.parametrize("data", [data for data, _ in BATCHES.values()], ids=BATCHES)
+@pytest.mark.parametrize("data", ALL_BATCHES)
 def test_every_compression_option_is_decoded(data):
     assert [record.value for record in decode_batch(data, legacy=True)] == [RECORDS[0].value]
 
@@ -40,17 +45,22 @@ def test_tools_accept_what_kafka_can_decompress(data, tmp_path, capsys):
     assert dump_segment(data, tmp_path) == 0
     assert main(["explain", data.hex()]) == 0
     assert explain_produce_request(data) == 0
-    assert "Kafka " not in "".join(capsys.readouterr())
+    assert REPORT_MARKER not in "".join(capsys.readouterr())
 
 
 @pytest.mark.parametrize(("data", "reason"), UNREADABLE)
-def test_tools_report_what_kafka_cannot_decompress(data, reason, tmp_path, capsys):
+def test_dump_log_fails_on_a_batch_that_kafka_cannot_decompress(data, reason, tmp_path, capsys):
     assert dump_segment(data, tmp_path) == 1
     check_reported(capsys, reason)
 
+
+@pytest.mark.parametrize(("data", "reason"), UNREADABLE)
+def test_explain_fails_on_a_batch_that_kafka_cannot_decompress(data, reason, capsys):
     assert main(["explain", data.hex()]) == 1
     check_reported(capsys, reason)
 
-    # An error in nested content is a note, since the request itself is valid.
+
+@pytest.mark.parametrize(("data", "reason"), UNREADABLE)
+def test_explain_only_notes_an_unreadable_batch_in_a_valid_request(data, reason, capsys):
     assert explain_produce_request(data) == 0
     check_reported(capsys, reason)
