@@ -19,7 +19,7 @@ import pytest
 
 from kafkaproto.tools.kafka import kafka_configs, kafka_features
 from mockcontroller import running
-from tests.unit.command.explain_upgrade_runs import BLOCKED, explain, read_json_report
+from tests.unit.command.explain_upgrade_runs import BLOCKED, explain, explain_as_json
 
 LEVEL_3_9 = 21
 
@@ -44,7 +44,7 @@ def test_stale_registrations_block_and_reregistering_is_advised(clusters, capsys
 
 
 def test_static_quorum_stays_static(clusters, capsys):
-    report = read_json_report(capsys, clusters / "static-stays-static", version="3.9")
+    report = explain_as_json(capsys, clusters / "static-stays-static", version="3.9")
     (step,) = report["plan"]
     assert step["updates"] == [{"feature": "metadata.version", "level": LEVEL_3_9}]
     assert "Keep controller.quorum.voters" in report["warnings"][0]
@@ -64,7 +64,7 @@ def get_instruction(step):
     ],
 )
 def test_hazard_is_the_first_obstacle_and_is_removed_during_preparation(clusters, capsys, name, version, cause, action):
-    report = read_json_report(capsys, clusters / name, version=version)
+    report = explain_as_json(capsys, clusters / name, version=version)
     assert report["obstacles"][0]["cause"] == cause
     (remedy,) = [step for step in report["plan"] if action in get_instruction(step)]
     assert remedy["phase"] == "prepare"
@@ -72,7 +72,7 @@ def test_hazard_is_the_first_obstacle_and_is_removed_during_preparation(clusters
 
 
 def test_vendors_record_is_skipped_without_its_definition(clusters, capsys):
-    (note,) = read_json_report(capsys, clusters / "vendor-record", version="3.9")["notChecked"]
+    (note,) = explain_as_json(capsys, clusters / "vendor-record", version="3.9")["notChecked"]
     assert "skipped 1 record: no metadata record has the key 516" in note
 
 
@@ -87,7 +87,7 @@ def test_vendors_record_is_decoded_with_its_definition(clusters, capsys, tmp_pat
         "fields": [{"name": "Entries", "type": "[]Entry", "versions": "0+", "fields": entry_fields}],
     }
     (tmp_path / "VendorRecord.json").write_text(json.dumps(definition))
-    report = read_json_report(capsys, clusters / "vendor-record", "--schemas", str(tmp_path), version="3.9")
+    report = explain_as_json(capsys, clusters / "vendor-record", "--schemas", str(tmp_path), version="3.9")
     (note,) = report["notChecked"]
     assert "VendorRecord was decoded" in note
 

@@ -26,7 +26,7 @@ def explain(source: Path | str, *arguments: str, version: str = "4.2") -> int:
         return exit_request.code
 
 
-def read_json_report(capsys, source, *arguments, version="4.2"):
+def explain_as_json(capsys, source, *arguments, version="4.2"):
     """Run ``explain`` with ``--plan``, check that its exit code agrees with its JSON report, and return the report."""
     code = explain(source, "--plan", "--format", "json", *arguments, version=version)
     report = json.loads(capsys.readouterr().out)

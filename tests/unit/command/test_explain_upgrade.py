@@ -16,7 +16,7 @@ import pytest
 
 from kafkaproto.constants import ConfigResourceType
 from mockcontroller import running
-from tests.unit.command.explain_upgrade_runs import BLOCKED, NO_VERDICT, NOT_BLOCKED, Capture, explain, read_json_report
+from tests.unit.command.explain_upgrade_runs import BLOCKED, NO_VERDICT, NOT_BLOCKED, Capture, explain, explain_as_json
 from tests.unit.command.upgrade_logs import append_records, write_log
 from tests.unit.decisions.features.contexts import RANGES_4_0, build_broker, build_controller
 from tests.unit.upgrade.config_records import build_config
@@ -80,15 +80,15 @@ def test_empty_list_of_static_voters_does_not_block(tmp_path):
 def test_static_list_is_the_voter_set_of_a_static_quorum(tmp_path: Path, capsys: Capture) -> None:
     """A node that is missing from the list is not a voter, even if it was one in the last election."""
     root = write_log(tmp_path, build_controller(3001, RANGES_4_0), dynamic=False)
-    report = read_json_report(capsys, root)
+    report = explain_as_json(capsys, root)
     assert report["obstacles"][0]["role"] == "voter"
-    report = read_json_report(capsys, root, "--static-voters", "3000")
+    report = explain_as_json(capsys, root, "--static-voters", "3000")
     assert report["obstacles"][0]["role"] == "registration without a voter"
 
 
 def test_static_list_does_not_change_the_voters_of_a_dynamic_quorum(tmp_path: Path, capsys: Capture) -> None:
     root = write_log(tmp_path / "dynamic", build_controller(3001, RANGES_4_0))
-    report = read_json_report(capsys, root, "--static-voters", "3000")
+    report = explain_as_json(capsys, root, "--static-voters", "3000")
     assert report["obstacles"][0]["role"] == "voter"
 
 
@@ -103,7 +103,7 @@ def test_release_of_an_unregistered_controller_is_reported_as_unchecked(tmp_path
     """Controllers register only from metadata.version 3.7."""
     with running(data_dir=tmp_path, node_id=3000, release="4.2", metadata_version="3.6"):
         pass  # Starting the node writes its log.
-    report = read_json_report(capsys, tmp_path, version="4.4")
+    report = explain_as_json(capsys, tmp_path, version="4.4")
     assert "the check is incomplete" in report["verdict"]
     assert any(line.startswith("The release of node 3000") for line in report["notChecked"])
 
@@ -113,7 +113,7 @@ def test_truncated_log_gives_an_incomplete_report(tmp_path, capsys):
     (segment,) = tmp_path.rglob("*.log")
     missing_bytes = 9  # Any cut inside the last batch will do.
     segment.write_bytes(segment.read_bytes()[:-missing_bytes])
-    report = read_json_report(capsys, tmp_path)
+    report = explain_as_json(capsys, tmp_path)
     assert report["complete"] is False
     assert "not blocked" not in report["verdict"]
     assert "truncated" in report["notChecked"][0]

@@ -27,7 +27,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.tools.kafka import kafka_cluster, kafka_features, kafka_metadata_quorum
 from mockcontroller import running, running_cluster
-from tests.unit.command.explain_upgrade_runs import BLOCKED, NO_VERDICT, NOT_BLOCKED, Capture, explain, read_json_report
+from tests.unit.command.explain_upgrade_runs import BLOCKED, NO_VERDICT, NOT_BLOCKED, Capture, explain, explain_as_json
 from tests.unit.command.upgrade_logs import write_log
 from tests.unit.decisions.features.contexts import RANGES_4_0, build_broker, build_controller
 
@@ -53,7 +53,7 @@ def test_decommissioned_controller_blocks_only_a_vanilla_cluster(tmp_path, behav
 def test_unregistered_controller_is_asked_for_its_supported_levels(tmp_path, capsys):
     """Controllers register only from metadata.version 3.7."""
     with running(data_dir=tmp_path, release="4.2", metadata_version="3.6") as mock:
-        report = read_json_report(capsys, mock.bootstrap, version="4.4")
+        report = explain_as_json(capsys, mock.bootstrap, version="4.4")
         assert report["obstacles"][0]["supported"] == {"min": LEVEL_3_3_IV3, "max": LEVEL_4_2}
 
 
@@ -148,7 +148,7 @@ def test_commands_of_a_plan_run_as_printed(capsys, monkeypatch):
         "kafka-metadata-quorum": kafka_metadata_quorum.main,
     }
     with running_cluster(**CLUSTER_WITH_STALE_CONTROLLERS) as cluster:
-        report = read_json_report(capsys, cluster.bootstrap, "--gone", "9991", version="4.4")
+        report = explain_as_json(capsys, cluster.bootstrap, "--gone", "9991", version="4.4")
         # "steps" has the same commands as "plan", apart from the option --fallback.
         steps = json.dumps(report["steps"]).replace("--fallback ", "")
         assert json.loads(steps) == report["plan"]

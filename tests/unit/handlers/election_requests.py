@@ -14,10 +14,10 @@ from kafkaproto.messages import (
     vote_request,
 )
 
-SELF = 3000
+LOCAL_VOTER_ID = 3000
 """The controller under test. The other two voters run elsewhere."""
-OTHER = 3001
-THIRD = 3002
+SECOND_VOTER_ID = 3001
+THIRD_VOTER_ID = 3002
 LOG_END = 1_000_000
 """A candidate's log end offset, which is ahead of every test's log."""
 LAST_RECORD_EPOCH = 1
@@ -35,7 +35,7 @@ def build_vote(candidate_id: int, epoch: int, **fields: object) -> VoteRequest:
     }
     candidate = vote_request.PartitionData(**(default_fields | fields))
     return VoteRequest(
-        voter_id=SELF, topics=[vote_request.TopicData(topic_name=METADATA_TOPIC, partitions=[candidate])]
+        voter_id=LOCAL_VOTER_ID, topics=[vote_request.TopicData(topic_name=METADATA_TOPIC, partitions=[candidate])]
     )
 
 
@@ -43,7 +43,7 @@ def build_begin_epoch(leader_id: int, epoch: int) -> BeginQuorumEpochRequest:
     """Build the request by which a new leader announces its epoch."""
     partition = begin_quorum_epoch_request.PartitionData(leader_id=leader_id, leader_epoch=epoch)
     return BeginQuorumEpochRequest(
-        voter_id=SELF,
+        voter_id=LOCAL_VOTER_ID,
         topics=[begin_quorum_epoch_request.TopicData(topic_name=METADATA_TOPIC, partitions=[partition])],
         leader_endpoints=[begin_quorum_epoch_request.LeaderEndpoint(name="CONTROLLER", host="there", port=9095)],
     )

@@ -19,13 +19,20 @@ from kafkaproto.messages.begin_quorum_epoch_request import LeaderEndpoint
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.state.raft import NO_LEADER
 from tests.unit.controller.harness import HOST, PORT, Peer, running_controller
-from tests.unit.handlers.election_requests import OTHER, SELF, THIRD, build_begin_epoch, build_end_epoch, build_vote
+from tests.unit.handlers.election_requests import (
+    LOCAL_VOTER_ID,
+    SECOND_VOTER_ID,
+    THIRD_VOTER_ID,
+    build_begin_epoch,
+    build_end_epoch,
+    build_vote,
+)
 
-THREE_VOTERS = {"voters": (SELF, OTHER, THIRD)}
+THREE_VOTERS = {"voters": (LOCAL_VOTER_ID, SECOND_VOTER_ID, THIRD_VOTER_ID)}
 FIRST_EPOCH = 1
 """The epoch in which SELF, the controller under test, leads at the start of each test."""
 NEW_LEADER_ENDPOINT = LeaderEndpoint(name="CONTROLLER", host="there", port=9095)
-OWN_ENDPOINTS = [(SELF, HOST, PORT)]
+OWN_ENDPOINTS = [(LOCAL_VOTER_ID, HOST, PORT)]
 
 each_election_request = pytest.mark.parametrize(
     ("build_request", "response_class"),
@@ -57,11 +64,15 @@ class BeginEpochResult(NamedTuple):
     hosts: list[str]
 
 
-DENIED_BY_LEADER = VoteResult(ErrorCode.NONE, leader_id=SELF, epoch=FIRST_EPOCH, granted=False, endpoints=OWN_ENDPOINTS)
+DENIED_BY_LEADER = VoteResult(
+    ErrorCode.NONE, leader_id=LOCAL_VOTER_ID, epoch=FIRST_EPOCH, granted=False, endpoints=OWN_ENDPOINTS
+)
 GRANTED_IN_EPOCH_5 = VoteResult(ErrorCode.NONE, leader_id=NO_LEADER, epoch=5, granted=True, endpoints=[])
 DENIED_IN_EPOCH_5 = GRANTED_IN_EPOCH_5._replace(granted=False)
-REJECTED_BY_LEADER = BeginEpochResult(ErrorCode.INVALID_REQUEST, leader_id=SELF, epoch=FIRST_EPOCH, hosts=[HOST])
-FOLLOWING_OTHER = BeginEpochResult(ErrorCode.NONE, leader_id=OTHER, epoch=2, hosts=[NEW_LEADER_ENDPOINT.host])
+REJECTED_BY_LEADER = BeginEpochResult(
+    ErrorCode.INVALID_REQUEST, leader_id=LOCAL_VOTER_ID, epoch=FIRST_EPOCH, hosts=[HOST]
+)
+FOLLOWING_OTHER = BeginEpochResult(ErrorCode.NONE, leader_id=SECOND_VOTER_ID, epoch=2, hosts=[NEW_LEADER_ENDPOINT.host])
 
 
 async def request_vote(peer: Peer, candidate_id: int, *, epoch: int, **fields: object) -> VoteResult:
@@ -92,8 +103,8 @@ async def begin_epoch(peer: Peer, leader_id: int, *, epoch: int) -> BeginEpochRe
 @pytest.mark.parametrize("pre_vote", [False, True])
 async def test_leader_denies_votes_in_its_own_and_earlier_epochs(pre_vote: bool) -> None:
     async with running_controller(THREE_VOTERS) as peer:
-        in_own_epoch = await request_vote(peer, OTHER, epoch=FIRST_EPOCH, pre_vote=pre_vote)
-        in_earlier_epoch = await request_vote(peer, OTHER, epoch=FIRST_EPOCH - 1, pre_vote=pre_vote)
+        in_own_epoch = await request_vote(peer, SECOND_VOTER_ID, epoch=FIRST_EPOCH, pre_vote=pre_vote)
+        in_earlier_epoch = await request_vote(peer, SECOND_VOTER_ID, epoch=FIRST_EPOCH - 1, pre_vote=pre_vote)
 
         assert in_own_epoch == DENIED_BY_LEADER
         assert in_earlier_epoch == DENIED_BY_LEADER._replace(error_code=ErrorCode.FENCED_LEADER_EPOCH)
@@ -102,30 +113,30 @@ async def test_leader_denies_votes_in_its_own_and_earlier_epochs(pre_vote: bool)
 
 async def test_only_first_candidate_of_an_epoch_gets_the_vote() -> None:
     async with running_controller(THREE_VOTERS) as peer:
-        assert await request_vote(peer, OTHER, epoch=5) == GRANTED_IN_EPOCH_5
-        assert await request_vote(peer, OTHER, epoch=5) == GRANTED_IN_EPOCH_5
-        assert await request_vote(peer, THIRD, epoch=5) == DENIED_IN_EPOCH_5
+        assert await request_vote(peer, SECOND_VOTER_ID, epoch=5) == GRANTED_IN_EPOCH_5
+        assert await request_vote(peer, SECOND_VOTER_ID, epoch=5) == GRANTED_IN_EPOCH_5
+        assert await request_vote(peer, THIRD_VOTER_ID, epoch=5) == DENIED_IN_EPOCH_5
 
 
 async def test_vote_in_later_epoch_ends_the_leadership() -> None:
     async with running_controller(THREE_VOTERS) as peer:
-        await request_vote(peer, OTHER, epoch=5)
+        await request_vote(peer, SECOND_VOTER_ID, epoch=5)
 
         assert not peer.controller.state.is_active
-        assert await peer.unregister_controller(OTHER) == ErrorCode.NOT_CONTROLLER
+        assert await peer.unregister_controller(SECOND_VOTER_ID) == ErrorCode.NOT_CONTROLLER
 
 
 async def test_candidate_with_shorter_log_is_denied_the_vote() -> None:
     async with running_controller(THREE_VOTERS) as peer:
         end_offset = peer.controller.log.end_offset
 
-        assert await request_vote(peer, OTHER, epoch=5, last_offset=end_offset - 1) == DENIED_IN_EPOCH_5
-        assert await request_vote(peer, THIRD, epoch=5, last_offset=end_offset) == GRANTED_IN_EPOCH_5
+        assert await request_vote(peer, SECOND_VOTER_ID, epoch=5, last_offset=end_offset - 1) == DENIED_IN_EPOCH_5
+        assert await request_vote(peer, THIRD_VOTER_ID, epoch=5, last_offset=end_offset) == GRANTED_IN_EPOCH_5
 
 
 async def test_pre_vote_for_later_epoch_does_not_end_the_leadership() -> None:
     async with running_controller(THREE_VOTERS) as peer:
-        assert await request_vote(peer, OTHER, epoch=5, pre_vote=True) == DENIED_BY_LEADER
+        assert await request_vote(peer, SECOND_VOTER_ID, epoch=5, pre_vote=True) == DENIED_BY_LEADER
         assert peer.controller.state.is_active
 
 
@@ -133,34 +144,36 @@ async def test_resigned_leader_grants_every_pre_vote_and_still_reports_itself_as
     async with running_controller(THREE_VOTERS) as peer:
         peer.controller.state.raft.vacate()
 
-        for candidate_id in (OTHER, THIRD):
+        for candidate_id in (SECOND_VOTER_ID, THIRD_VOTER_ID):
             result = await request_vote(peer, candidate_id, epoch=FIRST_EPOCH, pre_vote=True)
             assert result == DENIED_BY_LEADER._replace(granted=True)
 
 
 async def test_node_follows_newly_elected_leader() -> None:
     async with running_controller(THREE_VOTERS) as peer:
-        assert await begin_epoch(peer, OTHER, epoch=2) == FOLLOWING_OTHER
+        assert await begin_epoch(peer, SECOND_VOTER_ID, epoch=2) == FOLLOWING_OTHER
         assert not peer.controller.state.is_active
-        assert await begin_epoch(peer, OTHER, epoch=2) == FOLLOWING_OTHER
+        assert await begin_epoch(peer, SECOND_VOTER_ID, epoch=2) == FOLLOWING_OTHER
 
 
 @pytest.mark.parametrize(("epoch", "error_code"), [(2, ErrorCode.INVALID_REQUEST), (1, ErrorCode.FENCED_LEADER_EPOCH)])
 async def test_follower_rejects_another_leader_of_the_same_or_an_earlier_epoch(epoch: int, error_code: int) -> None:
     async with running_controller(THREE_VOTERS) as peer:
-        await begin_epoch(peer, OTHER, epoch=2)
+        await begin_epoch(peer, SECOND_VOTER_ID, epoch=2)
 
-        assert await begin_epoch(peer, THIRD, epoch=epoch) == FOLLOWING_OTHER._replace(error_code=error_code)
+        assert await begin_epoch(peer, THIRD_VOTER_ID, epoch=epoch) == FOLLOWING_OTHER._replace(error_code=error_code)
 
 
 async def test_follower_denies_votes_and_reports_its_leader() -> None:
     async with running_controller(THREE_VOTERS) as peer:
-        await begin_epoch(peer, OTHER, epoch=2)
+        await begin_epoch(peer, SECOND_VOTER_ID, epoch=2)
 
-        result = await request_vote(peer, THIRD, epoch=2)
+        result = await request_vote(peer, THIRD_VOTER_ID, epoch=2)
 
-    leader_endpoints = [(OTHER, NEW_LEADER_ENDPOINT.host, NEW_LEADER_ENDPOINT.port)]
-    assert result == VoteResult(ErrorCode.NONE, leader_id=OTHER, epoch=2, granted=False, endpoints=leader_endpoints)
+    leader_endpoints = [(SECOND_VOTER_ID, NEW_LEADER_ENDPOINT.host, NEW_LEADER_ENDPOINT.port)]
+    assert result == VoteResult(
+        ErrorCode.NONE, leader_id=SECOND_VOTER_ID, epoch=2, granted=False, endpoints=leader_endpoints
+    )
 
 
 async def test_begin_epoch_without_leader_is_rejected() -> None:
@@ -173,8 +186,8 @@ async def test_largest_int32_epoch_is_rejected() -> None:
     """The node's next election would need a larger epoch, which no response could encode."""
     largest_epoch = 2**31 - 1
     async with running_controller(THREE_VOTERS) as peer:
-        vote_result = await request_vote(peer, OTHER, epoch=largest_epoch)
-        begin_result = await begin_epoch(peer, OTHER, epoch=largest_epoch)
+        vote_result = await request_vote(peer, SECOND_VOTER_ID, epoch=largest_epoch)
+        begin_result = await begin_epoch(peer, SECOND_VOTER_ID, epoch=largest_epoch)
 
         assert vote_result == DENIED_BY_LEADER._replace(error_code=ErrorCode.INVALID_REQUEST)
         assert begin_result == REJECTED_BY_LEADER
@@ -191,19 +204,19 @@ async def test_largest_int32_epoch_is_rejected() -> None:
 )
 async def test_end_epoch_checks_the_epoch_and_reports_the_leader(epoch: int, error_code: int) -> None:
     async with running_controller(THREE_VOTERS) as peer:
-        response = await peer.send(EndQuorumEpochResponse, build_end_epoch(SELF, epoch), version=1)
+        response = await peer.send(EndQuorumEpochResponse, build_end_epoch(LOCAL_VOTER_ID, epoch), version=1)
         assert peer.controller.state.is_active
 
     (partition,) = response.topics[0].partitions
     assert partition.error_code == error_code
-    assert partition.leader_id == SELF
+    assert partition.leader_id == LOCAL_VOTER_ID
     assert partition.leader_epoch == FIRST_EPOCH
     assert [endpoint.host for endpoint in response.node_endpoints] == [HOST]
 
 
 @each_election_request
 async def test_request_for_another_cluster_is_rejected(build_request, response_class) -> None:
-    request = build_request(OTHER, epoch=FIRST_EPOCH)
+    request = build_request(SECOND_VOTER_ID, epoch=FIRST_EPOCH)
     request.cluster_id = "another"
 
     async with running_controller(THREE_VOTERS) as peer:
@@ -214,7 +227,7 @@ async def test_request_for_another_cluster_is_rejected(build_request, response_c
 
 @each_election_request
 async def test_request_for_another_topic_is_rejected(build_request, response_class) -> None:
-    request = build_request(OTHER, epoch=FIRST_EPOCH)
+    request = build_request(SECOND_VOTER_ID, epoch=FIRST_EPOCH)
     request.cluster_id = None  # A null cluster id is not checked.
     request.topics[0].topic_name = "another"
 
@@ -226,7 +239,7 @@ async def test_request_for_another_topic_is_rejected(build_request, response_cla
 
 @each_election_request
 async def test_authorization_is_checked_before_the_topic(build_request, response_class) -> None:
-    request = build_request(OTHER, epoch=FIRST_EPOCH)
+    request = build_request(SECOND_VOTER_ID, epoch=FIRST_EPOCH)
     request.topics[0].topic_name = "another"
 
     async with running_controller(THREE_VOTERS, authorizer=lambda principal, operation: False) as peer:
