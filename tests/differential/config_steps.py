@@ -78,7 +78,7 @@ _BROKER_VALUES: Pool = {
     "log.flush.scheduler.interval.ms": ("97",),
     "log.retention.hours": ("9", "abc", " 7 "),
     "log.retention.minutes": ("60", "-1"),
-    "log.retention.ms": (_OWN_ID, "-1", " 2000 "),
+    "log.retention.ms": ("3000", "-1", " 2000 "),
     "log.roll.hours": ("7", "0"),
     "log.roll.jitter.ms": ("5",),
     "log.roll.ms": ("9000", "abc"),

@@ -144,17 +144,15 @@ class Cluster:
 
 
 @pytest.fixture
-def start_cluster(kafka_tools, tmp_path):
-    """A function that starts a controller with RULES and the topic t1, at a given metadata.version."""
+def cluster(kafka_tools, tmp_path):
+    """A controller at OLD_LEVEL, with RULES and the topic t1."""
     rules = tmp_path / "rules.toml"
     rules.write_text(RULES)
-    with contextlib.ExitStack() as cleanup:
-
-        def start(level):
-            mock = running(static_configs=True, config_constraints=rules, metadata_version=level, topic="t1:1")
-            return Cluster(cleanup.enter_context(mock), kafka_tools(NEWEST), cleanup)
-
-        yield start
+    with (
+        running(static_configs=True, config_constraints=rules, metadata_version=OLD_LEVEL, topic="t1:1") as mock,
+        contextlib.ExitStack() as cleanup,
+    ):
+        yield Cluster(mock, kafka_tools(NEWEST), cleanup)
 
 
 def add_upgrade_violations(cluster):
@@ -166,8 +164,7 @@ def add_upgrade_violations(cluster):
     cluster.alter_configs("--topic", "t1", "--add-config", "retention.ms=5")
 
 
-def test_upgrade_is_blocked_until_every_violation_is_fixed(start_cluster):
-    cluster = start_cluster(OLD_LEVEL)
+def test_upgrade_is_blocked_until_every_violation_is_fixed(cluster):
     add_upgrade_violations(cluster)
     cluster.assert_rejected(
         "upgrade", NEW_LEVEL, *STATIC_VIOLATIONS, DYNAMIC_VIOLATION, DEFAULT_VIOLATION, TOPIC_VIOLATION
@@ -188,9 +185,11 @@ def test_upgrade_is_blocked_until_every_violation_is_fixed(start_cluster):
     cluster.assert_accepted("upgrade", NEW_LEVEL)
 
 
-def test_downgrade_is_blocked_until_the_constraints_of_the_lower_level_hold(start_cluster):
-    cluster = start_cluster(NEW_LEVEL)
+def test_downgrade_is_blocked_until_the_constraints_of_the_lower_level_hold(cluster):
+    """The static configs that a broker reported before an upgrade still count after it."""
     cluster.start_broker(broker_id=1, static_configs=["num.io.threads=8", "background.threads=30"])
+    cluster.assert_accepted("upgrade", NEW_LEVEL)
+
     cluster.alter_configs("--broker-defaults", "--add-config", "background.threads=25")
     static_violation = "broker 1, static background.threads=30: must be at most 20"
     default_violation = "the default of all brokers, dynamic background.threads=25: must be at most 20"
@@ -206,8 +205,7 @@ def test_downgrade_is_blocked_until_the_constraints_of_the_lower_level_hold(star
     cluster.assert_accepted("downgrade", OLD_LEVEL)
 
 
-def test_only_brokers_that_report_static_configs_are_audited(start_cluster):
-    cluster = start_cluster(OLD_LEVEL)
+def test_only_brokers_that_report_static_configs_are_audited(cluster):
     # BrokerRegistration v4 cannot report the invalid config.
     old_broker_options = ("--id", "4", "--max-version", "4", "--override", "num.io.threads=1")
     with running_broker_process("-C", cluster.mock.bootstrap, *old_broker_options) as old_broker:

@@ -8,8 +8,6 @@ from mockcontroller.decisions.features.validation import range_map
 from mockcontroller.metadata.registrations import ControllerRegistration
 from mockcontroller.real_kafka.quorum_member import join_mock
 
-pytestmark = pytest.mark.parametrize("version", ["3.7.2", "3.9.1"])
-
 MOCK_ID = 3000
 JOINING_ID = 3001
 OTHER_VOTER_ID = 3002
@@ -30,15 +28,14 @@ def mock():
         yield mock
 
 
-def test_broker_joins_and_reports_the_metadata_version_of_the_mock(version, mock, kafka_tools):
+@pytest.mark.parametrize("version", ["3.7.2", "3.9.1"])
+def test_broker_and_then_controller_join_the_mock(version, mock, kafka_tools):
+    """The broker joins first, so that the controller must replay the records that the mock wrote for it."""
     tools = kafka_tools(version)
     with join_mock(mock, "broker", version, node_id=1, server_properties={}) as broker:
         result = tools.features("--bootstrap-server", broker.bootstrap, "describe")
     assert f"FinalizedVersionLevel: {METADATA_VERSION}" in result.stdout
 
-
-def test_controller_joins_and_registers_the_features_of_its_release(version, mock, kafka_tools):
-    kafka_tools(version)  # Skips the test if this release cannot run.
     with join_mock(mock, "controller", version, node_id=JOINING_ID, server_properties={}):
         registration = ControllerRegistration.of(mock.registrations[JOINING_ID])
     assert range_map(registration.features) == registered_features(release_of(version))

@@ -6,7 +6,6 @@ import re
 import socket
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import pytest
 
@@ -22,9 +21,6 @@ from .real_kafka import (
     random_uuid,
     running_nodes,
 )
-
-if TYPE_CHECKING:
-    pass
 
 
 @pytest.mark.parametrize("version", ["4.4.0", "4.2.1", "4.0.2"])

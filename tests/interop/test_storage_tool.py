@@ -206,29 +206,14 @@ def test_group_configs_can_be_described(broker: RealBroker) -> None:
     assert result.returncode == 0
 
 
-def supports_dynamic_quorum(controller: RealController) -> bool:
-    """Return whether the controller's quorum is dynamic, or can be upgraded to a dynamic one."""
-    return controller.quorum == "dynamic" or parse_release(controller.version) >= KRAFT_UPGRADE_SINCE
-
-
-def upgrade_kraft_version_or_skip(broker: RealBroker) -> subprocess.CompletedProcess[str]:
-    if parse_release(broker.version) < KRAFT_VERSION_SINCE:
+def test_kraft_version_upgrade_fails_only_if_the_quorum_stays_static(broker: RealBroker) -> None:
+    release = parse_release(broker.version)
+    if release < KRAFT_VERSION_SINCE:
         pytest.skip("this release has no kraft.version")
+    stays_static = broker.controller.quorum == "static" and release < KRAFT_UPGRADE_SINCE
+
     connection = ("--bootstrap-server", broker.bootstrap)
-    return run_our_tool("kafka_features", *connection, "upgrade", "--feature", "kraft.version=1")
+    result = run_our_tool("kafka_features", *connection, "upgrade", "--feature", "kraft.version=1")
 
-
-def test_kraft_version_upgrade_succeeds(broker: RealBroker) -> None:
-    if not supports_dynamic_quorum(broker.controller):
-        pytest.skip("this release cannot upgrade a static quorum")
-    result = upgrade_kraft_version_or_skip(broker)
-    assert result.returncode == 0, result
-    assert "still static" not in result.stderr, result
-
-
-def test_kraft_version_upgrade_reports_a_quorum_that_stays_static(broker: RealBroker) -> None:
-    if supports_dynamic_quorum(broker.controller):
-        pytest.skip("this quorum is dynamic after the upgrade")
-    result = upgrade_kraft_version_or_skip(broker)
-    assert result.returncode == 1, result
-    assert "still static" in result.stderr, result
+    assert result.returncode == (1 if stays_static else 0), result
+    assert ("still static" in result.stderr) == stays_static, result
