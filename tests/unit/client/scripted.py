@@ -44,7 +44,6 @@ BROKER_APIS = {ApiKey.METADATA: (0, 13), **CONTROLLER_APIS}
 LENGTH_PREFIX_BYTES = 4
 
 # The endpoint type with which DescribeCluster lists brokers.
-BROKER_ENDPOINTS = 1
 
 
 @dataclass(frozen=True)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import socket
 
 from kafkaproto import SchemaSet
+from kafkaproto.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     DescribeClusterRequest,
     DescribeClusterResponse,
@@ -12,7 +13,6 @@ from kafkaproto.messages import (
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from tests.unit.command.process import TIMEOUT_S
-from tests.unit.controller.harness import CONTROLLER_ENDPOINTS
 
 SCHEMA_SET = SchemaSet.bundled()
 

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     DescribeClusterRequest,
     UnregisterControllerRequest,
@@ -21,7 +22,6 @@ from kafkaproto.messages import (
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from tests.unit.command.process import COMMAND, TIMEOUT_S
 from tests.unit.command.socket_client import SCHEMA_SET, describe_cluster
-from tests.unit.controller.harness import CONTROLLER_ENDPOINTS
 
 DEFAULT_NODE_ID = 3000
 DESCRIPTOR_LIMIT = 64

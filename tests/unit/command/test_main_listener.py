@@ -6,6 +6,7 @@ import socket
 
 import pytest
 
+from kafkaproto.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     DescribeClusterRequest,
     DescribeClusterResponse,
@@ -14,7 +15,6 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from tests.unit.command.process import TIMEOUT_S, MockProcess, run_mock_controller
 from tests.unit.command.socket_client import describe_cluster, send_request
-from tests.unit.controller.harness import CONTROLLER_ENDPOINTS
 
 DEFAULT_NODE_ID = 3000
 

@@ -6,7 +6,7 @@ Requirement ids (d8) refer to docs/requirements.md.
 
 import pytest
 
-from kafkaproto.constants import CONTROLLER_ENDPOINTS, AclOperation
+from kafkaproto.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS, AclOperation
 from kafkaproto.messages import (
     DescribeClusterRequest,
     DescribeClusterResponse,
@@ -16,7 +16,6 @@ from tests.unit.controller.harness import HOST, PORT, running_controller
 
 LEADER_ID = 3000
 """The default id of the controller under test."""
-BROKER_ENDPOINTS = 1
 OPERATIONS_NOT_REQUESTED = -(2**31)
 
 
