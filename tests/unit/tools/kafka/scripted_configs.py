@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from kafkaproto.client import Address
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.constants import BROKER_ENDPOINTS, ConfigResourceType
 from kafkaproto.messages import (
     DescribeConfigsRequest,
     DescribeConfigsResponse,
@@ -26,7 +26,6 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import Request
 from tests.unit.client.scripted import (
     BROKER_APIS,
-    BROKER_ENDPOINTS,
     CONTROLLER_APIS,
     ScriptedNode,
     build_cluster_response,
