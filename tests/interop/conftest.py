@@ -44,7 +44,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 def real_controller(kafka_tools: GetKafkaTools, tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealController]:
     """A 4.4.0 controller, alone in a dynamic quorum, at the latest metadata.version.
 
-    It is shared, so take ids from the `controller_id` fixture.
+    It is shared, so take ids from the `controller_id` fixture, and expect the registrations of other tests.
     """
     kafka_tools(NEWEST)
     with RealController(NEWEST, folder=tmp_path_factory.mktemp("real-controller")) as controller:

@@ -51,26 +51,19 @@ def test_a_stale_registration_is_listed_until_it_is_unregistered(
 
 
 def test_stale_registration_blocks_a_feature_that_it_lacks(
-    real_controller: RealController, kafka_tools: GetKafkaTools, controller_id: int
+    make_real_controller: Callable[..., RealController], kafka_tools: GetKafkaTools, controller_id: int
 ) -> None:
     """A 4.0 registration has no range for share.version (F1)."""
-    add_stale_registration(real_controller, controller_id, features=FEATURES_OF_4_0)
-    update = (
-        "--bootstrap-controller",
-        real_controller.bootstrap,
-        "upgrade",
-        "--feature",
-        "share.version=1",
-        "--dry-run",
-    )
-    blocked = kafka_tools("4.4.0").features(*update)
-    assert blocked.returncode == 1
-    assert str(controller_id) in blocked.stdout + blocked.stderr
+    # Kafka names only one obstacle, and other tests leave stale registrations at the shared controller.
+    controller = make_real_controller("4.4.0")
+    add_stale_registration(controller, controller_id, features=FEATURES_OF_4_0)
 
-    # The controller is shared, so the registration must not block later tests.
-    kafka_tools("4.4.0").cluster(
-        "unregister-controller", "--bootstrap-controller", real_controller.bootstrap, "--id", str(controller_id)
+    result = kafka_tools("4.4.0").features(
+        "--bootstrap-controller", controller.bootstrap, "upgrade", "--feature", "share.version=1", "--dry-run"
     )
+
+    assert result.returncode == 1
+    assert str(controller_id) in result.stdout + result.stderr
 
 
 def test_controller_is_unregistered_through_a_broker(
