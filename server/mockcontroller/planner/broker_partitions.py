@@ -99,9 +99,11 @@ async def add_partitions(facts: ClusterFacts, discovery: Discovery, probes: Mapp
     brokers += [Broker(node_id=node_id, ranges=_NOT_LISTED, fenced=True, running=False) for node_id in unlisted_ids]
 
     gaps = _list_topic_gaps(metadata, topic_configs)
-    if not views:
-        # The bootstrap broker has described the topics' configs, so those are still checked.
-        gaps.append(Gap("the dynamic configs of the brokers", Unknown("no broker responded at its advertised address")))
+    silent_ids = [broker.node_id for broker in brokers if broker.running is not False and broker.node_id not in views]
+    if silent_ids:
+        # A gap, rather than unknown configs, so that those of the topics and the other brokers are still checked.
+        names = format_names("broker", silent_ids)
+        gaps.append(Gap(f"the dynamic configs of {names}", Unknown("no response at the advertised address")))
 
     return replace(
         facts.with_brokers(*brokers),

@@ -146,8 +146,12 @@ async def test_dynamic_configs_are_the_visible_values_among_the_synonyms(cluster
 async def test_dynamic_broker_configs_are_a_gap_if_only_the_bootstrap_address_responds(cluster):
     discovery = cluster.make_discovery(BROKER_ADDRESS, role=BROKER)
     facts = await add_partitions(build_cluster(brokers=(BROKER_ID,)), discovery, probes={})
-    reason = Unknown("no broker responded at its advertised address")
-    assert facts.gaps == (Gap("the dynamic configs of the brokers", reason),)
+    assert [gap.subject for gap in facts.gaps] == [f"the dynamic configs of broker {BROKER_ID}"]
+
+
+async def test_dynamic_configs_of_one_silent_broker_are_a_gap(cluster):
+    facts = await read_partitions(cluster, broker_ids=(BROKER_ID, OTHER_BROKER_ID))
+    assert [gap.subject for gap in facts.gaps] == [f"the dynamic configs of broker {OTHER_BROKER_ID}"]
 
 
 async def test_inheriting_topic_reveals_the_min_isr_of_a_broker_that_denies_its_configs(cluster):
