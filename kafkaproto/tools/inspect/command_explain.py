@@ -142,9 +142,6 @@ def _explain_named_message(arguments: argparse.Namespace, schemas: SchemaSet) ->
     return add_label(explanation, removed_api_key, version)
 
 
-# -- Explanations
-
-
 def _show_message(arguments: argparse.Namespace, schemas: SchemaSet, explanation: Explanation) -> int:
     return _show_explanation(arguments, expand_nested(schemas, explanation))
 
@@ -179,9 +176,6 @@ def _report_outcome(arguments: argparse.Namespace, explanations: Sequence[Explan
         report_hidden(TOOL, sum(explanation.hidden for explanation in explanations))
     has_error = any(explanation.fault is not None for explanation in explanations)
     return FAILURE if has_error else SUCCESS
-
-
-# -- Captures
 
 
 def _show_capture(arguments: argparse.Namespace, schemas: SchemaSet, parts: Iterator[Capture]) -> int:
@@ -277,9 +271,6 @@ def _show_exchange(
     else:
         print_lines(_iter_text_lines(arguments, explanations))
     return _report_outcome(arguments, explanations)
-
-
-# -- Responses whose requests are unknown
 
 
 def _show_unmatched_response(arguments: argparse.Namespace, schemas: SchemaSet, data: bytes) -> int:

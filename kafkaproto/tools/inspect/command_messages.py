@@ -64,9 +64,6 @@ def add_encode(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(command=_encode)
 
 
-# -- decode
-
-
 class _DecodedFrame(NamedTuple):
     frame: Request | Response
     api_key: int
@@ -157,9 +154,6 @@ def _report_unknown_tags(messages: Sequence[Message]) -> None:
     count = sum(map(count_unknown_tags, messages))
     if count:
         print_error(TOOL, f"left out: {describe_unknown_tags(count)}")
-
-
-# -- encode
 
 
 def _encode(arguments: argparse.Namespace, schemas: SchemaSet) -> int:

@@ -163,9 +163,6 @@ def _describe_fields(layout: Layout) -> dict[str, str]:
     return descriptions
 
 
-# -- Text output
-
-
 def diff_lines(diff: SetDiff) -> Iterator[Line]:
     """Yield the differences as lines, which begin with ``-`` if removed, ``+`` if added and ``~`` if changed."""
     for schema in diff.removed:

@@ -71,9 +71,6 @@ def _build_message_row(schema: MessageSchema) -> tuple[str, ...]:
     return schema.name, schema.kind.value, api_key, str(schema.valid_versions), str(schema.flexible_versions)
 
 
-# -- One message with all its versions
-
-
 def definition_lines(schema: MessageSchema) -> Iterator[Line]:
     """Yield the lines of a message's definition: its title, its properties, and its fields with their versions."""
     about = f": {schema.about}" if schema.about else ""
@@ -125,9 +122,6 @@ def _iter_field_notes(spec: FieldSpec) -> Iterator[str]:
         yield f"default {default_text(spec.default)}"
     if spec.ignorable:
         yield "ignorable"
-
-
-# -- One version
 
 
 def layout_lines(layout: nodes.Layout) -> Iterator[Line]:

@@ -126,9 +126,6 @@ def _add_unsafe_option(parser: ToolParser) -> None:
     parser.add_argument("--unsafe", action="store_true", help="even if metadata is lost")
 
 
-# -- offline commands
-
-
 async def _run_offline(arguments: argparse.Namespace) -> int:
     arguments.lookup(arguments)
     return SUCCESS
@@ -146,9 +143,6 @@ def _print_dependencies(arguments: argparse.Namespace) -> None:
 
     for line in dependency_lines(arguments.feature):
         print(line)
-
-
-# -- describe
 
 
 async def _describe(admin: FeaturesAdmin, arguments: argparse.Namespace) -> int:
@@ -178,9 +172,6 @@ def description_lines(found: NodeApiVersions) -> Sequence[str]:
             f"Epoch: {epoch}"
         )
     return lines
-
-
-# -- updates
 
 
 def _select_upgrade_levels(arguments: argparse.Namespace) -> dict[str, int]:

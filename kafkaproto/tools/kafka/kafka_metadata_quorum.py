@@ -107,9 +107,6 @@ def build_parser() -> ToolParser:
     return parser
 
 
-# -- describe
-
-
 def _check_describe_arguments(arguments: argparse.Namespace) -> None:
     if arguments.status and arguments.replication:
         raise ToolError("give only one of --status and --replication to describe")
@@ -138,9 +135,6 @@ async def _describe(admin: QuorumAdmin, arguments: argparse.Namespace) -> int:
     return SUCCESS
 
 
-# -- add-controller
-
-
 def _check_add_arguments(arguments: argparse.Namespace) -> None:
     if arguments.command_config is None:
         raise ToolError("add-controller needs the new controller's own properties file: --command-config FILE")
@@ -161,9 +155,6 @@ async def _add_controller(admin: QuorumAdmin, arguments: argparse.Namespace) -> 
     await admin.add_raft_voter(controller.node_id, controller.directory_id, controller.endpoints)
     print(f"Added {description}")
     return SUCCESS
-
-
-# -- remove-controller
 
 
 def _parse_remove_arguments(arguments: argparse.Namespace) -> None:

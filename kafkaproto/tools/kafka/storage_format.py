@@ -156,9 +156,6 @@ def _write_bootstrap_records(planned: Format, directory: Path) -> None:
     )
 
 
-# -- levels
-
-
 def chosen_levels(
     arguments: argparse.Namespace, properties: NodeProperties
 ) -> tuple[MetadataVersionFacts, dict[str, int]]:
@@ -210,9 +207,6 @@ def _check_level(feature: str, level: int, all_levels: Mapping[str, int]) -> Non
             raise ToolError(
                 f"{feature}={level} needs {dependency} {required_level} or later; here it is {actual_level}"
             )
-
-
-# -- the quorum
 
 
 def _plan_quorum(
@@ -311,9 +305,6 @@ def _select_kraft_version(explicit_levels: Mapping[str, int], properties: NodePr
     if requested_level != level:
         raise ToolError(f"{KRAFT_VERSION} can't be {requested_level} here: {reason}")
     return level
-
-
-# -- directories
 
 
 def _select_directories(arguments: argparse.Namespace, properties: NodeProperties) -> tuple[list[Path], list[str]]:
