@@ -1,4 +1,7 @@
-"""After Ctrl-C, a changing command says whether its request was sent."""
+"""Tests that a command that changes the cluster reports after Ctrl-C whether its request was sent.
+
+Each command line begins with the tool's module name without ``kafka_``. Controller 9 is registered but not running.
+"""
 
 import signal
 import subprocess
@@ -9,7 +12,8 @@ import pytest
 
 from mockcontroller import running
 
-# A shell starts background jobs with SIGINT ignored, and children inherit that.
+# The program restores the SIGINT handler, since a shell's background jobs and their children ignore that signal.
+# SILENCE_S = 0 skips the wait that verifies that a controller has stopped fetching.
 PROGRAM = """\
 import signal, sys
 from kafkaproto.client import decommission
@@ -21,7 +25,9 @@ sys.exit(main())
 REMOVE = "metadata_quorum {connection} remove-controller -i 9 -d MvDxzVmcRsaTz33bUuRU6A"
 REREGISTER = "cluster decommission-controller {connection} --id 9 --reregister"
 ALTER = "configs {connection} --alter --broker-defaults --add-config log.retention.ms=1"
+LEVEL_4_2 = 29
 NOT_SENT = "the request was not sent"
+LINES_THROUGH_FIRST_CHECK = 4
 
 
 @pytest.fixture
@@ -41,7 +47,7 @@ def start_until_held(mock, command, *, held_api):
         yield process
 
 
-def check_interruption(process, message):
+def interrupt_and_expect(process, message):
     """Send SIGINT, and check that the process exits with this message."""
     process.send_signal(signal.SIGINT)
     _, err = process.communicate()
@@ -53,14 +59,14 @@ def check_interruption(process, message):
     ("command", "held_api"),
     [
         ("cluster unregister {connection} --id 1", "UnregisterBroker"),
-        ("features {connection} upgrade --feature metadata.version=29", "UpdateFeatures"),
+        (f"features {{connection}} upgrade --feature metadata.version={LEVEL_4_2}", "UpdateFeatures"),
         (REMOVE, "RemoveRaftVoter"),
         (ALTER, "IncrementalAlterConfigs"),
     ],
 )
 def test_command_interrupted_during_its_change_reports_it_as_sent(mock, command, held_api):
     with start_until_held(mock, command, held_api=held_api) as process:
-        check_interruption(process, f"the request was sent ({held_api})")
+        interrupt_and_expect(process, f"the request was sent ({held_api})")
 
 
 @pytest.mark.parametrize(
@@ -73,7 +79,7 @@ def test_command_interrupted_during_its_change_reports_it_as_sent(mock, command,
 )
 def test_command_interrupted_before_its_change_reports_it_as_not_sent(mock, command, held_api):
     with start_until_held(mock, command, held_api=held_api) as process:
-        check_interruption(process, NOT_SENT)
+        interrupt_and_expect(process, NOT_SENT)
 
 
 @pytest.mark.parametrize(
@@ -82,7 +88,7 @@ def test_command_interrupted_before_its_change_reports_it_as_not_sent(mock, comm
 )
 def test_interrupted_reregistration_has_already_printed_its_checks(mock, held_api, message):
     with start_until_held(mock, REREGISTER, held_api=held_api) as process:
-        heading, _, _, check_line = (process.stdout.readline() for _ in range(4))
-        assert heading == f"Cluster ID: {mock.cluster_id}\n"
-        assert check_line == "  ok: registered\n"
-        check_interruption(process, message)
+        printed_lines = [process.stdout.readline() for _ in range(LINES_THROUGH_FIRST_CHECK)]
+        assert printed_lines[0] == f"Cluster ID: {mock.cluster_id}\n"
+        assert printed_lines[-1] == "  ok: registered\n"
+        interrupt_and_expect(process, message)

@@ -1,4 +1,4 @@
-"""Builds the facts of a healthy cluster, which a test then damages."""
+"""Builds and modifies the facts of a cluster for planner tests, and summarizes the resulting plans."""
 
 import uuid
 from dataclasses import replace
@@ -47,6 +47,15 @@ class Topic(NamedTuple):
     """By default the replicas that run. If none runs, the last replica stays in the ISR."""
 
 
+class OutageSummary(NamedTuple):
+    """An outage that a plan causes while a node is stopped."""
+
+    stopped_id: int
+    kind: str
+    unavoidable: bool
+    topics: tuple[str, ...] = ()
+
+
 def format_voter_list(voter_ids):
     return ",".join(f"{voter_id}@c{voter_id}:9093" for voter_id in voter_ids)
 
@@ -54,24 +63,13 @@ def format_voter_list(voter_ids):
 def build_cluster(release="4.1", *, voters=(1, 2, 3), brokers=(), dynamic=True, level=None, listener="CONTROLLER"):
     """Build a healthy cluster in which node N is on the host cN, and node 1 leads.
 
-    An id in both ``voters`` and ``brokers`` is a combined node.
+    An id in both ``voters`` and ``brokers`` is a combined node. ``level`` is the release whose feature levels are
+    finalized, by default ``release``. ``dynamic`` selects a dynamic or a static quorum.
     """
     ranges = find_release_ranges(release)
     levels = upgrade_levels(level or release)
     levels.pop(KRAFT_VERSION, None)
-    configs = {}
-    for node_id in {*voters, *brokers}:
-        roles = [role for role, node_ids in (("broker", brokers), ("controller", voters)) if node_id in node_ids]
-        properties = {
-            "process.roles": ",".join(roles),
-            "controller.listener.names": listener,
-            "listeners": f"{listener}://c{node_id}:9093",
-        }
-        if dynamic:
-            properties["controller.quorum.bootstrap.servers"] = "c1:9093"
-        else:
-            properties[VOTERS] = format_voter_list(voters)
-        configs[node_id] = StaticConfig(current=properties, next=properties)
+    configs = _build_static_configs(voters, brokers, listener, dynamic=dynamic)
     quorum_voters = tuple(_build_voter(node_id, listener, dynamic=dynamic) for node_id in voters)
     return ClusterFacts(
         cluster_id=CLUSTER_ID,
@@ -85,6 +83,25 @@ def build_cluster(release="4.1", *, voters=(1, 2, 3), brokers=(), dynamic=True, 
         static_configs=configs,
         connection=Connection(options=BOOTSTRAP, controller_options=BOOTSTRAP, planner_options=BOOTSTRAP),
     )
+
+
+def _build_static_configs(voters, brokers, listener, *, dynamic):
+    """Build the configs of each node, which are the same in its file and in its running process."""
+    ids_by_role = {"broker": brokers, "controller": voters}
+    configs = {}
+    for node_id in {*voters, *brokers}:
+        roles = [role for role, node_ids in ids_by_role.items() if node_id in node_ids]
+        properties = {
+            "process.roles": ",".join(roles),
+            "controller.listener.names": listener,
+            "listeners": f"{listener}://c{node_id}:9093",
+        }
+        if dynamic:
+            properties["controller.quorum.bootstrap.servers"] = "c1:9093"
+        else:
+            properties[VOTERS] = format_voter_list(voters)
+        configs[node_id] = StaticConfig(current=properties, next=properties)
+    return configs
 
 
 def _build_voter(node_id, listener, *, dynamic):
@@ -157,24 +174,28 @@ def with_topics(facts, **topics):
 
 
 def with_topic_configs(facts, **topics):
+    """Replace the cluster's dynamic configs. Each keyword is a topic name with its configs."""
     configs = {Resource(ConfigResourceType.TOPIC, name): values for name, values in topics.items()}
     return replace(facts, dynamic_configs=DynamicConfigs(configs))
 
 
 def plan(facts, version="4.2", **goal):
+    """Plan an upgrade to ``version``. The keywords are further fields of `Goal`."""
     return plan_upgrade(facts, Goal(release_version=version, **goal))
 
 
 def summarize(assessment):
-    """Return each step as its subcommand, the ids that it restarts, or its kind."""
-    summary = []
-    for step in assessment.steps:
-        if step.command:
-            _tool, *arguments = step.command.split()
-            summary.append(next(filter(_is_subcommand, arguments)))
-        else:
-            summary.append([restart.node_id for restart in step.restarts] or step.kind)
-    return summary
+    """Return a label for each step: its subcommand, a restart order such as "restart 2, 3, 1", or its kind."""
+    return [_label_step(step) for step in assessment.steps]
+
+
+def _label_step(step):
+    if step.command:
+        _tool, *arguments = step.command.split()
+        return next(filter(_is_subcommand, arguments))
+    if step.restarts:
+        return "restart " + ", ".join(str(restart.node_id) for restart in step.restarts)
+    return step.kind
 
 
 def _is_subcommand(argument):
@@ -183,9 +204,9 @@ def _is_subcommand(argument):
 
 
 def list_outages(assessment):
-    """Return each outage of a plan as (stopped node, kind, is unavoidable, *topics)."""
+    """Return an `OutageSummary` for each outage of a plan."""
     return {
-        (outage.node_id, str(outage.kind), outage.unavoidable, *outage.topics)
+        OutageSummary(outage.node_id, str(outage.kind), outage.unavoidable, tuple(outage.topics))
         for step in assessment.steps
         for outage in step.outages
     }

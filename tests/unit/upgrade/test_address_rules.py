@@ -1,4 +1,16 @@
-"""Tests the rules for the addresses and ids by which voters find and recognize each other."""
+"""Tests the rules for the addresses and ids by which voters find and recognize each other.
+
+A static voter that listens on a port other than its listed one is reachable only through a port mapping. Such a mapping
+is evident only if other nodes keep up with a leader whose ports differ in this way.
+
+By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum of voters 1, 2 and 3, led by node 1.
+Voter N listens on cN:9093.
+
+* `edit_file` changes a node's server.properties but not its running configs; ``None`` removes a line.
+* An "operator" step is one that the operator must resolve manually.
+* A step's ``is_safe`` is ``None`` if it could not be verified.
+* With ``predicts_kafka``, the verdict only predicts whether the upgrade command succeeds and every node survives it.
+"""
 
 from dataclasses import replace
 
@@ -38,34 +50,55 @@ def test_local_address_in_the_voter_set_blocks_but_allows_the_stop_that_corrects
     second = second._replace(endpoints=(("CONTROLLER", "localhost", 9093),))
     facts = replace(facts, quorum=replace(facts.quorum, voters=(first, second, third)))
     assert list_failed_rules(check_cluster(facts)) == {"voter_set_is_reachable"}
-    assert summarize(plan(facts)) == ["operator"]
+    assert summarize(plan(facts, version="4.2")) == ["operator"]
     stopping = check_stop(facts, node_id=2)
     assert stopping.exit_code == PASSED
     assert len(stopping.warnings) == 1
 
 
 @pytest.mark.parametrize("dynamic", [False, True])
-@pytest.mark.parametrize(("moved", "predicted_code"), [((2,), INCOMPLETE), ((1, 2), BLOCKED)])
-def test_changed_ports_name_both_addresses(dynamic, moved, predicted_code):
+@pytest.mark.parametrize(
+    ("moved", "predicted_code"),
+    [
+        pytest.param((2,), INCOMPLETE, id="minority moved"),
+        pytest.param((1, 2), BLOCKED, id="majority moved"),
+    ],
+)
+def test_edited_port_is_reported_with_both_addresses_and_keeps_a_prediction_from_passing(
+    dynamic, moved, predicted_code
+):
     facts = build_cluster(dynamic=dynamic)
     for node_id in moved:
         facts = configure(facts, node_id, {"listeners": f"CONTROLLER://c{node_id}:9999"}, only_in_file=True)
     (blocker,) = check_cluster(facts).blockers
     assert "c2:9093 for voter 2, but its config has c2:9999" in blocker.text
-    assert plan(facts, "4.1", predicts_kafka=True).exit_code == predicted_code
+    assert plan(facts, version="4.1", predicts_kafka=True).exit_code == predicted_code
 
 
 @pytest.mark.parametrize(
     ("identity", "exit_code"),
     [
-        (StoredIdentity(node_id=2, origin="meta.properties", stored_node_id=2, stored_cluster_id=CLUSTER_ID), PASSED),
-        (StoredIdentity(node_id=2, origin="meta.properties", stored_node_id=2, stored_cluster_id="another"), BLOCKED),
-        (StoredIdentity(node_id=2, origin="meta.properties", stored_node_id=3, stored_cluster_id=CLUSTER_ID), BLOCKED),
-        (
+        pytest.param(
+            StoredIdentity(node_id=2, origin="meta.properties", stored_node_id=2, stored_cluster_id=CLUSTER_ID),
+            PASSED,
+            id="both match",
+        ),
+        pytest.param(
+            StoredIdentity(node_id=2, origin="meta.properties", stored_node_id=2, stored_cluster_id="another"),
+            BLOCKED,
+            id="other cluster id",
+        ),
+        pytest.param(
+            StoredIdentity(node_id=2, origin="meta.properties", stored_node_id=3, stored_cluster_id=CLUSTER_ID),
+            BLOCKED,
+            id="other node id",
+        ),
+        pytest.param(
             StoredIdentity(
                 node_id=2, origin="meta.properties", stored_node_id=3, stored_cluster_id=CLUSTER_ID, is_certain=False
             ),
             INCOMPLETE,
+            id="mismatch in a file that may belong to another node",
         ),
     ],
 )
@@ -83,12 +116,13 @@ def build_cluster_behind_port_mapping():
 def test_static_quorum_behind_a_port_mapping_only_gets_a_warning():
     assessment = check_cluster(build_cluster_behind_port_mapping())
     assert assessment.exit_code == PASSED
-    assert len(assessment.warnings) == 3
+    assert len(assessment.warnings) == 3, "one for each voter"
 
 
 def test_edited_port_blocks_even_behind_a_port_mapping():
     facts = build_cluster_behind_port_mapping()
-    assert check_cluster(edit_file(facts, node_id=2, values={"listeners": "CONTROLLER://c2:9999"})).exit_code == BLOCKED
+    facts = edit_file(facts, node_id=2, values={"listeners": "CONTROLLER://c2:9999"})
+    assert check_cluster(facts).exit_code == BLOCKED
 
 
 def test_single_node_may_have_a_local_address():
@@ -102,7 +136,12 @@ def test_single_node_may_have_a_local_address():
 def test_followers_on_other_ports_are_no_evidence_of_a_port_mapping():
     facts = move_to_other_port(build_cluster(dynamic=False), 2, 3)
     assert check_cluster(facts).exit_code == INCOMPLETE
-    assert plan(facts).steps[0].is_safe is None
+    assert plan(facts, version="4.2").steps[0].is_safe is None
+
+
+def test_followers_on_other_ports_put_only_the_leaders_stop_in_doubt():
+    """Stopping a follower causes no election."""
+    facts = move_to_other_port(build_cluster(dynamic=False), 2, 3)
     assert check_stop(facts, node_id=1).exit_code == INCOMPLETE
     assert check_stop(facts, node_id=2).exit_code == PASSED
 
@@ -122,6 +161,7 @@ def test_only_a_followers_list_shows_that_the_leaders_port_is_forwarded(owner_id
     ("caught_up", "exit_code"), [(True, PASSED), (False, INCOMPLETE), (Unknown("hidden"), INCOMPLETE)]
 )
 def test_election_needs_voters_that_are_both_reachable_and_caught_up(caught_up, exit_code):
+    """With leader 1 stopped and voter 4 possibly unreachable, the majority depends on voter 5."""
     facts = move_to_other_port(build_cluster(voters=(1, 2, 3, 4, 5), dynamic=False), 4)
     assert check_stop(change_controller(facts, node_id=5, caught_up=caught_up), node_id=1).exit_code == exit_code
 

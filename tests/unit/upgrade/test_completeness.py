@@ -1,4 +1,13 @@
-"""Tests which unknown facts make a report incomplete, and which are assumed."""
+"""Tests which unknown facts make a report incomplete, and which are assumed.
+
+By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum of voters 1, 2 and 3, led by node 1.
+
+* `edit_file` changes a node's server.properties but not its running configs; ``None`` removes a line.
+* An `UNREADABLE` fact is one that the planner failed to read.
+* An `UNOBSERVABLE` fact is one that the planner's input can never show.
+* With ``predicts_kafka``, the verdict only predicts whether the upgrade command succeeds and every node survives it.
+* A "legacy level" is a metadata.version that Kafka 4.0 cannot read.
+"""
 
 from dataclasses import replace
 
@@ -59,7 +68,7 @@ def test_later_release_is_assumed_to_have_the_latest_features():
 
 
 def test_node_of_unknown_release_counts_as_outdated():
-    situation = build_situation(change_controller(CLUSTER, node_id=2, ranges=UNOBSERVABLE), "4.1")
+    situation = build_situation(change_controller(CLUSTER, node_id=2, ranges=UNOBSERVABLE), target="4.1")
     assert [member.node_id for member in situation.outdated] == [2]
 
 
@@ -70,21 +79,30 @@ def test_final_release_without_known_voters_is_the_target_or_the_latest(target, 
 
 @pytest.mark.parametrize(("predicts_kafka", "severities"), [(False, [Severity.ASSUMPTION]), (True, [])])
 def test_binaries_that_were_not_run_are_an_assumption_except_in_a_prediction(predicts_kafka, severities):
-    findings = apply_rule(binaries.binaries_accept_their_inputs, CLUSTER, "4.2", predicts_kafka=predicts_kafka)
+    findings = apply_rule(binaries.binaries_accept_their_inputs, CLUSTER, target="4.2", predicts_kafka=predicts_kafka)
     assert list_severities(findings) == severities
 
 
 def test_setting_that_the_binaries_could_not_validate_is_named():
     verdicts = BinaryVerdicts("4.2", nodes={2: (Objection("log.dirs", UNREADABLE),)}, topics=(), log=())
-    [finding] = apply_rule(binaries.binaries_accept_their_inputs, replace(CLUSTER, verdicts=verdicts), "4.2")
+    [finding] = apply_rule(binaries.binaries_accept_their_inputs, replace(CLUSTER, verdicts=verdicts), target="4.2")
     assert finding.text == "the log.dirs"
 
 
-@pytest.mark.parametrize(
-    ("voters", "target", "unknown_count"), [((1, 2), "4.0", 1), ((1,), "4.0", 0), ((1, 2), "3.9", 0)]
-)
-def test_other_nodes_snapshots_matter_only_if_several_nodes_cross_4_0(voters, target, unknown_count):
+def check_log_with_snapshot(*, voters, target):
     facts = change_log(build_cluster("3.9", voters=voters, dynamic=False), begins_with_snapshot=True)
-    findings = apply_rule(startup.log_has_no_legacy_level, facts, target)
-    assert list_severities(findings) == [Severity.NOT_CHECKED] * unknown_count
-    assert all(finding.unknown.inherent for finding in findings)
+    return apply_rule(startup.log_has_no_legacy_level, facts, target)
+
+
+def test_other_nodes_snapshots_are_reported_as_not_checked_in_an_upgrade_to_4_0():
+    [finding] = check_log_with_snapshot(voters=(1, 2), target="4.0")
+    assert finding.severity is Severity.NOT_CHECKED
+    assert finding.unknown.inherent
+
+
+def test_single_node_has_no_other_snapshots_to_check():
+    assert not check_log_with_snapshot(voters=(1,), target="4.0")
+
+
+def test_other_nodes_snapshots_are_irrelevant_before_4_0():
+    assert not check_log_with_snapshot(voters=(1, 2), target="3.9")

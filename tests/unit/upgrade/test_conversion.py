@@ -1,4 +1,11 @@
-"""Tests when a plan makes a static quorum dynamic, which cannot be undone."""
+"""Tests when a plan makes a static quorum dynamic, which cannot be undone.
+
+By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum of voters 1, 2 and 3, led by node 1.
+Voter N listens on cN:9093.
+
+* An `UNREADABLE` fact is one that the planner failed to read.
+* A "copy" is a copied metadata directory, which cannot show which controllers are running.
+"""
 
 import pytest
 
@@ -25,6 +32,8 @@ from tests.unit.upgrade.situations import (
 
 STATIC = build_cluster(dynamic=False)
 STRIMZI = build_cluster(dynamic=False, listener=STRIMZI_LISTENER)
+VOTER_REPORT_S = 10
+"""The time that restarted voters get to report their kraft.version ranges, which the leader needs to convert."""
 
 
 def check_conversion(facts):
@@ -33,8 +42,8 @@ def check_conversion(facts):
 
 def test_kraft_version_is_raised_only_on_request():
     update = Update(KRAFT_VERSION, level=1)
-    assert update in finalization.select_updates(build_situation(STATIC, "4.1", dynamic_quorum=True))
-    assert update not in finalization.select_updates(build_situation(STATIC, "4.1", dynamic_quorum=False))
+    assert update in finalization.select_updates(build_situation(STATIC, target="4.1", dynamic_quorum=True))
+    assert update not in finalization.select_updates(build_situation(STATIC, target="4.1", dynamic_quorum=False))
 
 
 def test_verified_endpoints_have_no_findings():
@@ -46,7 +55,7 @@ def test_verified_endpoints_have_no_findings():
     [(STATIC, "unless you pass --dynamic-quorum"), (STRIMZI, "Strimzi supports only static quorums")],
 )
 def test_warning_explains_why_the_quorum_stays_static(facts, reason):
-    [finding] = apply_rule(conversion.conversion_is_requested, facts, "4.1")
+    [finding] = apply_rule(conversion.conversion_is_requested, facts, target="4.1")
     assert reason in finding.text
 
 
@@ -66,9 +75,9 @@ def test_voter_that_advertises_an_unlisted_address_is_a_hazard(host, claim):
 
 def test_unlisted_address_is_only_a_warning_without_a_conversion():
     facts = configure(STATIC, node_id=2, values={"listeners": "CONTROLLER://other:9093"})
-    _, mismatch = apply_rule(conversion.conversion_is_requested, facts, "4.1")
+    _, mismatch = apply_rule(conversion.conversion_is_requested, facts, target="4.1")
     assert mismatch.severity is Severity.WARNING
-    assert not apply_rule(conversion.conversion_is_safe, facts, "4.1")
+    assert not apply_rule(conversion.conversion_is_safe, facts, target="4.1")
 
 
 def test_unknown_configs_are_never_assumed_for_a_conversion():
@@ -82,10 +91,13 @@ def test_quorum_with_unknown_voters_is_not_converted():
     assert not conversion.converts_quorum(build_situation(facts, dynamic_quorum=True))
 
 
-@pytest.mark.parametrize(("voters", "assumption_count"), [((1,), 0), ((1, 2), 2)])
-def test_copy_assumes_that_several_voters_are_running(voters, assumption_count):
-    facts = convert_to_copy(build_cluster(voters=voters, dynamic=False))
-    assert list_severities(check_conversion(facts)) == [Severity.ASSUMPTION] * assumption_count
+def test_copy_of_a_single_voter_needs_no_assumption():
+    assert not check_conversion(convert_to_copy(build_cluster(voters=(1,), dynamic=False)))
+
+
+def test_copy_assumes_that_each_of_several_voters_is_running():
+    facts = convert_to_copy(build_cluster(voters=(1, 2), dynamic=False))
+    assert list_severities(check_conversion(facts)) == [Severity.ASSUMPTION, Severity.ASSUMPTION]
 
 
 def test_voter_that_has_not_reported_blocks_the_conversion():
@@ -95,13 +107,13 @@ def test_voter_that_has_not_reported_blocks_the_conversion():
 
 
 def plan_restart_before_conversion(voters):
-    situation = build_situation(build_cluster(voters=voters, dynamic=False), "4.2", dynamic_quorum=True)
+    situation = build_situation(build_cluster(voters=voters, dynamic=False), target="4.2", dynamic_quorum=True)
     return restart_steps.plan_rolling_restart(situation, edits={})
 
 
 def test_restart_pauses_for_the_followers_reports():
     step = plan_restart_before_conversion(voters=(1, 2))
-    assert step.pause_s == 10
+    assert step.pause_s == VOTER_REPORT_S
     assert "to report to the leader" in step.about
 
 

@@ -1,4 +1,11 @@
-"""Tests the findings and the advice for nodes that keep Kafka from finalizing the target."""
+"""Tests the findings and the advice for what keeps Kafka from finalizing the target.
+
+By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum of voters 1, 2 and 3, led by node 1.
+
+* An `UNREADABLE` fact is one that the planner failed to read.
+* An `UNOBSERVABLE` fact is one that the planner's input can never show.
+* With ``predicts_kafka``, the verdict only predicts whether the upgrade command succeeds and every node survives it.
+"""
 
 from dataclasses import replace
 
@@ -12,14 +19,13 @@ from mockcontroller.upgrade.facts import DryRun
 from mockcontroller.upgrade.findings import Severity
 from mockcontroller.upgrade.goal import Goal
 from mockcontroller.upgrade.members import find_release_ranges
-from mockcontroller.upgrade.rules import features, min_isr
+from mockcontroller.upgrade.rules import features
 from mockcontroller.upgrade.transitions import change_log
 from tests.unit.upgrade.clusters import (
     VOTERS,
     build_cluster,
     change_controller,
     configure,
-    edit_file,
     format_voter_list,
     stop,
 )
@@ -132,12 +138,12 @@ def test_config_audit_is_not_checked_without_the_dynamic_configs():
 @pytest.mark.parametrize(
     ("subject", "needs_operator"),
     [
-        ("Broker 4", False),
-        ("Controller 2", False),
-        ("Broker 2", True),
-        ("Controller 4", True),
-        ("Broker 7", True),
-        ("The cluster", True),
+        pytest.param("Broker 4", False, id="known broker"),
+        pytest.param("Controller 2", False, id="known controller"),
+        pytest.param("Broker 2", True, id="broker with a controller's id"),
+        pytest.param("Controller 4", True, id="controller with a broker's id"),
+        pytest.param("Broker 7", True, id="unknown id"),
+        pytest.param("The cluster", True, id="no node named"),
     ],
 )
 def test_rejected_dry_run_needs_the_operator_unless_the_plan_restarts_the_named_node(subject, needs_operator):
@@ -147,21 +153,10 @@ def test_rejected_dry_run_needs_the_operator_unless_the_plan_restarts_the_named_
     assert finding.needs_operator == needs_operator
 
 
-def test_eligible_leader_replicas_are_left_out_while_the_brokers_are_unknown():
-    facts = replace(build_cluster("4.0"), partitions=UNREADABLE)
-    assert not min_isr.compare_min_isr(build_situation(facts, "4.1")).safe
-
-
-def test_eligible_leader_replicas_are_left_out_while_a_file_changes_the_minimum():
-    facts = edit_file(build_cluster("4.0", brokers=(4,)), node_id=4, values={"min.insync.replicas": "2"})
-    effect = min_isr.compare_min_isr(build_situation(facts, "4.1"))
-    assert not effect.safe
-    assert "(unknown on broker 4) with the active controller's static value (1). The plan leaves" in effect.warning
-    assert "pass the --server-properties" in effect.warning
-
-
 def find_obstacles_during_migration(release):
-    situation = build_situation(change_log(build_cluster(release, level="3.8"), migration_state=MIGRATION), "3.9")
+    situation = build_situation(
+        change_log(build_cluster(release, level="3.8"), migration_state=MIGRATION), target="3.9"
+    )
     return finalization.find_obstacles(situation, finalization.select_updates(situation))
 
 

@@ -1,4 +1,12 @@
-"""Tests which goals contradict the facts of a cluster."""
+"""Tests `Goal`: the updates that it implies, and its validation against the facts of a cluster.
+
+`validate_goal` accepts a goal by returning without an error.
+
+By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum of voters 1, 2 and 3, led by node 1.
+
+* `with_layout` adds the topic "orders", with one partition whose replicas are in sync by default.
+* A node is "gone" if the operator has declared it permanently lost with ``--gone``.
+"""
 
 import uuid
 
@@ -51,20 +59,20 @@ def test_controller_may_be_gone_although_a_broker_has_taken_its_id():
 
 
 def test_unregistered_broker_may_be_gone_while_it_has_replicas():
-    validate_goal(build_situation(with_layout(CLUSTER, {4, 5}), gone={5}))
+    validate_goal(build_situation(with_layout(CLUSTER, replicas={4, 5}), gone={5}))
 
 
 def test_downgrade_cannot_convert_the_quorum():
     with pytest.raises(GoalError, match="cannot be combined with --dynamic-quorum"):
-        validate_goal(build_situation(CLUSTER, "4.0", downgrade=True, dynamic_quorum=True))
+        validate_goal(build_situation(CLUSTER, target="4.0", downgrade=True, dynamic_quorum=True))
 
 
 def test_downgrade_may_target_the_present_level():
-    validate_goal(build_situation(CLUSTER, "4.1", downgrade=True))
+    validate_goal(build_situation(CLUSTER, target="4.1", downgrade=True))
 
 
-def test_present_level_is_no_downgrade_by_default():
-    assert not build_situation(CLUSTER, "4.1").is_downgrade
+def test_present_level_is_not_a_downgrade_by_default():
+    assert not build_situation(CLUSTER, target="4.1").is_downgrade
 
 
 def test_dynamic_quorum_alone_raises_only_kraft_version():

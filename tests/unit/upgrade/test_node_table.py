@@ -1,4 +1,8 @@
-"""Tests the table of nodes in a report."""
+"""Tests the table of nodes in a report.
+
+By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum of voters 1, 2 and 3, led by node 1. An
+`UNOBSERVABLE` fact is one that the planner's input can never show.
+"""
 
 import uuid
 
@@ -64,11 +68,11 @@ def test_combined_node_falls_back_to_its_brokers_release():
 
 
 def test_twelve_nodes_have_separate_rows():
-    assert len(list_column(build_cluster(brokers=range(4, 13)), "ID")) == 12
+    assert len(list_column(build_cluster(voters=(1, 2, 3), brokers=range(4, 13)), "ID")) == 12
 
 
 def test_identical_nodes_of_a_larger_cluster_share_a_row():
-    assert list_column(build_cluster(brokers=range(4, 14)), "ID") == ["1", "2-3", "4-13"]
+    assert list_column(build_cluster(voters=(1, 2, 3), brokers=range(4, 14)), "ID") == ["1", "2-3", "4-13"]
 
 
 def test_nodes_are_listed_by_id():

@@ -1,4 +1,8 @@
-"""Tests upgrade plans: the order of steps, removals only on request, and min.insync.replicas."""
+"""Tests the upgrade plans that `UpgradeReport` and `plan_upgrade` derive from a metadata image.
+
+The image is at 3.9-IV0, and the `ACTIVE` controller runs Kafka 4.4. Ids 1 and 2 are brokers. Enabling eligible leader
+replicas (ELR) replaces the brokers' min.insync.replicas by one cluster-wide value, so a plan must preserve theirs.
+"""
 
 from dataclasses import replace
 
@@ -15,6 +19,7 @@ from mockcontroller.upgrade.released.cluster import Upgrade
 from mockcontroller.upgrade.released.plans import plan_upgrade
 from mockcontroller.upgrade.released.report import UpgradeReport
 from tests.unit.decisions.features.contexts import (
+    ACTIVE,
     ELR,
     RANGES_4_0,
     RANGES_4_4,
@@ -28,19 +33,39 @@ from tests.unit.upgrade.config_records import build_config
 
 MIN_ISR = "min.insync.replicas"
 RANGES_3_9 = registered_features("3.9")
+RUNNING_VOTER = 3001
+STOPPED_VOTER = 3002
+OUTDATED_NODES = (
+    build_controller(RUNNING_VOTER, RANGES_4_0),
+    build_controller(STOPPED_VOTER, RANGES_4_0),
+    build_broker(1, RANGES_4_0, fenced=True),
+)
+CLUSTER_DEFAULT = ""
+"""The resource name of the defaults of all brokers."""
+
+LEVEL_3_8_IV0 = 20
+LEVEL_3_9_IV0 = 21
+LEVEL_4_0_IV0 = 22
+LEVEL_4_0_IV3 = 25
+LEVEL_4_1_IV0 = 26
 
 
-def build_report(*records, voters=(3000,), static=(), dynamic=True, version="4.4", **facts):
-    """Plan the upgrade of an image with these records, and check that no step of the plan is blocked."""
+def plan_and_verify(*records, voters=(ACTIVE,), static=(), dynamic=True, version="4.4", **facts):
+    """Plan the upgrade of an image with these records. Check that the image is unchanged and no step is blocked.
+
+    ``static`` has the ids in controller.quorum.voters. Other keywords are fields of `Upgrade`.
+    """
     image = build_image(*records)
     if dynamic:
         image.quorum.set_kraft_version(KRaftVersionRecord(kraft_version=1))
         image.quorum.set_voters(VotersRecord(voters=[Voter(voter).entry() for voter in voters]))
     before = image.clone()
-    context = UpgradeContext(frozenset(voters), VANILLA, {3000, 3001}.__contains__)
+    context = UpgradeContext(
+        frozenset(voters), VANILLA, is_connected=lambda node_id: node_id in (ACTIVE, RUNNING_VOTER)
+    )
     updates = tuple(Update(*level) for level in upgrade_levels(version).items())
     upgrade = Upgrade(
-        build_context(image, static_voters=static, patched=False), context, updates, version, leader_id=3000
+        build_context(image, static_voters=static, patched=False), context, updates, version, leader_id=ACTIVE
     )
     report = UpgradeReport(replace(upgrade, **facts), plan=True)
     assert image == before
@@ -54,23 +79,21 @@ def list_actions(report):
 
 
 def test_healthy_cluster_needs_one_step():
-    assert list_actions(build_report()) == ["kafka-features upgrade --release-version 4.4"]
+    assert list_actions(plan_and_verify()) == ["kafka-features upgrade --release-version 4.4"]
 
 
-OUTDATED_NODES = build_controller(3001, RANGES_4_0), build_controller(3002, RANGES_4_0), build_broker(1, RANGES_4_0)
-"""Of these, only controller 3001 is running."""
-
-
-def test_silent_voters_and_brokers_are_restarted_by_default():
-    restart, finalize = list_actions(build_report(*OUTDATED_NODES, voters=(3000, 3001, 3002)))
-    assert restart == [3002, 1, 3001]
+def test_nodes_that_are_down_are_started_first_instead_of_being_removed():
+    restart, finalize = list_actions(plan_and_verify(*OUTDATED_NODES, voters=(ACTIVE, RUNNING_VOTER, STOPPED_VOTER)))
+    assert restart == [STOPPED_VOTER, 1, RUNNING_VOTER]
     assert finalize.split()[0] == "kafka-features"
 
 
 def test_nodes_that_are_declared_gone_are_removed():
-    report = build_report(*OUTDATED_NODES, voters=(3000, 3001, 3002), gone=frozenset({1, 3002}))
+    report = plan_and_verify(
+        *OUTDATED_NODES, voters=(ACTIVE, RUNNING_VOTER, STOPPED_VOTER), gone=frozenset({1, STOPPED_VOTER})
+    )
     removal, restart, *commands = list_actions(report)
-    assert restart == [3001]
+    assert restart == [RUNNING_VOTER]
     assert [command.split()[1] for command in (removal, *commands)] == [
         "remove-controller",
         "unregister",
@@ -81,18 +104,21 @@ def test_nodes_that_are_declared_gone_are_removed():
 
 
 @pytest.mark.parametrize("dynamic", [False, True])
-def test_id_leaves_the_static_list_before_it_is_decommissioned(dynamic):
-    ids = (3000, 3001, 3002)
-    report = build_report(
-        build_controller(3001, RANGES_4_4),
-        build_controller(3002, RANGES_4_0),
+def test_gone_voter_is_dropped_from_the_static_lists_and_is_not_decommissioned_while_listed(dynamic):
+    ids = (ACTIVE, RUNNING_VOTER, STOPPED_VOTER)
+    report = plan_and_verify(
+        build_controller(RUNNING_VOTER, RANGES_4_4),
+        build_controller(STOPPED_VOTER, RANGES_4_0),
         voters=ids,
         static=ids,
         dynamic=dynamic,
-        gone=frozenset({3002}),
+        gone=frozenset({STOPPED_VOTER}),
     )
     restarts = [restart for step in report.steps for restart in step.restarts]
-    assert [(restart.node_id, restart.drop_voters) for restart in restarts] == [(3001, (3002,)), (3000, (3002,))]
+    assert [(restart.node_id, restart.drop_voters) for restart in restarts] == [
+        (RUNNING_VOTER, (STOPPED_VOTER,)),
+        (ACTIVE, (STOPPED_VOTER,)),
+    ]
     commands = report.as_json()["steps"]
     *_, finalization = commands
     assert not finalization["done"]
@@ -100,20 +126,20 @@ def test_id_leaves_the_static_list_before_it_is_decommissioned(dynamic):
 
 
 def build_min_isr_report(*, dynamic, static):
-    """Plan an upgrade of brokers 1 and 2 and controller 3000 with these values of min.insync.replicas.
+    """Plan an upgrade of brokers 1 and 2 and the active controller with these values of min.insync.replicas.
 
-    ``dynamic`` is keyed by resource name, where "" is the cluster default. ``static`` is keyed by node id.
+    ``dynamic`` is keyed by resource name, and ``static`` by node id.
     """
     brokers = (build_broker(node, RANGES_4_4, fenced=False) for node in (1, 2))
     configs = (build_config(BROKER, owner, MIN_ISR, value) for owner, value in dynamic.items())
-    return build_report(*brokers, *configs, properties={node: {MIN_ISR: value} for node, value in static.items()})
+    return plan_and_verify(*brokers, *configs, properties={node: {MIN_ISR: value} for node, value in static.items()})
 
 
 @pytest.mark.parametrize(
     ("dynamic", "static"),
     [
-        pytest.param({}, {1: "1", 2: "1", 3000: "1"}, id="all nodes agree"),
-        pytest.param({"": "2"}, {}, id="cluster default is set"),
+        pytest.param({}, {1: "1", 2: "1", ACTIVE: "1"}, id="all nodes agree"),
+        pytest.param({CLUSTER_DEFAULT: "2"}, {}, id="cluster default is set"),
     ],
 )
 def test_elr_is_enabled_directly_if_that_keeps_the_minimum(dynamic, static):
@@ -127,10 +153,10 @@ def test_elr_is_enabled_directly_if_that_keeps_the_minimum(dynamic, static):
 @pytest.mark.parametrize(
     ("dynamic", "static", "minimum"),
     [
-        pytest.param({}, {1: "2", 2: "2", 3000: "1"}, 2, id="controller is lower"),
-        pytest.param({}, {1: "1", 2: "1", 3000: "2"}, 1, id="controller is higher"),
+        pytest.param({}, {1: "2", 2: "2", ACTIVE: "1"}, 2, id="controller is lower"),
+        pytest.param({}, {1: "1", 2: "1", ACTIVE: "2"}, 1, id="controller is higher"),
         pytest.param({}, {1: "2", 2: "2"}, 2, id="controller is unknown"),
-        pytest.param({"": "2", "1": "3", "2": "3"}, {}, 3, id="brokers override the default"),
+        pytest.param({CLUSTER_DEFAULT: "2", "1": "3", "2": "3"}, {}, 3, id="brokers override the default"),
     ],
 )
 def test_brokers_common_minimum_is_pinned_before_elr_is_enabled(dynamic, static, minimum):
@@ -145,9 +171,9 @@ def test_brokers_common_minimum_is_pinned_before_elr_is_enabled(dynamic, static,
 @pytest.mark.parametrize(
     ("dynamic", "static"),
     [
-        pytest.param({"": "2", "1": "3"}, {}, id="brokers differ"),
-        pytest.param({}, {1: "2", 3000: "2"}, id="unknown file"),
-        pytest.param({}, {1: None, 2: "1", 3000: "1"}, id="unknown value"),
+        pytest.param({CLUSTER_DEFAULT: "2", "1": "3"}, {}, id="brokers differ"),
+        pytest.param({}, {1: "2", ACTIVE: "2"}, id="unknown file"),
+        pytest.param({}, {1: None, 2: "1", ACTIVE: "1"}, id="unknown value"),
     ],
 )
 def test_elr_is_left_out_without_a_common_minimum(dynamic, static):
@@ -158,46 +184,60 @@ def test_elr_is_left_out_without_a_common_minimum(dynamic, static):
     assert report.warnings
 
 
-@pytest.mark.parametrize(("version", "steps"), [("4.0", 2), ("4.1", 3)])
+@pytest.mark.parametrize(
+    ("version", "steps"),
+    [
+        pytest.param("4.0", 2, id="restart and finalization"),
+        pytest.param("4.1", 3, id="one more step for the raised minimum of segment.bytes"),
+    ],
+)
 def test_thousands_of_topics_are_one_step(version, steps):
     topics = (build_config(TOPIC, f"t{number}", "segment.bytes", "100") for number in range(2000))
-    report = build_report(build_broker(1, RANGES_3_9, fenced=False), *topics, version=version)
+    report = plan_and_verify(build_broker(1, RANGES_3_9, fenced=False), *topics, version=version)
     assert len(report.steps) == steps
-    assert len(list(report.lines())) < 50
+    assert len(list(report.lines())) < 50, "the report must not have a line for each topic"
 
 
 def test_broker_that_registered_at_an_old_controller_restarts_again():
+    """Broker 1 is down, so it starts first, while a 3.8 controller may still handle its registration."""
     old = registered_features("3.8")
-    records = build_controller(3001, old), build_broker(1, old), build_broker(2, old, fenced=False)
-    assert list_actions(build_report(*records, voters=(3000, 3001)))[:2] == [[1, 3001, 2], [1]]
+    records = (
+        build_controller(RUNNING_VOTER, old),
+        build_broker(1, old, fenced=True),
+        build_broker(2, old, fenced=False),
+    )
+    first_round, second_round, *_ = list_actions(plan_and_verify(*records, voters=(ACTIVE, RUNNING_VOTER)))
+    assert first_round == [1, RUNNING_VOTER, 2]
+    assert second_round == [1]
 
 
 def test_static_hazards_are_fixed_with_the_restart_and_secrets_stay_hidden():
     values = {"num.replica.fetchers": "0", "delegation.token.master.key": "12345"}
-    report = build_report(build_broker(1, RANGES_3_9, fenced=False), properties={1: values})
+    report = plan_and_verify(build_broker(1, RANGES_3_9, fenced=False), properties={1: values})
     assert report.steps[0].restarts[0].properties == {"num.replica.fetchers": "1"}
     assert "use delegation.token.secret.key" in str(report.warnings)
     assert "12345" not in str(report.as_json())
 
 
-def plan_from_level_21(*records, level):
-    context = UpgradeContext(frozenset({3000, 3001}))
+def plan_from_3_9(*records, level):
+    context = UpgradeContext(frozenset({ACTIVE, RUNNING_VOTER}))
     return plan_upgrade(build_context(build_image(*records)), [Update("metadata.version", level)], context)
 
 
 def test_present_level_needs_no_step():
-    assert plan_from_level_21(level=21).steps == ()
+    assert plan_from_3_9(level=LEVEL_3_9_IV0).steps == ()
 
 
 def test_plan_names_the_step_after_which_a_downgrade_loses_metadata():
-    assert plan_from_level_21(level=22).loses_metadata is None
-    assert plan_from_level_21(level=25).as_json()["losesMetadataFromStep"] == 1
+    """4.0-IV1 is the first level after 3.9-IV0 that changes the metadata format."""
+    assert plan_from_3_9(level=LEVEL_4_0_IV0).loses_metadata is None
+    assert plan_from_3_9(level=LEVEL_4_0_IV3).as_json()["losesMetadataFromStep"] == 1
 
 
 def test_upgrade_to_a_lower_level_is_blocked():
-    assert plan_from_level_21(level=20).steps[0].obstacles
+    assert plan_from_3_9(level=LEVEL_3_8_IV0).steps[0].obstacles
 
 
 def test_outdated_voter_still_blocks_a_plan_of_only_commands():
-    plan = plan_from_level_21(build_controller(3001, RANGES_4_0), level=26)
-    assert "STILL BLOCKED: controller 3001" in "".join(plan.markdown())
+    plan = plan_from_3_9(build_controller(RUNNING_VOTER, RANGES_4_0), level=LEVEL_4_1_IV0)
+    assert f"STILL BLOCKED: controller {RUNNING_VOTER}" in "".join(plan.markdown())

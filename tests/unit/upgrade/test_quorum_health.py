@@ -1,4 +1,12 @@
-"""Tests what the quorum rules report about the leader, the majority, and the voter lists."""
+"""Tests what the quorum rules report about the leader, the majority, and the voter lists.
+
+A node's "list" is its controller.quorum.voters. ``voter_lists`` maps each running voter to the ids in its list.
+
+By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum of voters 1, 2 and 3, led by node 1.
+
+* A node is "gone" if the operator has declared it permanently lost with ``--gone``.
+* A "copy" is a copied metadata directory, which cannot show which controllers are running.
+"""
 
 import uuid
 
@@ -69,14 +77,14 @@ def test_advice_on_a_missing_static_voter_depends_on_whether_it_is_gone(gone, ad
 
 
 def test_vote_of_a_node_that_does_not_list_itself_is_not_relied_on():
-    facts = build_static_cluster({1: {1, 2}, 2: {1, 2, 3}, 3: {1, 2}})
+    facts = build_static_cluster(voter_lists={1: {1, 2}, 2: {1, 2, 3}, 3: {1, 2}})
     [finding] = apply_rule(quorum.majority_is_caught_up, facts, stopped_id=1)
     assert finding.severity is Severity.NOT_CHECKED
     assert finding.node_ids == (3,)
 
 
 def test_lost_majority_is_explained_by_the_list_of_a_caught_up_voter():
-    facts = build_static_cluster({1: {1, 2, 3}, 2: {1, 2, 3, 4, 5}, 3: {1, 2, 3}})
+    facts = build_static_cluster(voter_lists={1: {1, 2, 3}, 2: {1, 2, 3, 4, 5}, 3: {1, 2, 3}})
     facts = change_controller(facts, node_id=2, caught_up=False)
     [finding] = apply_rule(quorum.majority_is_caught_up, facts, stopped_id=1)
     assert "it needs 2 of 3" in finding.text
@@ -96,9 +104,9 @@ def test_each_kind_of_impaired_node_gets_its_own_warning():
 @pytest.mark.parametrize(
     ("level", "target", "severity"),
     [
-        ("3.7-IV0", "4.1", Severity.NOT_CHECKED),
-        ("3.7-IV0", None, Severity.ASSUMPTION),
-        ("3.6", "4.1", Severity.ASSUMPTION),
+        pytest.param("3.7-IV0", "4.1", Severity.NOT_CHECKED, id="upgrade with controller registrations"),
+        pytest.param("3.7-IV0", None, Severity.ASSUMPTION, id="no upgrade"),
+        pytest.param("3.6", "4.1", Severity.ASSUMPTION, id="upgrade before controller registrations"),
     ],
 )
 def test_unknown_voter_list_matters_to_an_upgrade_once_controllers_register(level, target, severity):
@@ -113,7 +121,7 @@ def test_declared_voters_replace_only_the_leaders_unknown_list():
 
 
 def test_differing_voter_lists_are_named_with_their_nodes():
-    facts = build_static_cluster({1: {1, 2, 3}, 2: {1, 2}, 3: {1, 2, 3}})
+    facts = build_static_cluster(voter_lists={1: {1, 2, 3}, 2: {1, 2}, 3: {1, 2, 3}})
     [finding] = apply_rule(quorum.static_voter_lists_agree, facts)
     assert finding.text == f"{VOTERS} differs: ids 1, 2, 3 on nodes 1, 3; ids 1, 2 on node 2."
 

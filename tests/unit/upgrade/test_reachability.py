@@ -1,4 +1,15 @@
-"""Tests the rules about the voters' addresses, the stored ids, and edits to a node's file."""
+"""Tests the findings about the addresses and stored ids by which voters find and recognize each other.
+
+A voter's "listed" port is the one in controller.quorum.voters. If followers keep up with a leader that listens on
+another port, that proves a port mapping.
+
+By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum of voters 1, 2 and 3, led by node 1.
+Voter N listens on cN:9093.
+
+* `edit_file` changes a node's server.properties but not its running configs; ``None`` removes a line.
+* An `UNOBSERVABLE` fact is one that the planner's input can never show.
+* A "copy" is a copied metadata directory, which cannot show which controllers are running.
+"""
 
 from dataclasses import replace
 
@@ -7,7 +18,7 @@ import pytest
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.upgrade.facts import StoredIdentity
 from mockcontroller.upgrade.findings import Severity
-from mockcontroller.upgrade.rules import addresses, node_files
+from mockcontroller.upgrade.rules import addresses
 from tests.unit.upgrade.clusters import (
     CLUSTER_ID,
     VOTERS,
@@ -15,7 +26,6 @@ from tests.unit.upgrade.clusters import (
     change_controller,
     configure,
     edit_file,
-    format_voter_list,
 )
 from tests.unit.upgrade.situations import (
     UNOBSERVABLE,
@@ -24,7 +34,6 @@ from tests.unit.upgrade.situations import (
     convert_to_copy,
     hide_configs,
     list_severities,
-    take_configs_from_file,
 )
 
 DYNAMIC = build_cluster()
@@ -52,7 +61,11 @@ def check_addresses(facts):
 
 @pytest.mark.parametrize(
     ("voters", "severity", "needs_operator"),
-    [((1,), Severity.WARNING, False), ((1, 2), Severity.BLOCKER, True), ((1, 2, 3), Severity.HAZARD, True)],
+    [
+        pytest.param((1,), Severity.WARNING, False, id="only voter elects itself"),
+        pytest.param((1, 2), Severity.BLOCKER, True, id="no majority is reachable"),
+        pytest.param((1, 2, 3), Severity.HAZARD, True, id="majority remains reachable"),
+    ],
 )
 def test_severity_of_a_moved_voter_depends_on_the_quorum_size(voters, severity, needs_operator):
     [finding] = check_addresses(run_on_other_port(build_cluster(voters=voters), 1))
@@ -127,54 +140,3 @@ def test_listener_is_assumed_if_the_configs_do_not_set_it(name):
 def test_listener_is_not_checked_if_a_placeholder_hides_it():
     [finding] = check_addresses(configure(STATIC, node_id=2, values={"listeners": UNOBSERVABLE}))
     assert finding.severity is Severity.NOT_CHECKED
-
-
-@pytest.mark.parametrize(
-    ("edit", "subject"),
-    [
-        ({VOTERS: None}, "the addresses of the voters"),
-        ({"listeners": None}, "the listeners"),
-        ({"listeners": "ADMIN://c2:9093"}, "the controller listener"),
-    ],
-)
-def test_essential_setting_that_a_file_omits_is_reported_once(edit, subject):
-    [finding] = apply_rule(node_files.files_keep_roles, edit_file(STATIC, node_id=2, values=edit))
-    assert finding.text == subject
-
-
-@pytest.mark.parametrize(
-    ("voter_list", "severity"),
-    [
-        ("1@c1:9093,2@c2:9093", Severity.HAZARD),
-        ("1@c1:9093,2@c2:9093,3@other:9093", Severity.NOT_CHECKED),
-        (None, Severity.NOT_CHECKED),
-    ],
-    ids=["dropped voter", "moved voter", "no list"],
-)
-def test_edited_voter_list_is_reported(voter_list, severity):
-    [finding] = apply_rule(
-        node_files.files_keep_static_voters, edit_file(STATIC, node_id=2, values={VOTERS: voter_list})
-    )
-    assert finding.severity is severity
-
-
-def test_voter_list_is_assumed_if_no_source_shows_it():
-    [finding] = apply_rule(node_files.files_keep_static_voters, configure(STATIC, node_id=2, values={VOTERS: ""}))
-    assert finding.severity is Severity.ASSUMPTION
-
-
-def test_missing_voter_is_tolerated_only_if_the_node_is_known_to_run_without_it():
-    facts = configure(STATIC, node_id=2, values={VOTERS: format_voter_list([1, 2])})
-    assert not apply_rule(node_files.files_keep_static_voters, facts)
-    assert apply_rule(node_files.files_keep_static_voters, take_configs_from_file(facts, node_id=2))
-
-
-def test_brokers_edited_inter_broker_listener_is_not_checked():
-    facts = edit_file(build_cluster(brokers=(4,)), node_id=4, values={"inter.broker.listener.name": "INTERNAL"})
-    [finding] = apply_rule(node_files.files_keep_directories_and_listeners, facts)
-    assert finding.severity is Severity.NOT_CHECKED
-
-
-def test_placeholder_is_not_reported_as_an_edited_directory():
-    facts = edit_file(STATIC, node_id=2, values={"log.dirs": UNOBSERVABLE})
-    assert not apply_rule(node_files.files_keep_directories_and_listeners, facts)

@@ -1,4 +1,14 @@
-"""Tests the simulated result of each kind of step, and which findings a step receives."""
+"""Tests the simulated result of each kind of step, and which findings a step receives.
+
+By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum of voters 1, 2 and 3, led by node 1.
+
+* `with_layout` adds the topic "orders", with one partition whose replicas are in sync by default.
+* `edit_file` changes a node's server.properties but not its running configs; ``None`` removes a line.
+* An `UNREADABLE` fact is one that the planner failed to read.
+* An `UNOBSERVABLE` fact is one that the planner's input can never show.
+* A node is "gone" if the operator has declared it permanently lost with ``--gone``.
+* A step's ``is_safe`` is ``None`` if it could not be verified.
+"""
 
 import uuid
 from dataclasses import replace
@@ -34,6 +44,7 @@ from tests.unit.upgrade.situations import (
 CLUSTER = build_cluster(brokers=(4, 5))
 STATIC = build_cluster(dynamic=False)
 STEP = Step(command="", about="Change the cluster.")
+UNREGISTERED_BROKER_ID = 6
 
 
 def start_node(facts, node_id, **changes):
@@ -56,13 +67,14 @@ def test_step_is_not_verified_if_an_invariant_cannot_be_checked():
 
 
 def test_started_broker_catches_up_before_the_next_stop():
-    facts = with_layout(stop(CLUSTER, 4), {4, 5}, isr={5})
-    step = replace(STEP, restarts=(Restart(4), Restart(5)))
+    facts = with_layout(stop(CLUSTER, 4), replicas={4, 5}, isr={5})
+    step = replace(STEP, restarts=(Restart(node_id=4), Restart(node_id=5)))
     assert Simulation(build_situation(facts)).restart(step).outages == []
 
 
 def test_restart_is_unsafe_if_the_node_would_not_start():
-    step = replace(STEP, restarts=(Restart(2, release="3.9"),))
+    """Kafka 3.9 does not support the finalized levels of 4.1."""
+    step = replace(STEP, restarts=(Restart(node_id=2, release="3.9"),))
     assert Simulation(build_situation(CLUSTER)).restart(step).is_safe is False
 
 
@@ -83,7 +95,12 @@ def test_started_broker_of_unknown_release_is_running_and_unfenced():
 
 
 @pytest.mark.parametrize(
-    ("voter_list", "voter_ids"), [(format_voter_list([1, 2]), {1, 2}), (None, {1, 2, 3}), (UNOBSERVABLE, {1, 2, 3})]
+    ("voter_list", "voter_ids"),
+    [
+        pytest.param(format_voter_list([1, 2]), {1, 2}, id="edited list"),
+        pytest.param(None, {1, 2, 3}, id="omitted list"),
+        pytest.param(UNOBSERVABLE, {1, 2, 3}, id="unknown list"),
+    ],
 )
 def test_static_voter_starts_with_the_list_in_its_file_if_that_is_known(voter_list, voter_ids):
     facts = start_node(edit_file(STATIC, node_id=2, values={VOTERS: voter_list}), node_id=2)
@@ -91,17 +108,24 @@ def test_static_voter_starts_with_the_list_in_its_file_if_that_is_known(voter_li
 
 
 def test_nodes_that_are_down_do_not_catch_up():
-    facts = with_layout(stop(CLUSTER, 3, 5), {4, 5}, isr={4})
+    facts = with_layout(stop(CLUSTER, 3, 5), replicas={4, 5}, isr={4})
     assert transitions.catch_up(build_situation(facts)) == facts
 
 
 def test_ongoing_reassignment_completes_once_its_final_replicas_run():
-    facts = with_layout(CLUSTER, {4, 5, 6}, removing=frozenset({6}))
+    facts = with_layout(CLUSTER, replicas={4, 5, UNREGISTERED_BROKER_ID}, removing=frozenset({UNREGISTERED_BROKER_ID}))
     outcome = transitions.catch_up(build_situation(facts))
-    assert list(outcome.partitions.layouts) == [build_layout({4, 5})]
+    assert list(outcome.partitions.layouts) == [build_layout(replicas={4, 5})]
 
 
-@pytest.mark.parametrize(("release", "is_crossed"), [("4.1", False), ("4.2", True), ("4.3", False)])
+@pytest.mark.parametrize(
+    ("release", "is_crossed"),
+    [
+        pytest.param("4.1", False, id="old binaries"),
+        pytest.param("4.2", True, id="new binaries"),
+        pytest.param("4.3", False, id="later release"),
+    ],
+)
 def test_start_crosses_only_the_releases_between_the_old_and_new_binaries(release, is_crossed):
     member = build_situation(CLUSTER).members[2]
     situation = build_situation(start_node(CLUSTER, node_id=2, release="4.2")).focus_on(started=member)
@@ -109,9 +133,11 @@ def test_start_crosses_only_the_releases_between_the_old_and_new_binaries(releas
 
 
 def test_reassignment_without_a_choice_of_brokers_has_no_unplaced_replica():
-    facts = with_layout(CLUSTER, {4, 6})
-    outcome = transitions.reassign(build_situation(facts), facts.partitions.layouts, departed_ids=frozenset({6}))
-    assert list(outcome.partitions.layouts) == [build_layout({4, 5})]
+    facts = with_layout(CLUSTER, replicas={4, UNREGISTERED_BROKER_ID})
+    outcome = transitions.reassign(
+        build_situation(facts), facts.partitions.layouts, departed_ids=frozenset({UNREGISTERED_BROKER_ID})
+    )
+    assert list(outcome.partitions.layouts) == [build_layout(replicas={4, 5})]
 
 
 def test_repaired_voter_is_caught_up():
@@ -126,11 +152,10 @@ def test_only_kraft_version_makes_the_quorum_dynamic(feature, is_dynamic):
 
 
 def test_disabled_feature_has_no_finalized_level():
-    assert (
-        "group.version" not in transitions.finalize(build_situation(CLUSTER), [Update("group.version", level=0)]).levels
-    )
+    outcome = transitions.finalize(build_situation(CLUSTER), [Update("group.version", level=0)])
+    assert "group.version" not in outcome.levels
 
 
 def test_violation_that_only_a_step_causes_blocks_the_plan():
     facts = stop(build_cluster("3.7", voters=(1, 2, 3, 4, 5), dynamic=False), 5)
-    assert list_failed_rules(plan(facts, "3.7", gone={5})) == {"voter_list_may_change"}
+    assert list_failed_rules(plan(facts, version="3.7", gone={5})) == {"voter_list_may_change"}

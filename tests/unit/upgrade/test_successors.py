@@ -1,4 +1,11 @@
-"""Tests that the value of a removed config moves to its successors only if that keeps its effect."""
+"""Tests that the value of a removed config moves to its successors only if that keeps its effect.
+
+Kafka 4.0 removed message.timestamp.difference.max.ms in favour of a "before" and an "after" config. The broker configs
+have the prefix ``log.``. In descending precedence, a value is set for a topic, for one broker, for all brokers, or in
+the broker's file.
+
+By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum of voters 1, 2 and 3, led by node 1.
+"""
 
 from dataclasses import replace
 
@@ -11,22 +18,34 @@ from mockcontroller.upgrade.facts import DynamicConfigs, StaticConfig
 from tests.unit.upgrade.clusters import build_cluster, configure, plan
 
 CLUSTER = build_cluster("3.9", brokers=(4,))
-TOPIC = Resource(ConfigResourceType.TOPIC, "orders")
-BROKER = Resource(ConfigResourceType.BROKER, "4")
-FILE = "the broker's file"
 REMOVED = "message.timestamp.difference.max.ms"
-BEFORE = "message.timestamp.before.max.ms"
+SUCCESSOR = "message.timestamp.before.max.ms"
+TOPIC = Resource(ConfigResourceType.TOPIC, "orders")
 
 
-def set_configs(facts, levels):
-    """Set configs by owner, which is a config resource or ``FILE``."""
-    dynamic = {owner: values for owner, values in levels.items() if owner != FILE}
-    return replace(configure(facts, node_id=4, values=levels.get(FILE, {})), dynamic_configs=DynamicConfigs(dynamic))
+def set_dynamic(facts, resource, values):
+    return replace(facts, dynamic_configs=DynamicConfigs({**facts.dynamic_configs, resource: values}))
 
 
-def describe_changes(facts):
+def set_for_topic(facts, values):
+    return set_dynamic(facts, TOPIC, values)
+
+
+def set_for_broker(facts, values):
+    return set_dynamic(facts, Resource(ConfigResourceType.BROKER, "4"), values)
+
+
+def set_for_all_brokers(facts, values):
+    return set_dynamic(facts, ALL_BROKERS, values)
+
+
+def set_in_file(facts, values):
+    return configure(facts, node_id=4, values=values)
+
+
+def plan_changes_expecting_warning(facts):
     """Return the commands and file edits of a plan to 4.1 as one string. Check that it warns of the removal."""
-    assessment = plan(facts, "4.1")
+    assessment = plan(facts, version="4.1")
     assert any(REMOVED in warning.text for warning in assessment.warnings)
     commands = [step.command for step in assessment.steps]
     restarts = [restart for step in assessment.steps for restart in step.restarts]
@@ -35,31 +54,39 @@ def describe_changes(facts):
 
 
 def test_topics_value_moves_if_the_brokers_set_none():
-    assert f"{BEFORE}=5000" in describe_changes(set_configs(CLUSTER, {TOPIC: {REMOVED: "5000"}}))
+    assert f"{SUCCESSOR}=5000" in plan_changes_expecting_warning(set_for_topic(CLUSTER, {REMOVED: "5000"}))
 
 
-@pytest.mark.parametrize("level", [FILE, ALL_BROKERS, BROKER])
-@pytest.mark.parametrize("name", [BEFORE, REMOVED])
-def test_topic_is_unchanged_if_an_inherited_value_may_take_precedence(level, name):
-    facts = set_configs(CLUSTER, {TOPIC: {REMOVED: "5000"}, level: {f"log.{name}": "9"}})
-    assert TOPIC.name not in describe_changes(facts)
+@pytest.mark.parametrize("set_inherited", [set_in_file, set_for_all_brokers, set_for_broker])
+@pytest.mark.parametrize("name", [SUCCESSOR, REMOVED])
+def test_topic_is_unchanged_if_an_inherited_value_may_take_precedence(set_inherited, name):
+    facts = set_for_topic(CLUSTER, {REMOVED: "5000"})
+    facts = set_inherited(facts, {f"log.{name}": "9"})
+    assert TOPIC.name not in plan_changes_expecting_warning(facts)
 
 
-@pytest.mark.parametrize(("owner", "successor_level"), [(BROKER, ALL_BROKERS), (BROKER, FILE), (ALL_BROKERS, FILE)])
-def test_brokers_value_stays_if_it_inherits_a_successor(owner, successor_level):
-    facts = set_configs(CLUSTER, {owner: {f"log.{REMOVED}": "5000"}, successor_level: {f"log.{BEFORE}": "9"}})
-    assert BEFORE not in describe_changes(facts)
+@pytest.mark.parametrize(
+    ("set_removed", "set_successor"),
+    [(set_for_broker, set_for_all_brokers), (set_for_broker, set_in_file), (set_for_all_brokers, set_in_file)],
+)
+def test_brokers_value_stays_if_it_inherits_a_successor(set_removed, set_successor):
+    facts = set_removed(CLUSTER, {f"log.{REMOVED}": "5000"})
+    facts = set_successor(facts, {f"log.{SUCCESSOR}": "9"})
+    assert SUCCESSOR not in plan_changes_expecting_warning(facts)
 
 
-@pytest.mark.parametrize(("owner", "successor_level"), [(ALL_BROKERS, BROKER), (FILE, ALL_BROKERS)])
-def test_brokers_value_moves_if_the_successor_is_set_with_higher_precedence(owner, successor_level):
-    facts = set_configs(CLUSTER, {owner: {f"log.{REMOVED}": "5000"}, successor_level: {f"log.{BEFORE}": "9"}})
-    assert BEFORE in describe_changes(facts)
+@pytest.mark.parametrize(
+    ("set_removed", "set_successor"), [(set_for_all_brokers, set_for_broker), (set_in_file, set_for_all_brokers)]
+)
+def test_brokers_value_moves_if_the_successor_is_set_with_higher_precedence(set_removed, set_successor):
+    facts = set_removed(CLUSTER, {f"log.{REMOVED}": "5000"})
+    facts = set_successor(facts, {f"log.{SUCCESSOR}": "9"})
+    assert SUCCESSOR in plan_changes_expecting_warning(facts)
 
 
-@pytest.mark.parametrize("levels", [{TOPIC: {REMOVED: "-5"}}, {ALL_BROKERS: {f"log.{REMOVED}": "-5"}}])
-def test_value_that_the_successors_reject_does_not_move(levels):
-    assert BEFORE not in describe_changes(set_configs(CLUSTER, levels))
+@pytest.mark.parametrize(("set_removed", "name"), [(set_for_topic, REMOVED), (set_for_all_brokers, f"log.{REMOVED}")])
+def test_value_that_the_successors_reject_does_not_move(set_removed, name):
+    assert SUCCESSOR not in plan_changes_expecting_warning(set_removed(CLUSTER, {name: "-5"}))
 
 
 @pytest.mark.parametrize(
@@ -71,12 +98,14 @@ def test_value_that_the_successors_reject_does_not_move(levels):
     ids=["unknown release", "release without the successors"],
 )
 def test_value_that_may_be_in_effect_but_cannot_move_is_not_deleted(facts):
-    assert TOPIC.name not in describe_changes(set_configs(facts, {TOPIC: {REMOVED: "5000"}}))
+    assert TOPIC.name not in plan_changes_expecting_warning(set_for_topic(facts, {REMOVED: "5000"}))
 
 
 @pytest.mark.parametrize("static", [Unknown("hidden"), {"num.io.threads": "8"}], ids=["unknown", "excerpt"])
-@pytest.mark.parametrize(("owner", "prefix"), [(TOPIC, ""), (ALL_BROKERS, "log."), (BROKER, "log.")])
-def test_dynamic_value_does_not_move_unless_the_brokers_static_configs_are_known(static, owner, prefix):
-    facts = set_configs(CLUSTER, {owner: {prefix + REMOVED: "5000"}})
-    facts = facts.with_static_configs({4: StaticConfig(static, static, is_from_file=True)})
-    assert REMOVED not in describe_changes(facts)
+@pytest.mark.parametrize(
+    ("set_removed", "prefix"), [(set_for_topic, ""), (set_for_all_brokers, "log."), (set_for_broker, "log.")]
+)
+def test_dynamic_value_does_not_move_unless_the_brokers_static_configs_are_known(static, set_removed, prefix):
+    facts = set_removed(CLUSTER, {prefix + REMOVED: "5000"})
+    facts = facts.with_static_configs({4: StaticConfig(current=static, next=static, is_from_file=True)})
+    assert REMOVED not in plan_changes_expecting_warning(facts)

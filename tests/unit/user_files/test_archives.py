@@ -13,6 +13,10 @@ from mockcontroller.storage.errors import DirectoryError
 from tests.unit.storage.samples import CLUSTER_ID, write_cluster_directory
 from tests.unit.user_files.samples import save
 
+REGISTERED_IDS = [1, 2, 3, 9990, 9991]
+"""The controllers that `write_cluster_directory` registers."""
+every_format = pytest.mark.parametrize("archive_format", ["zip", "tar", "gztar", "bztar", "xztar"])
+
 
 @pytest.fixture
 def data_directory(tmp_path, monkeypatch):
@@ -27,22 +31,26 @@ def data_directory(tmp_path, monkeypatch):
     assert not list(temporary.iterdir())
 
 
-def load_cluster_id(source, **options):
+def load_and_verify(source, **options):
     """Load the source, check that it has the sample's registrations, and return its cluster id."""
     store = Plan.of({"from_": source, **options}).store
     store.close()
-    assert sorted(store.raft.image.registrations) == [1, 2, 3, 9990, 9991]
+    assert sorted(store.raft.image.registrations) == REGISTERED_IDS
     return store.config.cluster_id
 
 
-every_format = pytest.mark.parametrize("archive_format", ["zip", "tar", "gztar", "bztar", "xztar"])
+def build_hard_link(name, target):
+    link = tarfile.TarInfo(name)
+    link.type = tarfile.LNKTYPE
+    link.linkname = target
+    return link
 
 
 @every_format
 def test_data_directory_is_found_at_any_depth_of_an_archive(data_directory, tmp_path, archive_format):
     for archive_root in (tmp_path / "tree", data_directory):
         archive = Path(shutil.make_archive(tmp_path / "copy", archive_format, archive_root))
-        assert load_cluster_id(archive) == CLUSTER_ID
+        assert load_and_verify(archive) == CLUSTER_ID
 
 
 @every_format
@@ -50,35 +58,45 @@ def test_truncated_archive_is_rejected(data_directory, tmp_path, archive_format)
     archive = Path(shutil.make_archive(tmp_path / "copy", archive_format, data_directory))
     save(archive, archive.read_bytes()[: archive.stat().st_size // 3])
     with pytest.raises(DirectoryError, match="archive"):
-        load_cluster_id(archive)
+        load_and_verify(archive)
 
 
-def test_snapshot_gets_a_generated_cluster_id_only_outside_its_directory(data_directory, tmp_path, caplog):
-    load_cluster_id(data_directory, data_dir=tmp_path / "copy")
-    (snapshot,) = (tmp_path / "copy" / METADATA_PARTITION).glob("*.checkpoint")
-    assert load_cluster_id(snapshot) == CLUSTER_ID
+@pytest.fixture
+def snapshot(data_directory, tmp_path):
+    """The snapshot that the mock writes when it loads the sample into a data directory of its own."""
+    load_and_verify(data_directory, data_dir=tmp_path / "copy")
+    (path,) = (tmp_path / "copy" / METADATA_PARTITION).glob("*.checkpoint")
+    return path
+
+
+def test_snapshot_in_its_directory_keeps_the_cluster_id(snapshot, caplog):
+    assert load_and_verify(snapshot) == CLUSTER_ID
     assert "generated" not in caplog.text
+    assert not any("generated" in record.getMessage() for record in caplog.get_records("setup"))
 
-    generated_id = load_cluster_id(shutil.copy(snapshot, tmp_path))
+
+def test_snapshot_outside_its_directory_gets_a_generated_cluster_id(snapshot, tmp_path, caplog):
+    generated_id = load_and_verify(shutil.copy(snapshot, tmp_path))
     assert f"{generated_id} was generated" in caplog.text
 
 
 def test_parent_path_in_an_archive_is_not_followed(data_directory, tmp_path):
+    """A file extracted to ../outside would remain in the temporary directory, which the fixture checks."""
     with tarfile.open(tmp_path / "copy.tar", "w") as tar:
         tar.add(data_directory, "../outside")
-    assert load_cluster_id(tmp_path / "copy.tar") == CLUSTER_ID
+    assert load_and_verify(tmp_path / "copy.tar") == CLUSTER_ID
 
 
 def test_symbolic_link_in_an_archive_is_rejected(data_directory, tmp_path):
     (data_directory / METADATA_PARTITION / f"{9:020}.log").symlink_to(data_directory / "meta.properties")
     with pytest.raises(DirectoryError, match="is a link"):
-        load_cluster_id(shutil.make_archive(tmp_path / "link", "tar", data_directory))
+        load_and_verify(shutil.make_archive(tmp_path / "link", "tar", data_directory))
 
 
 def test_archive_with_several_logs_is_rejected(data_directory, tmp_path):
     shutil.copytree(data_directory, data_directory.with_name("other"))
     with pytest.raises(DirectoryError, match=r"more than one log.*other"):
-        load_cluster_id(shutil.make_archive(tmp_path / "copy", "zip", data_directory.parent))
+        load_and_verify(shutil.make_archive(tmp_path / "copy", "zip", data_directory.parent))
 
 
 def test_hard_links_in_a_tar_are_read(data_directory, tmp_path):
@@ -90,7 +108,7 @@ def test_hard_links_in_a_tar_are_read(data_directory, tmp_path):
         tar.add(data_directory, "data")
         tar.addfile(build_hard_link("data/meta.properties", "./data/meta.properties"))
         assert sum(member.islnk() for member in tar.getmembers()) == 2
-    assert load_cluster_id(tmp_path / "copy.tar") == CLUSTER_ID
+    assert load_and_verify(tmp_path / "copy.tar") == CLUSTER_ID
 
 
 def test_hard_link_to_a_file_outside_the_tar_is_not_followed(data_directory, tmp_path):
@@ -98,11 +116,4 @@ def test_hard_link_to_a_file_outside_the_tar_is_not_followed(data_directory, tmp
         tar.add(data_directory, "data")
         tar.addfile(build_hard_link("data/meta.properties", str(data_directory / "meta.properties")))
     with pytest.raises(DirectoryError, match="is a link"):
-        load_cluster_id(tmp_path / "copy.tar")
-
-
-def build_hard_link(name, target):
-    link = tarfile.TarInfo(name)
-    link.type = tarfile.LNKTYPE
-    link.linkname = target
-    return link
+        load_and_verify(tmp_path / "copy.tar")

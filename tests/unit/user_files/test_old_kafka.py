@@ -1,6 +1,7 @@
-"""Tests old message formats and removed API versions.
+"""Tests the decoding of the API versions that Kafka 4.0 removed.
 
-Kafka's own classes wrote every-format.segment, and kafka-3.9.pcap holds the traffic of a 3.9.1 broker.
+kafka-3.9.pcap holds four exchanges in such versions between the client "meter" and a 3.9.1 broker. Exchange 3 contains
+a record with the value "second". `LABEL` is the text that marks a removed version in the output.
 """
 
 import json
@@ -8,65 +9,15 @@ import json
 import pytest
 
 from kafkaproto import DecodeError, SchemaSet
-from kafkaproto.contents.batches import BatchReader
-from kafkaproto.messages import OffsetCommitKey, OffsetCommitValue
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.protocol.prefixes import encode_coordinator_key, encode_versioned
-from kafkaproto.records import Record, encode_batch, iter_batches
 from kafkaproto.removed_versions import LABEL, explain_request, is_removed, removed_schemas
 from kafkaproto.secrets import SECRETS
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.tools.inspect.explain_runs import run
-from tests.unit.user_files.samples import DATA, save
+from tests.unit.user_files.samples import DATA
 
 BUNDLED = SchemaSet.bundled()
-SEGMENT = (DATA / "every-format.segment").read_bytes()
-SEGMENT_NAME = f"{0:020}.log"
 EXPLAIN_CAPTURE = ("explain", "--file", DATA / "kafka-3.9.pcap")
-
-
-def test_every_message_format_and_codec_is_decoded():
-    records = [record for batch in iter_batches(SEGMENT, legacy=True) for record in batch]
-    # Each format and codec has two groups of three records, each with an offset gap. Format 0 has no timestamps.
-    assert [record.offset for record in records] == [offset for offset in range(96) if offset % 4 != 2]
-    assert [record.timestamp for record in records] == [-1] * 24 + [1000, 3000, 2000, 77, 77, 77] * 8
-    assert [record.value for record in records[::6]] == [b"none", b"gzip", b"snappy", b"lz4"] * 3
-
-
-def test_dump_log_shows_every_message_format(tmp_path, capsys):
-    output = run(capsys, "dump-log", "--print-data-log", save(tmp_path / SEGMENT_NAME, SEGMENT))
-    assert output.count("payload: no key") == 24
-
-
-def test_explanation_covers_every_message_format():
-    reader = BatchReader(lambda *_: ((), ()), secret=False)
-    reader.read(SEGMENT)
-    assert b"".join(row.raw for row in reader.rows) == SEGMENT
-    assert sum(row.value == "no key" for outer in reader.rows for row in (outer, *outer.inside)) == 24
-
-
-@pytest.mark.parametrize(
-    ("data", "verdict"),
-    [(SEGMENT[:40], "drops the 7 bytes from byte 33"), (SEGMENT[:65].replace(b"none", b"nine"), "valid batches")],
-    ids=["truncated second message", "invalid checksum of the first message"],
-)
-def test_real_damage_is_still_reported(data, verdict, tmp_path, capsys):
-    assert main(["dump-log", str(save(tmp_path / SEGMENT_NAME, data))]) == 1
-    assert verdict in capsys.readouterr().err
-
-
-def test_offsets_decoder_shows_commits_and_tombstones(tmp_path, capsys):
-    key = encode_coordinator_key(BUNDLED, OffsetCommitKey(group="g", topic="t", partition=2))
-    records = [
-        Record(encode_versioned(BUNDLED, OffsetCommitValue(offset=5), version=0), key=key),
-        Record(key=key, offset=1),
-    ]
-    segment = save(tmp_path / SEGMENT_NAME, encode_batch(records))
-    line_prefix = '| key: {"type":"1","data":{"group":"g","topic":"t","partition":2}} payload: '
-    assert run(capsys, "dump-log", "--offsets-decoder", "--skip-record-metadata", segment).splitlines()[-2:] == [
-        line_prefix + '{"version":"0","data":{"offset":5,"metadata":"","commitTimestamp":0}}',
-        line_prefix + "<DELETE>",
-    ]
 
 
 def test_capture_lists_the_outdated_clients(capsys):

@@ -1,4 +1,12 @@
-"""Config providers resolve in every command that reads a server's or client's properties."""
+"""Tests that config providers resolve in every command that reads a server's or client's properties.
+
+`PROVIDERS` declares Kafka's environment provider as ``e``. The sample files in data/ use these variables:
+
+* env-logdirs: DATA_DIR for log.dirs. Its node id is 1.
+* env-nodeid: NODE_ID for node.id. Its log directory is "data".
+* env-password-server and env-password-client: PW for bob's password. bob-client has the literal password "builder".
+* strimzi: RACK for broker.rack, and CERTS_STORE_PASSWORD for the key store of the controller listener.
+"""
 
 import pytest
 import trustme
@@ -61,17 +69,30 @@ def test_format_resolves_the_node_id(tmp_path, monkeypatch):
     assert "node.id=7\n" in (tmp_path / "data/meta.properties").read_text()
 
 
-def test_passwords_resolve_on_server_and_client(monkeypatch, capsys):
+@pytest.fixture
+def secured_mock(monkeypatch):
     monkeypatch.setenv("PW", "builder")
     with running(config=DATA / "env-password-server.properties", listen=ANY_PORT) as mock:
-        command = ["cluster-id", "-C", f"SASL_PLAINTEXT://{mock.bootstrap}", "--command-config"]
-        for client in ("bob-client", "env-password-client"):
-            assert kafka_cluster.main([*command, str(DATA / f"{client}.properties")]) == 0
-        assert capsys.readouterr().err == ""
+        yield mock
 
-        # A client that sends the placeholder's text as its password is rejected.
-        monkeypatch.setenv("PW", "${env:PW}")
-        assert kafka_cluster.main([*command, str(DATA / "env-password-client.properties")]) == 1
+
+def run_client(mock, sample):
+    """Request the cluster id with a sample's client properties, and return the exit code."""
+    config = DATA / f"{sample}.properties"
+    return kafka_cluster.main(
+        ["cluster-id", "-C", f"SASL_PLAINTEXT://{mock.bootstrap}", "--command-config", str(config)]
+    )
+
+
+def test_passwords_resolve_on_server_and_client(capsys, secured_mock):
+    assert run_client(secured_mock, "bob-client") == 0
+    assert run_client(secured_mock, "env-password-client") == 0
+    assert capsys.readouterr().err == ""
+
+
+def test_text_of_the_placeholder_is_rejected_as_a_password(secured_mock, monkeypatch):
+    monkeypatch.setenv("PW", "${env:PW}")
+    assert run_client(secured_mock, "env-password-client") == 1
 
 
 def test_broker_resolves_its_rack_without_the_key_store_password(monkeypatch):
@@ -79,16 +100,24 @@ def test_broker_resolves_its_rack_without_the_key_store_password(monkeypatch):
     assert BrokerSettings.of(bootstrap_controller="127.0.0.1:1", config=DATA / "strimzi.properties").rack == "r1"
 
 
-def test_controller_requires_only_the_variables_of_its_own_listener(tmp_path, monkeypatch):
+@pytest.fixture
+def strimzi_options(tmp_path, monkeypatch):
+    """The options of a Strimzi controller, for which the variables of the rack and the broker listener are unset."""
     config = DATA / "strimzi.properties"
     store = Certificates(tmp_path, trustme.CA()).write_key_store("localhost")["ssl.keystore.location"]
     unused = "listener.name.plain-9092.ssl.key.password=${strimzienv:UNSET}"
-    options = {"config": config, "override": [f"listener.name.controlplane-9090.ssl.keystore.location={store}", unused]}
     monkeypatch.delenv("RACK", raising=False)
+    return {"config": config, "override": [f"listener.name.controlplane-9090.ssl.keystore.location={store}", unused]}
+
+
+def test_controller_requires_the_variables_of_its_own_listener(strimzi_options):
     with pytest.raises(ValueError, match=r"keystore\.password: cannot resolve .*CERTS_STORE_PASSWORD is not set"):
-        Plan.of(options)
+        Plan.of(strimzi_options)
+
+
+def test_controller_does_not_require_the_variables_of_the_broker(strimzi_options, monkeypatch):
     monkeypatch.setenv("CERTS_STORE_PASSWORD", PASSWORD)
-    assert Plan.of(options).security.access["CONTROLPLANE-9090"].tls is not None
+    assert Plan.of(strimzi_options).security.access["CONTROLPLANE-9090"].tls is not None
 
 
 def test_errors_do_not_show_resolved_values(monkeypatch):
@@ -100,7 +129,7 @@ def test_errors_do_not_show_resolved_values(monkeypatch):
     assert "s3cret" not in f"{server_error.value} {client_error.value}"
 
 
-def test_placeholders_in_a_cluster_stay_text(tmp_path, monkeypatch, capsys):
+def test_placeholders_in_dynamic_configs_are_not_resolved(tmp_path, monkeypatch, capsys):
     monkeypatch.setenv("PW", "s3cret")
     client = save(tmp_path / "client", "\n".join(OVERRIDES))
     with running(override=OVERRIDES, broker_listen=ANY_PORT) as mock:

@@ -1,4 +1,4 @@
-"""Text files give the same result however they were saved, and values are accepted as people type them."""
+"""Tests how text files are read in the encodings and line endings with which editors save them."""
 
 import contextlib
 
@@ -52,7 +52,10 @@ def test_properties_without_a_bom_are_latin_1(tmp_path):
 
 
 def format_storage(directory, *, first_line, encoding):
-    """Save a valid config with this first line and encoding, and return the exit code of formatting with it."""
+    """Format storage with a valid config that has this first line and encoding, and return the exit code.
+
+    The config's log directory is "data" in ``directory``.
+    """
     properties = first_line + (DATA / "leftover-listener.properties").read_text()
     path = save(directory / "server.properties", properties.encode(encoding))
     with contextlib.chdir(directory):
@@ -71,25 +74,3 @@ def test_format_rejects_what_kafka_would_misread(first_line, encoding, cause, tm
 def test_format_accepts_a_bom_before_a_comment(tmp_path):
     assert format_storage(tmp_path, first_line="# comment\n", encoding="utf-8-sig") == 0
     assert (tmp_path / "data").exists()
-
-
-def test_patch_release_is_accepted_as_a_metadata_version():
-    (node,) = Plan.of({"metadata_version": "3.9.1"}).nodes
-    assert node.metadata_version == 21
-
-
-def test_voter_list_may_contain_spaces():
-    (node,) = Plan.of({"static_voters": "3000@127.0.0.1:9093, 1@[::1]:9093"}).nodes
-    assert node.static_voters == (3000, 1)
-
-
-def test_paths_in_a_scenario_are_relative_to_its_file(tmp_path):
-    save(tmp_path / "beside.toml", CONSTRAINT)
-    scenario = save(tmp_path / "s.toml", "[options]\nconfig_constraints = 'beside.toml'")
-    assert Plan.of({"scenario": str(scenario)}).nodes[0].configs.constraints is not None
-
-
-def test_scenario_key_with_dashes_reports_the_correct_spelling(tmp_path):
-    scenario = save(tmp_path / "s.toml", "[options]\nmetadata-version = '3.9'")
-    with pytest.raises(ValueError, match="is spelled 'metadata_version'"):
-        Plan.of({"scenario": str(scenario)})
