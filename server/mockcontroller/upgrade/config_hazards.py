@@ -14,6 +14,7 @@ from kafkaproto.config.definitions import Violation
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.config.node_rules import OLDEST_MEASURED, validate_node
 from kafkaproto.config.repairs import repair_node_config, repair_value
+from kafkaproto.config.values import TRIMMED
 from kafkaproto.constants import LISTENER_PREFIX, ConfigResourceType
 from kafkaproto.protocol.releases import REGISTERING_RELEASES, is_since, release_number
 from kafkaproto.secrets import HIDDEN
@@ -302,7 +303,7 @@ def _check_broker_configs(
                 situation, owner, configs, name=name, removal=removal, static=static, may_be_shadowed=may_be_shadowed
             )
         elif not isinstance(value, Unknown):
-            yield from _check_removed_class(owner, name, value.strip(), release, static=static)
+            yield from _check_removed_class(owner, name, value.strip(TRIMMED), release, static=static)
 
 
 def _check_removed_class(owner: Resource, name: str, value: str, release: str, *, static: bool) -> Iterator[Hazard]:
@@ -332,7 +333,7 @@ def _build_removal_hazard(
     if isinstance(raw_value, Unknown) or name.endswith(".key"):
         value = HIDDEN
     else:
-        value = raw_value.strip()
+        value = raw_value.strip(TRIMMED)
 
     text = f"Kafka {removal.release} removed it"
     fix: dict[str, str | None] = {}
@@ -388,7 +389,7 @@ def _may_be_waived(configs: Properties, waiver: str) -> bool:
     `list_relevant_unknowns` reports an unknown waiver, so it is not reported as a hazard too.
     """
     values = [configs[prefix + waiver] for prefix in list_prefixes(configs, waiver)]
-    return any(isinstance(value, Unknown) or value.strip().lower() == "true" for value in values)
+    return any(isinstance(value, Unknown) or value.strip(TRIMMED).lower() == "true" for value in values)
 
 
 def list_prefixes(configs: Properties, name: str) -> list[str]:
