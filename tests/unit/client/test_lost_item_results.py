@@ -46,30 +46,21 @@ def assert_rejected_after_lost_connection(error):
 
 @at_controllers
 @pytest.mark.parametrize("drop", ["before", "after"])
-class TestLostConnectionDoesNotChangeTheResults:
-    def test_topic_creation(self, mock, admin, drop):
-        mock.fault("CreateTopics", drop=drop)
-        created = admin.create_topics([CONFIGURED_TOPIC, NewTopic("old", num_partitions=2)])
-        assert with_error_names(created) == {"a": None, "old": "TOPIC_ALREADY_EXISTS"}
-        assert_rejected_after_lost_connection(created["old"])
+def test_results_stay_correct_when_each_call_of_one_client_loses_its_connection(mock, admin, drop):
+    for api in ("CreateTopics", "CreatePartitions", "DeleteTopics", "CreateAcls"):
+        mock.fault(api, drop=drop)
 
-    def test_partition_increase(self, mock, admin, drop):
-        admin.create_topics([CONFIGURED_TOPIC])
-        mock.fault("CreatePartitions", drop=drop)
-        grown = admin.create_partitions({"a": 3, "old": 2})
-        assert with_error_names(grown) == {"a": None, "old": "INVALID_PARTITIONS"}
-        assert_rejected_after_lost_connection(grown["old"])
+    created = admin.create_topics([CONFIGURED_TOPIC, NewTopic("old", num_partitions=2)])
+    grown = admin.create_partitions({"a": 3, "old": 2})
+    deleted = admin.delete_topics(["a", "missing"])
+    created_acls = admin.create_acls([READ])
 
-    def test_topic_deletion(self, mock, admin, drop):
-        admin.create_topics([CONFIGURED_TOPIC])
-        mock.fault("DeleteTopics", drop=drop)
-        deleted = admin.delete_topics(["a", "missing"])
-        assert with_error_names(deleted) == {"a": None, "missing": "UNKNOWN_TOPIC_OR_PARTITION"}
-        assert_rejected_after_lost_connection(deleted["missing"])
-
-    def test_acl_creation(self, mock, admin, drop):
-        mock.fault("CreateAcls", drop=drop)
-        assert admin.create_acls([READ]) == {READ: None}
+    assert with_error_names(created) == {"a": None, "old": "TOPIC_ALREADY_EXISTS"}
+    assert with_error_names(grown) == {"a": None, "old": "INVALID_PARTITIONS"}
+    assert with_error_names(deleted) == {"a": None, "missing": "UNKNOWN_TOPIC_OR_PARTITION"}
+    assert created_acls == {READ: None}
+    for error in (created["old"], grown["old"], deleted["missing"]):
+        assert_rejected_after_lost_connection(error)
 
 
 @at_controllers

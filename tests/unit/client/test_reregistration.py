@@ -2,6 +2,7 @@
 
 The call checks that the target controller has stopped. It then unregisters the target or, if the leader lacks that
 API, writes a replacement registration that supports every feature level and ends with a marker feature.
+The last check watches for fetches of the target for 10 s, as docs/decommissioning.md specifies.
 
 The ``cluster`` fixture has the voters 1 (LEADER), 2 (FOLLOWER) and 3 (THIRD).
 """
@@ -103,7 +104,7 @@ async def test_progress_has_a_line_for_each_check(cluster, autojump_clock):
         "  ok: not a voter (the voters are 1, 2, 3)",
         "  ok: not in controller.quorum.voters of controller 1, 2, 3",
         (
-            f"  ok: not fetching during {SILENCE_S:g} s under leader 1 "
+            "  ok: not fetching during 10 s under leader 1 "
             f"(its last fetch was 3600 s ago; its endpoint {UNREACHABLE} is unreachable)"
         ),
     ]

@@ -52,25 +52,17 @@ DENY = AclBinding(
 
 
 @on_several_releases
-@pytest.mark.parametrize(
-    ("validate_only", "topics_afterwards"),
-    [pytest.param(True, ["old"], id="dry run"), pytest.param(False, ["a", "d", "old"], id="creation")],
-)
-def test_creation_reports_each_topic_in_order(admin, other_admin, validate_only, topics_afterwards):
+def test_dry_run_predicts_the_result_of_each_topic_and_only_the_real_creation_takes_effect(admin, other_admin):
     topics = [CONFIGURED_TOPIC, "old", "b c", NewTopic("d", assignments=[[NODE_ID]])]
-    results = with_error_names(admin.create_topics(topics, validate_only=validate_only))
-    assert list(results.items()) == [
-        ("a", None),
-        ("old", "TOPIC_ALREADY_EXISTS"),
-        ("b c", "INVALID_TOPIC_EXCEPTION"),
-        ("d", None),
-    ]
-    assert other_admin.list_topics() == topics_afterwards
+    expected = [("a", None), ("old", "TOPIC_ALREADY_EXISTS"), ("b c", "INVALID_TOPIC_EXCEPTION"), ("d", None)]
 
+    predicted = with_error_names(admin.create_topics(topics, validate_only=True))
+    assert list(predicted.items()) == expected
+    assert other_admin.list_topics() == ["old"]
 
-@on_several_releases
-def test_created_topic_has_its_configs(admin, other_admin):
-    admin.create_topics([CONFIGURED_TOPIC])
+    created = with_error_names(admin.create_topics(topics))
+    assert list(created.items()) == expected
+    assert other_admin.list_topics() == ["a", "d", "old"]
     configs = {entry.name: entry.value for entry in other_admin.describe_configs("a")}
     assert configs["retention.ms"] == "5"
 

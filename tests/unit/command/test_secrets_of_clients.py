@@ -132,7 +132,7 @@ def test_authentication_leaks_no_secret(log_format: str, tmp_path: Path) -> None
         pytest.param(["--override", f"ssl.key.pasword={CANARY}"], id="misspelled property"),
         pytest.param(
             ["--override", "listener.security.protocol.map=CONTROLLER:SSL", "--override", f"ssl.keystore.key={CANARY}"],
-            id="invalid private key",
+            id="private key without a certificate chain",
         ),
         pytest.param(
             ["--sasl-user", "a=b", "--override", f"listener.name.controller.plain.sasl.jaas.config={CANARY}"],
@@ -140,7 +140,7 @@ def test_authentication_leaks_no_secret(log_format: str, tmp_path: Path) -> None
         ),
         pytest.param(
             ["--sasl-user", "a=b", "--override", f"sasl.jaas.config=x required password={CANARY};"],
-            id="invalid login module",
+            id="JAAS config without a listener prefix",
         ),
         pytest.param(
             ["--sasl-user", "a=b", "--override", f"sasl.server.max.receive.size={CANARY}"], id="non-numeric size"

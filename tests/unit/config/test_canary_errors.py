@@ -121,7 +121,7 @@ TOOL_ERRORS = [
     pytest.param(
         kafka_metadata_quorum.main,
         [*_BOOTSTRAP, "--command-config", "{files}/bad-number", "add-controller"],
-        id="quorum: bad number",
+        id="quorum: unformatted node",
     ),
     pytest.param(kafka_metadata_quorum.main, [*_BOOTSTRAP, "describe", _SECRET], id="quorum: surplus argument"),
     # kafka-storage
@@ -175,7 +175,7 @@ TOOL_ERRORS = [
     pytest.param(
         kafkaproto_tool.main,
         ["encode", "IncrementalAlterConfigsRequest", "1", "--file", "{files}/nested.json"],
-        id="object instead of array",
+        id="JSON with a missing key",
     ),
     pytest.param(
         kafkaproto_tool.main, ["encode", "ConfigRecord", json.dumps(build_alter_json())], id="JSON as version"
@@ -200,7 +200,7 @@ TOOL_ERRORS = [
     pytest.param(kafkaproto_tool.main, ["decode", "ConfigRecord", "0", "--base64", f"{_BASE64}!"], id="invalid base64"),
     pytest.param(kafkaproto_tool.main, ["explain", "ConfigRecord", _HEX], id="hex as version"),
     pytest.param(kafkaproto_tool.main, ["explain", _HEX], id="hex as only argument"),
-    pytest.param(kafkaproto_tool.main, ["explain", _HEX, "0"], id="hex as message name"),
+    pytest.param(kafkaproto_tool.main, ["explain", _HEX, "0"], id="hex followed by a version"),
     pytest.param(kafkaproto_tool.main, ["decode", "--request-frame", _HEX], id="decode: record as frame"),
     pytest.param(kafkaproto_tool.main, ["explain", "--request-frame", _HEX], id="explain: record as frame"),
     pytest.param(kafkaproto_tool.main, ["explain", "--response-frame", _HEX, "0"], id="hex as API"),

@@ -70,11 +70,9 @@ def test_matching_takes_linear_time(pattern: str) -> None:
         pytest.param("(?>a*)b", "has an atomic group", id="atomic group"),
         pytest.param("(?<=a)b", "looks ahead or behind elsewhere than at its beginning", id="lookbehind"),
         pytest.param("a(?!b).*", "looks ahead or behind elsewhere than at its beginning", id="inner lookahead"),
-        pytest.param(f"a{{{MAX_REPEATED + 10}}}", f"repeats more than {MAX_REPEATED} parts", id="large count"),
-        pytest.param("((a{1,100}){1,100}){1,100}", f"repeats more than {MAX_REPEATED} parts", id="product of counts"),
-        pytest.param(
-            "(((){60000}){60000}){60000}", f"repeats more than {MAX_REPEATED} parts", id="repeated empty group"
-        ),
+        pytest.param(f"a{{{MAX_REPEATED + 10}}}", "repeats more than 4096 parts", id="large count"),
+        pytest.param("((a{1,100}){1,100}){1,100}", "repeats more than 4096 parts", id="product of counts"),
+        pytest.param("(((){60000}){60000}){60000}", "repeats more than 4096 parts", id="repeated empty group"),
     ],
 )
 def test_invalid_or_unsupported_pattern_reports_reason(pattern: str, reason: str) -> None:

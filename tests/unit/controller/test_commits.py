@@ -125,14 +125,23 @@ async def test_writes_are_rejected_by_the_pending_state_without_waiting_for_its_
         running_controller(behaviour="vanilla", committer=committer, register=[STALE_4_0]) as peer,
         trio.open_nursery() as nursery,
     ):
+        unregistrations = BackgroundUnregistrations(peer, nursery)
         committer.hold()
-        nursery.start_soon(peer.unregister_controller, STALE_ID)
-        await committer.held()
+        await unregistrations.send(STALE_ID)
+        held_end_offset = await committer.held()
 
         assert await peer.unregister_controller(STALE_ID) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
         # The active controller never unregisters itself.
         assert await peer.unregister_controller(NODE_ID) == ErrorCode.INVALID_REQUEST
+
+        # The rejections write nothing, and neither commit nor fail the held write.
+        partition, _ = await describe_quorum(peer)
+        assert partition.current_voters[0].log_end_offset == held_end_offset
+        assert partition.high_watermark == held_end_offset - 1
         committer.release()
+        await trio.testing.wait_all_tasks_blocked()
+        assert unregistrations.codes == [(STALE_ID, ErrorCode.NONE)]
+        assert await peer.list_controller_ids() == [NODE_ID]
 
 
 async def test_failed_commit_leaves_no_trace() -> None:

@@ -6,7 +6,6 @@ import trio
 from kafkaproto import messages
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import arunning
-from mockcontroller.broker_role.registration import MOVES_PER_BATCH
 from mockcontroller.decisions.partitions.events import BATCH_SIZE, handle_broker_fenced, iter_partitions
 from mockcontroller.state.raft import NO_LEADER
 from tests.large_cluster import build_registration, write_cluster
@@ -18,6 +17,8 @@ DEFAULT_NODE_ID = 3000
 PAST_SESSION_TIMEOUT_S = 10
 """broker.session.timeout.ms is 9 s by default."""
 HOUR_S = 3600
+MAX_STARTUP_BATCH_RECORDS = 5000
+"""The mock moves at most this many partitions to its own broker in one batch."""
 
 
 @pytest.fixture
@@ -108,4 +109,4 @@ async def test_many_initial_partitions_all_have_a_leader_when_the_mock_is_ready(
         peer = Peer(mock._node.controller)
         assert len(peer.controller.state.committed.topics) == 12
         assert_every_partition_has(peer, leader=DEFAULT_NODE_ID, isr=[DEFAULT_NODE_ID])
-        assert max(len(batch.records) for batch in peer.controller.log) <= MOVES_PER_BATCH
+        assert max(len(batch.records) for batch in peer.controller.log) <= MAX_STARTUP_BATCH_RECORDS

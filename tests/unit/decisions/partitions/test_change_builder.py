@@ -15,7 +15,6 @@ from typing import Any
 import pytest
 
 from kafkaproto.messages import PartitionRecord
-from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL, KEPT_LEADER_EPOCH_LEVEL
 from mockcontroller.decisions.partitions.change_builder import (
     NO_LEADER,
     RECOVERING,
@@ -30,7 +29,8 @@ from mockcontroller.metadata.topics import NO_LEADER_CHANGE, NO_RECOVERY_STATE_C
 
 TOPIC = uuid.UUID(int=7)
 PARTITION_ID = 3
-LEVEL_WITHOUT_DIRECTORIES = DIRECTORY_ASSIGNMENT_LEVEL - 1
+LAST_LEVEL_WITH_ISR_EPOCH_BUMP = 11
+LAST_LEVEL_WITHOUT_DIRECTORIES = 16
 LATEST_LEVEL = 33
 FIRST_DIR = uuid.UUID(int=100)
 SECOND_DIR = uuid.UUID(int=101)
@@ -43,7 +43,7 @@ def build_partition(isr: list[int], leader: int, replicas: list[int] | None = No
 
 
 def build_context(
-    alive: Collection[int], min_isr: int = 1, *, elr: bool = True, level: int = LEVEL_WITHOUT_DIRECTORIES
+    alive: Collection[int], min_isr: int = 1, *, elr: bool = True, level: int = LAST_LEVEL_WITHOUT_DIRECTORIES
 ) -> PartitionContext:
     """Build a context with these live brokers. A new replica gets the directory whose id equals its broker's."""
     return PartitionContext(
@@ -90,7 +90,7 @@ LATEST_CONTEXT = build_context(alive=[1, 2, 3], level=LATEST_LEVEL)
         pytest.param(
             ALL_IN_SYNC,
             PartitionChange(isr=[1, 2]),
-            build_context(alive=[1, 2], level=KEPT_LEADER_EPOCH_LEVEL - 1),
+            build_context(alive=[1, 2], level=LAST_LEVEL_WITH_ISR_EPOCH_BUMP),
             {"isr": [1, 2], "leader": 1},
             id="a follower leaves at an old level, which bumps the leader epoch",
         ),
