@@ -86,7 +86,7 @@ def test_jwks_endpoint_requires_an_audience_in_4_4():
         pytest.param({AUDIENCE: "kafka"}, 0, id="inherited"),
         pytest.param({AUDIENCE_WAIVER: "TRUE"}, 0, id="waived"),
         pytest.param({AUDIENCE_WAIVER: "true "}, 0, id="waived with a trailing space, which Kafka trims"),
-        pytest.param({AUDIENCE_WAIVER: "true\N{NO-BREAK SPACE}"}, 1, id="Kafka does not trim a no-break space"),
+        pytest.param({AUDIENCE_WAIVER: "true\N{NO-BREAK SPACE}"}, 2, id="no-break space is invalid and waives nothing"),
         pytest.param({AUDIENCE_WAIVER: "false"}, 1, id="not waived"),
         pytest.param({f"listener.name.other.{AUDIENCE}": "kafka"}, 1, id="set for another listener"),
     ],
