@@ -47,11 +47,13 @@ async def test_injected_error_is_returned_once_and_only_the_retry_writes() -> No
         pytest.param("UnregisterBroker", {}, id="other API"),
     ],
 )
-async def test_fault_ignores_a_request_that_does_not_match(api, selector) -> None:
+async def test_request_skips_a_fault_that_does_not_match_and_triggers_the_next(api, selector) -> None:
     async with arunning(register=[STALE_REGISTRATION]) as mock:
-        fault = mock.fault(api, drop="before", optional=True, **selector)
+        unmatched_fault = mock.fault(api, drop="before", optional=True, **selector)
+        matching_fault = mock.fault("UnregisterController", error="NOT_CONTROLLER")
         await unregister(mock)
-        assert fault.hits == 0
+        assert unmatched_fault.hits == 0
+        assert matching_fault.hits == 1
 
 
 async def test_each_request_triggers_the_oldest_fault_that_is_due() -> None:

@@ -128,7 +128,7 @@ async def test_equal_acls_are_written_once():
         ({"resource_name_filter": "orders", "pattern_type_filter": PatternType.MATCH}, ["*", "ord", "orders"]),
         ({"resource_name_filter": "orders", "pattern_type_filter": PatternType.PREFIXED}, []),
         ({"pattern_type_filter": PatternType.PREFIXED}, ["ord"]),
-        # Only null matches any value.
+        # A field that is set must be equal. An empty string is not a wildcard.
         ({"resource_name_filter": ""}, []),
         ({"principal_filter": "User:b"}, []),
         (

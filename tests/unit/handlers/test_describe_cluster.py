@@ -53,7 +53,7 @@ async def test_describe_cluster_lists_the_registered_controllers_by_id(version):
         pytest.param(0, BROKER_ENDPOINTS, ErrorCode.INVALID_REQUEST, id="version 0 can only list brokers"),
         pytest.param(1, BROKER_ENDPOINTS, ErrorCode.MISMATCHED_ENDPOINT_TYPE, id="brokers in version 1"),
         pytest.param(2, BROKER_ENDPOINTS, ErrorCode.MISMATCHED_ENDPOINT_TYPE, id="brokers in version 2"),
-        pytest.param(2, 0, ErrorCode.UNSUPPORTED_ENDPOINT_TYPE, id="type UNKNOWN_ID"),
+        pytest.param(2, 0, ErrorCode.UNSUPPORTED_ENDPOINT_TYPE, id="type UNKNOWN"),
         pytest.param(2, 3, ErrorCode.UNSUPPORTED_ENDPOINT_TYPE, id="undefined type"),
     ],
 )

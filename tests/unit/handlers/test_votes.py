@@ -30,7 +30,7 @@ from tests.unit.handlers.election_requests import (
 
 THREE_VOTERS = {"voters": (LOCAL_VOTER_ID, SECOND_VOTER_ID, THIRD_VOTER_ID)}
 FIRST_EPOCH = 1
-"""The epoch in which SELF, the controller under test, leads at the start of each test."""
+"""The epoch in which the controller under test, LOCAL_VOTER_ID, leads at the start of each test."""
 NEW_LEADER_ENDPOINT = LeaderEndpoint(name="CONTROLLER", host="there", port=9095)
 OWN_ENDPOINTS = [(LOCAL_VOTER_ID, HOST, PORT)]
 

@@ -22,7 +22,6 @@ from kafkaproto.messages.classes import class_of
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import release_facts
 from kafkaproto.schema.model import MessageKind
-from mockcontroller.listener.limits import Limits
 from mockcontroller.listener.server import Server
 from mockcontroller.security.listener_security import ListenerSecurity
 from tests.unit.listener.clients import CONTROLLER, PEER_NAME, Client, open_client
@@ -37,7 +36,8 @@ INVALID_TOKEN = b"\0alice\0wrong"
 CORRELATION_ID = 7
 MAX_UNAUTHENTICATED_FRAME = 524_288
 """The default of sasl.server.max.receive.size."""
-TIMEOUT_REASON = f"the TLS handshake or authentication took more than {Limits().admission_timeout:g} s"
+DEFAULT_ADMISSION_TIMEOUT_S = 10
+TIMEOUT_REASON = f"the TLS handshake or authentication took more than {DEFAULT_ADMISSION_TIMEOUT_S} s"
 SESSION_LIFETIME_MS = 3000
 SESSION_LIFETIME_S = SESSION_LIFETIME_MS / 1000
 

@@ -64,6 +64,6 @@ async def test_warning_comes_after_the_requests_before_it() -> None:
 async def test_buffered_log_lines_are_flushed_when_there_are_many() -> None:
     context = await _capture_context()
     log = capture_log()
-    for _ in range(4 * MAX_BUFFERED_LINES):
+    for _ in range(4 * MAX_BUFFERED_LINES - 1):
         log_request(context, Reply(UnregisterControllerResponse(), version=0))
     assert len(log.getvalue().splitlines()) >= 3 * MAX_BUFFERED_LINES

@@ -59,7 +59,7 @@ async def test_firewalled_controllers_share_one_time_limit(cluster, autojump_clo
     for address in cluster.controllers.values():
         cluster.endpoints[address] = HANG
     facts = await cluster.inspect(BROKER_ADDRESS)
-    connection_timeout_s = ClientConfig().connection_setup_timeout_ms // 1000
+    connection_timeout_s = 10  # The default of socket.connection.setup.timeout.ms.
     retry_allowance_s = 2
     assert facts.log.reason.startswith(f"no controller responded within {connection_timeout_s + retry_allowance_s} s")
 
