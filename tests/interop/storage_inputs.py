@@ -298,4 +298,4 @@ PROPERTY_COMBINATIONS = (
     {"log.dirs": "DIR/d1,DIR/d1"},
     {"process.roles": "broker,controller,broker"},
 )
-"""Settings that are valid on their own, in combinations that conflict or nearly do."""
+"""Combinations of settings that conflict or nearly do."""

@@ -17,7 +17,7 @@ from mockcontroller.options.table import OptionError, suggest_name
 BROKER_ERRORS = "broker-errors"
 """Stands for the error in `TRANSIENT_ERRORS` that fits each request to a broker."""
 DEFAULT_FAULTS = "elect,kill,drop=before,drop=after,error=NOT_CONTROLLER"
-"""Without `BROKER_ERRORS`: a further default would fail runs that pass with a released version."""
+"""The default of ``--faults``. It omits `BROKER_ERRORS`, which would fail runs that pass with a released version."""
 _BROKER_FAULTS = {api: f"error={error}" for api, error in TRANSIENT_ERRORS.items()}
 
 _POINT = re.compile(r"(?P<api>\w+)(?:#(?P<nth>[1-9]\d{0,5}))?")
@@ -64,11 +64,11 @@ class Injection(NamedTuple):
 
 
 Case = tuple[Injection, ...]
-"""The injections of one run: one, or two at different points."""
+"""The injections of one run."""
 
 
 def format_case(case: Case) -> str:
-    """Format a case in ``--faults`` syntax: ``elect@UnregisterController#1``, with a plus between two."""
+    """Format a case in ``--faults`` syntax: ``elect@UnregisterController#1``, with a plus between injections."""
     return "+".join(map(str, case))
 
 
@@ -78,6 +78,7 @@ class BaselineRequest(NamedTuple):
     point: Point
     refusal: str | None
     at_broker: bool = False
+    """Whether the request arrived at a broker's listener."""
 
 
 class _FaultSpec(NamedTuple):
@@ -126,18 +127,22 @@ class _FaultSpec(NamedTuple):
         candidates = list(requests)
         if self.api and self.nth:
             # The named request may be a retry, which only the case's other fault causes.
+            # The baseline has no facts about a retry, so these values let every fault apply as the user wrote it.
             candidates.append(BaselineRequest(Point(self.api, self.nth), refusal="NOT_CONTROLLER", at_broker=True))
         return next(self.iter_injections(candidates), None)
 
 
 def _check_action(fault: str, text: str) -> None:
+    """Raise `OptionError` unless ``fault`` has only actions. ``text`` is the whole entry, for the message."""
+    # The fault syntax takes a bare word that is not an action for an API name. Here, an API belongs after the @.
     parameters = split_parameters(fault)
     if parameters.get("api") == BROKER_ERRORS:
         raise OptionError(f"--faults {text}: {BROKER_ERRORS} takes no parameters")
     if "api" in parameters:
         suggestion = suggest_name(parameters["api"], {*ACTIONS, BROKER_ERRORS})
         raise OptionError(f"--faults {text}: unknown fault {parameters['api']}{suggestion}")
-    if not parse_fault(parameters).keys() <= ACTIONS | {"times"}:
+    request_selectors = parse_fault(parameters).keys() - ACTIONS - {"times"}
+    if request_selectors:
         raise OptionError(f"--faults {text}: expected a request after @, as in elect@UnregisterController#1")
 
 
@@ -155,7 +160,7 @@ def _parse_faults(text: str) -> list[list[_FaultSpec]]:
 
 
 def build_cases(text: str, seen: Sequence[BaselineRequest]) -> list[Case]:
-    """Return the cases of ``--faults`` for the requests ``seen``, in their order. Raises `OptionError` without any."""
+    """Return the cases of ``--faults`` in the order of the requests ``seen``. Raises `OptionError` if none matches."""
     cases: list[Case] = []
     for specs in _parse_faults(text):
         if len(specs) == 1:

@@ -26,7 +26,7 @@ _UNKNOWN_NUMBERS = frozenset(
 """The fields that are -1 beside an error, since a client would take 0 or the request's value for a valid one."""
 
 _UNCOPIED_FIELDS = _UNKNOWN_NUMBERS | {"Configs"}
-"""In a result they describe the broker's state, although the request has a field of the same name."""
+"""The fields that a result does not copy from the request, because in a result they describe the broker's state."""
 
 _NULL_FIELDS: Mapping[str, str] = {"JoinGroupResponse": "ProtocolName", "DescribeClientQuotasResponse": "Entries"}
 """By struct, the field that is null beside an error in the versions that allow it."""
@@ -38,8 +38,9 @@ _FORGOTTEN_TOPICS = "ForgottenTopicsData"
 class InjectedErrorBuilder(ErrorResponseBuilder):
     """Builds a response that has an injected error.
 
-    For a ``proxied`` broker, an error of a topic or partition is only in their results. At the mock's own listeners it
-    is in the outermost error code alone, and no field is null for it, as released programs expect.
+    For a ``proxied`` broker, the response has Kafka's form: the error of a topic or partition is only in that item's
+    result. The mock's own listeners set only the outermost error code and ignore `_NULL_FIELDS`, because programs
+    written for released versions expect that form.
     """
 
     def __init__(
@@ -49,51 +50,58 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
         self._proxied = proxied
         self._is_item_error = proxied and is_item_error(request.api_key, code)
 
-    def fill(self, made: Struct, struct: str, asked: Struct, asked_struct: str) -> None:
+    def fill(self, result: Struct, result_struct: str, requested: Struct, requested_struct: str) -> None:
         """Put the code at the level where the client acts on it."""
-        self._mark_unknown_values(made, struct)
-        if self._is_item_error:
-            self.fill_items(made, struct, asked, asked_struct)
-            if carries_error(made, self.code):
-                return
-        super().fill(made, struct, asked, asked_struct)
-        names = {field.name for field in self._fields(self.schema, struct)}
-        if ACKNOWLEDGE_ERROR_CODE in names:
-            self._fail_acknowledgements(made, asked)
-        is_top_level_code = isinstance(made, Message) and ERROR_CODE in names
-        if self._proxied and is_top_level_code and is_repeated_per_item(self.request.api_key, self.code):
-            self.fill_items(made, struct, asked, asked_struct)
+        self._mark_unknown_values(result, result_struct)
 
-    def is_delivered(self, result: Struct, struct: str) -> bool:
+        # An item's error belongs in the innermost results. If there are none, it goes on this level.
+        if self._is_item_error:
+            self.fill_items(result, result_struct, requested, requested_struct)
+            if carries_error(result, self.code):
+                return
+        super().fill(result, result_struct, requested, requested_struct)
+
+        field_names = {field.name for field in self._fields(self.schema, result_struct)}
+        if ACKNOWLEDGE_ERROR_CODE in field_names:
+            self._fail_acknowledgements(result, requested)
+
+        # Kafka repeats some errors of the whole request in each item.
+        is_top_level_code = isinstance(result, Message) and ERROR_CODE in field_names
+        if self._proxied and is_top_level_code and is_repeated_per_item(self.request.api_key, self.code):
+            self.fill_items(result, result_struct, requested, requested_struct)
+
+    def is_delivered(self, result: Struct, struct_name: str) -> bool:
         """Whether a response or result that was built here has the error at a level where a client acts on it."""
         # A topic's own error code covers its partitions, unlike that of a group or a whole response.
-        is_topic_with_error = struct.endswith("Topic") and getattr(result, "error_code", 0) == self.code
-        nested_results = self._list_nested_results(result, struct)
-        if is_topic_with_error or not self._is_item_error or not nested_results:
+        # The schemas identify a topic's result only by the name of its struct.
+        is_topic_with_error = struct_name.endswith("Topic") and getattr(result, "error_code", 0) == self.code
+        nested_results = self._list_nested_results(result, struct_name)
+        belongs_in_items = self._is_item_error and bool(nested_results)
+        if is_topic_with_error or not belongs_in_items:
             return carries_error(result, self.code)
         for item_struct, items in nested_results:
             if any(self.is_delivered(item, item_struct) for item in items):
                 return True
         return False
 
-    def _list_nested_results(self, result: Struct, struct: str) -> list[tuple[str, list[Struct]]]:
+    def _list_nested_results(self, result: Struct, struct_name: str) -> list[tuple[str, list[Struct]]]:
         """Return the struct name and the items of each array in ``result`` that can carry an error."""
         arrays = []
-        for field in self._fields(self.schema, struct):
+        for field in self._fields(self.schema, struct_name):
             child = self.schema.struct_of(field)
             if child is not None and leads_to_error(field, self.schema):
                 items = getattr(result, field.attribute) or []
                 arrays.append((child.name, items))
         return arrays
 
-    def _mark_unknown_values(self, result: Struct, struct: str) -> None:
-        for field in self._fields(self.schema, struct):
+    def _mark_unknown_values(self, result: Struct, struct_name: str) -> None:
+        for field in self._fields(self.schema, struct_name):
             value = getattr(result, field.attribute)
             if field.name in _UNKNOWN_NUMBERS:
                 setattr(result, field.attribute, -1)
             elif field.type is Primitive.RECORDS:
                 setattr(result, field.attribute, b"")
-            elif self._proxied and field.name == _NULL_FIELDS.get(struct) and self.version in field.nullable:
+            elif self._proxied and field.name == _NULL_FIELDS.get(struct_name) and self.version in field.nullable:
                 setattr(result, field.attribute, None)
             elif isinstance(value, Struct) and (child := self.schema.struct_of(field)) is not None:
                 self._mark_unknown_values(value, child.name)
@@ -114,21 +122,21 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
     def _items(self, child: StructSpec, requested: Struct, requested_struct: str) -> list[Struct]:
         """Build the results, skipping a level that only the request has, like AlterReplicaLogDirs's directories."""
         for source in self._sources(child, requested_struct):
-            group = self.request_schema.struct_of(source)
-            if group is not None and self._is_extra_level(group, child):
-                members = getattr(requested, source.attribute) or ()
-                return [item for member in members for item in self._items(child, member, group.name)]
+            level = self.request_schema.struct_of(source)
+            if level is not None and self._is_extra_level(level, child):
+                elements = getattr(requested, source.attribute) or ()
+                return [item for element in elements for item in self._items(child, element, level.name)]
         return super()._items(child, requested, requested_struct)
 
-    def _is_extra_level(self, group: StructSpec, result: StructSpec) -> bool:
-        """Whether the result has no field in common with ``group``, but has one with the items inside it."""
-        result_names = {field.name for field in result.fields}
+    def _is_extra_level(self, level: StructSpec, result_spec: StructSpec) -> bool:
+        """Whether the result shares no field with this level of the request, but shares one with the next level."""
+        result_names = {field.name for field in result_spec.fields}
 
-        def resembles_result(struct: StructSpec | None) -> bool:
-            return struct is not None and any(field.name in result_names for field in struct.fields)
+        def resembles_result(spec: StructSpec | None) -> bool:
+            return spec is not None and any(field.name in result_names for field in spec.fields)
 
-        inner_structs = map(self.request_schema.struct_of, group.fields)
-        return not resembles_result(group) and any(map(resembles_result, inner_structs))
+        inner_specs = map(self.request_schema.struct_of, level.fields)
+        return not resembles_result(level) and any(map(resembles_result, inner_specs))
 
     def _sources(self, child: StructSpec, requested_struct: str) -> list[FieldSpec]:
         if requested_struct not in self.request.body.STRUCTS and requested_struct != self.request.body.NAME:
@@ -138,7 +146,7 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
 
 
 def can_deliver_error(schema_set: SchemaSet, request: Request, code: ErrorCode) -> bool:
-    """Whether a proxied request names anything that can have this error. One for all topics has no such place."""
+    """Whether a proxied request names anything that can have this error. A request for all topics names no topic."""
     builder = InjectedErrorBuilder(schema_set, request, code, "", proxied=True)
     response = builder.build()
     return builder.is_delivered(response, response.NAME)

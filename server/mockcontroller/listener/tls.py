@@ -28,7 +28,11 @@ _HANDSHAKE_LOCK = trio.lowlevel.RunVar[trio.Lock]("TLS handshakes")
 
 
 class HandshakeError(Exception):
-    """The TLS handshake failed. ``by_peer`` is set if the client disconnected without a reason."""
+    """The TLS handshake failed.
+
+    ``by_peer`` is set if the client disconnected before it began the handshake, as a port probe does. That counts as a
+    normal close, whereas every other failure is logged as a warning.
+    """
 
     def __init__(self, reason: str, *, by_peer: bool = False) -> None:
         super().__init__(reason)
@@ -50,6 +54,7 @@ async def with_tls(stream: trio.abc.Stream, context: ssl.SSLContext) -> trio.SSL
         cause = error.__cause__
         if not isinstance(cause, ssl.SSLError) or isinstance(cause, ssl.SSLEOFError):
             # Some clients reject a certificate silently. Others only probe the port.
+            # Shared ciphers are known only once a ClientHello has arrived.
             has_begun = recorder.ssl_object is not None and bool(recorder.ssl_object.shared_ciphers())
             reason = "it disconnected during the TLS handshake; it may not trust this listener's certificate"
             raise HandshakeError(reason, by_peer=not has_begun) from None

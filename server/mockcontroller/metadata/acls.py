@@ -130,7 +130,7 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
 
     @property
     def ranges(self) -> frozenset[str]:
-        """The host ranges that ACLs name. The same object is returned until they change."""
+        """The host ranges that ACLs name. The set is cached until an ACL with a range is added or removed."""
         if self._cached_ranges is None:
             self._cached_ranges = frozenset(self._range_counts)
         return self._cached_ranges

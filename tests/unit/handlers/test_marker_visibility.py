@@ -30,6 +30,7 @@ async def test_d13_no_response_reveals_the_marker(encoding):
     ]
     async with running_controller(release="4.2", encoding=encoding, register=[STALE_4_0]) as peer:
         assert await peer.unregister_controller(STALE_ID) == ErrorCode.NONE
+        assert DECOMMISSION_MARKER in peer.feature_names(STALE_ID)
 
         for request, versions in requests:
             for version in versions:
