@@ -15,7 +15,6 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.register_controller_record import ControllerFeature
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from kafkaproto.records.entries import metadata_batch
 from kafkaproto.records.log import LogWriter, read_log
 from mockcontroller import running
@@ -33,6 +32,7 @@ from tests.unit.storage.samples import (
 MOCK_ID = 3000
 """The node id of a mock in a new directory."""
 STALE_ID = 9990
+DECOMMISSION_MARKER = "__decommissioned_controller"
 RECORD_VERSION = 0
 
 

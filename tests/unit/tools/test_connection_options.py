@@ -11,7 +11,6 @@ import shutil
 
 import pytest
 
-from kafkaproto.tools.arguments import FAILURE, USAGE
 from mockcontroller import running
 from tests.unit.tools.command_lines import run_line
 
@@ -20,6 +19,8 @@ pytestmark = pytest.mark.usefixtures("short_guard_waits")
 STALE_ID = 9
 DEFAULT_NODE_ID = 3000
 METADATA_LEVEL_OF_4_4 = 33
+TOOL_FAILURE_EXIT_CODE = 1
+NO_REPORT_EXIT_CODE = 2
 
 
 @pytest.fixture
@@ -163,7 +164,7 @@ def test_commands_for_a_copy_use_the_address_in_the_static_voters(explain_copy):
 
 def test_copy_with_an_unexpected_cluster_id_is_rejected(explain_copy):
     mismatch = run_line(f"{explain_copy} --expect-cluster-id another")
-    assert mismatch.code == USAGE
+    assert mismatch.code == NO_REPORT_EXIT_CODE
     assert mismatch.out == ""
 
 
@@ -180,5 +181,5 @@ def test_copy_with_an_unexpected_cluster_id_is_rejected(explain_copy):
 )
 def test_invalid_option_is_named(options, reason):
     code, _, err = run_line(f"kafka-features --bootstrap-controller 127.0.0.1:1 {options} describe")
-    assert code == FAILURE
+    assert code == TOOL_FAILURE_EXIT_CODE
     assert reason in err

@@ -8,8 +8,6 @@ from http import HTTPStatus
 import pytest
 
 from mockcontroller.node.plan import Plan
-from mockcontroller.options.configs import TOTAL_PARTITIONS_MAX
-from mockcontroller.options.node import NODES_MAX
 from tests.unit.control.harness import control_port
 from tests.unit.user_files.samples import ANY_PORT, save
 
@@ -22,6 +20,8 @@ from mockcontroller.command.main import main
 sys.exit(main())
 """
 DEEP_ARRAY = "[" * 50_000 + "]" * 50_000
+NODES_MAX = 100
+TOTAL_PARTITIONS_MAX = 500_000
 PARTITIONS_PER_TOPIC = 10_000
 TOPICS_MAX = TOTAL_PARTITIONS_MAX // PARTITIONS_PER_TOPIC
 TOPICS = [f"t{number}:{PARTITIONS_PER_TOPIC}" for number in range(5_000)]

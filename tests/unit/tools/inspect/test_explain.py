@@ -16,11 +16,14 @@ import kafkaproto
 from kafkaproto.messages import MetadataResponse, SaslAuthenticateResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.tools.arguments import FAILURE, USAGE
 from tests.golden.captures import load_capture
 from tests.unit.captures.dump_samples import DUMPS, REQUEST, RESPONSE
 from tests.unit.tools.inspect.command_runs import Capture, run_failing
 from tests.unit.tools.inspect.explain_runs import run
+
+# The exit codes of the command.
+FAILURE = 1
+USAGE_ERROR = 2
 
 CAPTURED_REQUEST_COUNT = 1458
 """The number of requests in programs.pcap."""
@@ -135,7 +138,7 @@ def test_command_suggested_for_a_captured_response_works(capsys: Capture, tmp_pa
         (FAILURE, ["00000005 00000001 ff"], "9 bytes that are neither a request nor a response"),
         (FAILURE, [""], "there are no bytes"),
         (FAILURE, ["no dump!"], "DATA: "),
-        (USAGE, [REQUEST.hex(), "--open", "2"], "--open 2: the requests are numbered from 1 to 1"),
+        (USAGE_ERROR, [REQUEST.hex(), "--open", "2"], "--open 2: the requests are numbered from 1 to 1"),
     ],
 )
 def test_unrecognized_input_is_a_one_line_error(capsys: Capture, code: int, arguments: list[str], text: str) -> None:

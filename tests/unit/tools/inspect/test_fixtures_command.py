@@ -17,10 +17,13 @@ from kafkaproto.fixtures.files import JSON_SCHEMA, KEY_94
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.schema.directories import data_directory
 from kafkaproto.schema.model import MessageKind
-from kafkaproto.tools.arguments import FAILURE, USAGE
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.golden.fixture_files import list_vectors, read_documents
 from tests.unit.tools.in_process import run
+
+# The exit codes of the command.
+FAILURE = 1
+USAGE_ERROR = 2
 
 BUNDLED = SchemaSet.bundled()
 MAX_SAFE_INTEGER = 2**53 - 1
@@ -221,7 +224,7 @@ def test_version_that_cannot_be_encoded_is_reported(tmp_path):
 )
 def test_api_without_fixtures_is_rejected_before_anything_is_written(tmp_path, arguments, error):
     code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "Heartbeat", *arguments)
-    assert code == USAGE
+    assert code == USAGE_ERROR
     assert error in stderr
     assert not (tmp_path / "out").exists()
 
@@ -256,7 +259,7 @@ def test_dangling_link_is_not_followed(tmp_path):
 @pytest.mark.parametrize("directory", ["", "~no-such-user/out"])
 def test_unusable_directory_name_is_a_usage_error(directory):
     code, _, stderr = run(main, "fixtures", "--out", directory, "Heartbeat")
-    assert code == USAGE
+    assert code == USAGE_ERROR
     assert stderr.startswith("kafkaproto: --out:")
 
 

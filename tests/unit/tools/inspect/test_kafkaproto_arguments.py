@@ -11,9 +11,12 @@ from unittest.mock import Mock
 
 import pytest
 
-from kafkaproto.tools.arguments import FAILURE, USAGE
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.tools.inspect.command_runs import NAME, Capture, run_failing
+
+# The exit codes of the command.
+FAILURE = 1
+USAGE_ERROR = 2
 
 BODY = "0000270600"
 """Version 0 of the request: the controller id 9990, and no tagged fields."""
@@ -77,14 +80,14 @@ def test_invalid_input_prints_one_line_and_exits_with_1(capsys: Capture, argumen
     ],
 )
 def test_usage_error_prints_one_line_and_exits_with_2(capsys: Capture, arguments: list[str], text: str) -> None:
-    assert text in run_failing(capsys, USAGE, *arguments)
+    assert text in run_failing(capsys, USAGE_ERROR, *arguments)
 
 
 def test_missing_data_on_a_terminal_is_a_usage_error(capsys: Capture, monkeypatch: pytest.MonkeyPatch) -> None:
     terminal = Stdin(b"")
     monkeypatch.setattr(terminal, "isatty", lambda: True, raising=False)
     monkeypatch.setattr(sys, "stdin", terminal)
-    assert "no DATA is given" in run_failing(capsys, USAGE, "decode", NAME, "0")
+    assert "no DATA is given" in run_failing(capsys, USAGE_ERROR, "decode", NAME, "0")
 
 
 def test_error_escapes_control_characters_of_the_input(capsys: Capture) -> None:

@@ -19,9 +19,11 @@ import kafkaproto
 from kafkaproto.messages import UnregisterControllerRequest, UnregisterControllerResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.tools.arguments import FAILURE
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.tools.inspect.command_runs import FRAME, NAME, Capture
+
+# The exit code of a failed command.
+FAILURE = 1
 
 BODY = "0000270600"
 """Version 0 of the request: the controller id 9990, and no tagged fields."""

@@ -15,10 +15,13 @@ import pytest
 
 import kafkaproto
 from kafkaproto.schema.directories import bundled_directory
-from kafkaproto.tools.arguments import FAILURE, USAGE
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.codec.samples import build_definition, build_field, dump_definition
 from tests.unit.tools.inspect.command_runs import FRAME, NAME, Capture, run_failing
+
+# The exit codes of the command.
+FAILURE = 1
+USAGE_ERROR = 2
 
 DEFINITION_COUNT = 286
 """The number of bundled definitions, which are those of Kafka 4.4.0."""
@@ -164,11 +167,11 @@ def test_json_diff_reports_removed_messages_and_added_fields(capsys: Capture, re
 
 def test_diff_of_a_missing_path_is_a_usage_error(capsys: Capture, tmp_path: Path) -> None:
     missing_path = str(tmp_path / "none")
-    assert 'a path, or "bundled"' in run_failing(capsys, USAGE, "schemas", "diff", "bundled", missing_path)
+    assert 'a path, or "bundled"' in run_failing(capsys, USAGE_ERROR, "schemas", "diff", "bundled", missing_path)
 
 
 def test_diff_of_an_unknown_overlay_is_a_usage_error(capsys: Capture) -> None:
-    assert "no overlay 'none'" in run_failing(capsys, USAGE, "schemas", "diff", "bundled", "bundled+none")
+    assert "no overlay 'none'" in run_failing(capsys, USAGE_ERROR, "schemas", "diff", "bundled", "bundled+none")
 
 
 @pytest.mark.parametrize(

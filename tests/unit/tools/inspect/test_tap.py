@@ -21,12 +21,15 @@ from kafkaproto.messages import HeartbeatRequest, HeartbeatResponse, MetadataReq
 from kafkaproto.messages.metadata_response import MetadataResponseBroker
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.tools.arguments import FAILURE, USAGE
 from kafkaproto.tools.inspect.proxy import Tap
 from tests.unit.captures.builders import PROXY_HEADERS
 from tests.unit.captures.conversations import encode_request, list_frame_pairs
 from tests.unit.captures.skipped_packets import PROBE
 from tests.unit.tools.inspect.command_runs import Capture, run_failing
+
+# The exit codes of the command.
+FAILURE = 1
+USAGE_ERROR = 2
 
 BUNDLED = SchemaSet.bundled()
 HOST = "127.0.0.1"
@@ -213,8 +216,8 @@ async def test_unreachable_node_is_reported(nursery: trio.Nursery) -> None:
 @pytest.mark.parametrize(
     ("code", "arguments", "text"),
     [
-        (USAGE, ["--listen", "x", "--to", "127.0.0.1:1"], "--listen: 'x' has no port"),
-        (USAGE, ["--listen", ":0", "--to", ":1"], "--to: ':1': an address to connect to needs a host"),
+        (USAGE_ERROR, ["--listen", "x", "--to", "127.0.0.1:1"], "--listen: 'x' has no port"),
+        (USAGE_ERROR, ["--listen", ":0", "--to", ":1"], "--to: ':1': an address to connect to needs a host"),
         (FAILURE, ["--listen", "192.0.2.1:0", "--to", "127.0.0.1:1"], "--listen 192.0.2.1:0: "),
         (FAILURE, ["--listen", ":0", "--to", "127.0.0.1:1", "--save", "/nowhere/x"], "/nowhere/x: No such file"),
     ],

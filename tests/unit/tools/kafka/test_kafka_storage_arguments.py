@@ -77,9 +77,27 @@ def test_ambiguous_abbreviation_is_rejected() -> None:
 
 def test_format_accepts_short_options(node: Node) -> None:
     credential = "SCRAM-SHA-256=[name=a,password=b]"
-    assert run_storage_tool("format", "-c", node.file, "-t", CLUSTER_ID, "-s", "-g", "-S", credential).code == 0
+    code, out, _ = run_storage_tool("format", "-c", node.file, "-t", CLUSTER_ID, "-s", "-S", credential)
+    assert code == 0
+    assert "storedKey=[hidden]" in out
+    assert "Formatting dynamic metadata voter directory" in out
 
 
-@pytest.mark.parametrize("command", ["version-mapping -r 4.0", "feature-dependencies -f group.version=1"])
-def test_level_commands_accept_short_options(command: str) -> None:
-    assert run_storage_tool(*command.split()).code == 0
+def test_short_form_of_ignore_formatted_accepts_formatted_directories(node: Node) -> None:
+    assert run_storage_tool(*node.format_arguments("--standalone")).code == 0
+    before = node.hash_files()
+    assert run_storage_tool(*node.format_arguments("--standalone", "-g")).code == 0
+    assert node.hash_files() == before
+
+
+@pytest.mark.parametrize(
+    ("command", "short_option", "long_option", "value"),
+    [
+        ("version-mapping", "-r", "--release-version", "4.0"),
+        ("feature-dependencies", "-f", "--feature", "group.version=1"),
+    ],
+)
+def test_short_option_of_a_level_command_equals_the_long_one(command, short_option, long_option, value):
+    result = run_storage_tool(command, short_option, value)
+    assert result.code == 0
+    assert result == run_storage_tool(command, long_option, value)
