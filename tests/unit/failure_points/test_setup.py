@@ -7,7 +7,6 @@ A topic is given as ``NAME:PARTITIONS:REPLICAS``, and both counts default to 1.
 import pytest
 
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.tools.arguments import USAGE
 from mockcontroller import every_fault
 from mockcontroller.failure_points.runner import BaselineFailedError
 from tests.unit.broker_role.requests import send
@@ -47,7 +46,7 @@ def test_a_setup_command_changes_what_the_command_finds():
     result = run_every_fault(
         "--register", "9990=4.0", "--setup", " ".join(UNREGISTER_COMMAND), "--", *UNREGISTER_COMMAND
     )
-    assert result.returncode == USAGE
+    assert result.returncode == 2, "a usage error"
     assert "without any fault it exits with 1" in result.stderr
 
 

@@ -8,7 +8,6 @@ import pytest
 import trio
 
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.tools.arguments import USAGE
 from mockcontroller.options.faults import PARAMETERS
 from tests.unit.command.process import MockProcess, run_mock_controller
 from tests.unit.faults.unregistration import STALE, unregister
@@ -55,7 +54,7 @@ def test_untriggered_fault_is_only_a_warning(unregistration) -> None:
 )
 def test_invalid_fault_is_reported_in_one_line(parameter: str, reason: str) -> None:
     result = run_mock_controller("--fault", f"UnregisterController {parameter}")
-    assert result.returncode == USAGE
+    assert result.returncode == 2, "a usage error"
     assert result.stdout == ""
     assert result.stderr.count("\n") == 1
     assert reason in result.stderr
