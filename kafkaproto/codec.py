@@ -6,6 +6,9 @@ There are three implementations, each built from the layout of the version:
 * Compiled Python. It takes several times as long, and also accepts some unusual values.
 * The reference codec, which is slow, but locates and describes errors.
 
+A value is *unusual* if an implementation has no fast path for it, as compiled Python has none for unknown tags.
+Such a value may still be valid.
+
 A value that one implementation rejects is passed to the next. Invalid bytes raise ``DecodeError`` at once, and the
 reference codec finds the reason on demand. Each implementation is imported and built at its first use.
 """
@@ -41,7 +44,10 @@ API_KEY_AND_VERSION = slice(4, 8)
 
 
 class Codec:
-    """Decodes and encodes one version of one message."""
+    """Decodes and encodes one version of one message.
+
+    ``layout`` describes the wire format of that version, and ``message`` is the class of the decoded messages.
+    """
 
     def __init__(self, layout: Layout, message: type[Message]) -> None:
         self.layout = layout
@@ -63,14 +69,17 @@ class Codec:
 
     @cached_property
     def compiled_read(self) -> Read:
-        """The reader in compiled Python."""
+        """The reader in compiled Python, or the reference reader if the layout can't be compiled."""
         from kafkaproto.compiler.functions import reader
 
         return reader(self.layout, self.classes) or self.reference.decode
 
     @cached_property
     def compiled_write(self) -> Write:
-        """The writer in compiled Python. It may raise any error for unknown tags, and for unexpected types."""
+        """The writer in compiled Python, or the reference writer if the layout can't be compiled.
+
+        It may raise any error for unknown tags, and for unexpected types.
+        """
         from kafkaproto.compiler.functions import writer
 
         return writer(self.layout, self.classes) or self.reference.encode
@@ -134,6 +143,7 @@ class Codec:
 
     def encode_unusual(self, message: Message) -> bytes:
         """Encode a message that ``write`` rejected, or raise a descriptive error."""
+        # Without the C codec, ``write`` is the compiled writer, which has already failed.
         if self.native:
             try:
                 return self.compiled_write(message)
@@ -145,7 +155,7 @@ class Codec:
 def frame_reader(header: Codec, body: Codec, holder: type[H]) -> Callable[[bytes], H]:
     """Return a function that reads a frame with this header and body into an instance of ``holder``.
 
-    The function may raise one of ``REFUSALS``.
+    The function may raise one of ``REFUSALS``, and always does so if the layouts can't be compiled.
     """
     classes = (header.classes, body.classes)
     if backend == "native":
@@ -171,6 +181,7 @@ def any_request_reader(
         return _native.Requests(readers, otherwise).decode
 
     def decode(frame: bytes) -> H:
+        # The fast readers accept only ``bytes``.
         if type(frame) is bytes:
             try:
                 return readers[frame[API_KEY_AND_VERSION]](frame)
@@ -184,8 +195,8 @@ def any_request_reader(
 def frame_writer(header: Codec, body: Codec, values: Mapping[str, str]) -> Callable[..., bytes]:
     """Return a function that writes a whole frame. The function may raise any error if it can't write the frame.
 
-    ``values`` has an expression for each attribute of the header. An expression that is a name becomes another
-    argument of the function, after the message.
+    ``values`` maps each header attribute, in wire order, to a number or a name. A number such as ``"18"`` is written
+    as a constant. A name such as ``"correlation_id"`` becomes another argument of the function, after the message.
     """
     root = header.layout.root
     has_expected_fields = [field.attribute for field in root.fields] == list(values)
@@ -205,4 +216,5 @@ def frame_writer(header: Codec, body: Codec, values: Mapping[str, str]) -> Calla
 
 
 def _reject(*_: object) -> NoReturn:
+    """Stand in for a frame reader or writer that can't be built, so that its caller takes the slower path."""
     raise Refused

@@ -46,6 +46,9 @@ MAX_CONNECTIONS = 20_000
 _OVERHEAD_BYTES = 700
 """The approximate memory of the objects around one packet or frame."""
 
+_EXCHANGE_OVERHEAD_BYTES = 2 * _OVERHEAD_BYTES
+"""The approximate memory of a waiting exchange, apart from the bytes of its request."""
+
 
 @dataclass(frozen=True, slots=True)
 class CapturedConnection:
@@ -224,6 +227,7 @@ def stream_capture(schemas: SchemaSet, packets: Iterable[Packet], *, is_whole: b
 
             window_bytes += len(segment.data) + _OVERHEAD_BYTES
             if window_bytes >= WINDOW_BYTES:
+                # Responses are parsed two windows late, so there is no horizon for them in the first two windows.
                 if response_horizon:
                     yield timeline.advance(request_horizon, response_horizon)
                 window_bytes = 0
@@ -240,6 +244,7 @@ def stream_capture(schemas: SchemaSet, packets: Iterable[Packet], *, is_whole: b
 
 
 _UNNUMBERED = CapturedConnection(number=0)
+"""The label of a flow that has had no exchange. Real connections are numbered from 1."""
 
 
 class _NumberedFlow(Flow):
@@ -259,6 +264,13 @@ _Entry = tuple[_NumberedFlow, Exchange]
 def _get_exchange_begin(entry: _Entry) -> tuple[float, int]:
     _, exchange = entry
     return exchange.begin
+
+
+def _find_idle_horizon(flows: Iterable[Flow]) -> int:
+    """Return the packet number after which only `MAX_CONNECTIONS` flows were active, or 0 if all flows fit."""
+    last_packets = sorted(flow.connection.last_packet for flow in flows)
+    last_packets_of_excess_flows = last_packets[:-MAX_CONNECTIONS]
+    return max(last_packets_of_excess_flows, default=0)
 
 
 class _Timeline:
@@ -294,8 +306,7 @@ class _Timeline:
         """Collect the new exchanges of all flows, and close the flows that have ended."""
         flows = list(self._separate_flows())
         self.flows = []
-        last_packets = sorted(flow.connection.last_packet for flow in flows)
-        idle_horizon = max(last_packets[:-MAX_CONNECTIONS], default=0)
+        idle_horizon = _find_idle_horizon(flows)
         is_end_of_capture = response_horizon == math.inf
 
         for flow in flows:
@@ -304,8 +315,9 @@ class _Timeline:
             if any(stream.parts for stream in connection.streams.values()):
                 exchanges = flow.read(request_horizon, response_horizon)
 
-            is_over = connection.is_closed or connection.last_packet <= idle_horizon or is_end_of_capture
-            has_ended = is_over and connection.last_packet <= response_horizon
+            should_close = connection.is_closed or connection.last_packet <= idle_horizon or is_end_of_capture
+            # A flow stays open until all of its packets have been read.
+            has_ended = should_close and connection.last_packet <= response_horizon
             if has_ended:
                 exchanges += flow.end()
 
@@ -402,7 +414,7 @@ class _Timeline:
             if waiting_bytes < BACKLOG_BYTES and flow.awaits_response(exchange):
                 waiting.append((flow, exchange))
                 if exchange.request is not None:
-                    waiting_bytes += len(exchange.request.data) + 2 * _OVERHEAD_BYTES
+                    waiting_bytes += len(exchange.request.data) + _EXCHANGE_OVERHEAD_BYTES
             else:
                 finished.append((flow, exchange))
         self._overdue = waiting[::-1]

@@ -59,6 +59,7 @@ def read_dump(text: str) -> list[bytes]:
         return _read_rows(rows)
 
     text = text.strip()
+    # The content of a string is data, even if it looks like a printed buffer.
     if not _ESCAPED_STRING_START.match(text):
         buffers = _BUFFER.findall(text)
         if buffers:
@@ -108,8 +109,10 @@ _BINARY_GROUPS = re.compile(r"(?:[01]{8} ){5,}")
 _OD_OFFSET_DIGITS = 7
 """The number of digits in the offsets of ``od`` and ``hexdump``."""
 _HALF_ROW_BYTES = 8
+"""The number of bytes after which ``hexdump -C`` and Wireshark print an extra space."""
 _OFFSET_BASES = (16, 8, 10)
 _INVALID_OFFSET = -1
+"""The value of an offset whose digits are invalid in the given base. It equals no row size or position."""
 
 
 def _parse_row(line: str) -> _Row | None:
@@ -223,7 +226,9 @@ class _Block:
     """Whether the rows show little-endian 16-bit words."""
     data: bytearray = field(default_factory=bytearray)
     last_row: bytes = b""
+    """The bytes of the latest row, which a ``*`` repeats."""
     folded_bytes: int = 0
+    """The number of bytes that were added for ``*`` rows so far."""
 
     def add(self, row: _Row, offset: int, *, follows_fold: bool) -> None:
         """Add a row. If it follows a ``*``, the previous row is first repeated up to ``offset``."""
@@ -285,6 +290,7 @@ def _parse_number_list(text: str) -> bytes | None:
 
     hex_bytes = _C_HEX_BYTE.findall(text)
     if len(hex_bytes) <= 1:
+        # A single number is not a list, so it is left to the other formats.
         return None
     return bytes(int(digits, 16) for digits in hex_bytes)
 

@@ -36,7 +36,9 @@ _MAX_ELEMENTS = 3
 _MAX_CHARACTERS = 64
 """The number of characters of a string that are shown."""
 _MAX_TOPICS = 200_000
-"""The number of topic names that are remembered."""
+"""The number of topic names that are remembered. At this limit they are all forgotten, which bounds the memory."""
+_EMPTY_TEXT = "none"
+"""The text of an array or records field with nothing to show. A nested struct omits such a field."""
 
 _NAMING_FIELD = re.compile(r"(^|_)(name|id|index|key|topic|partition)$")
 """An attribute that identifies its struct, such as ``name`` or ``partition_index``."""
@@ -135,6 +137,7 @@ class Summarizer:
                 if has_only_error_code and not element.error_code:
                     continue
                 element_errors = self._find_errors_and_learn_topics(child_search, element)
+                # One error more than is shown is enough for `outcome` to add an ellipsis.
                 if element_errors and len(errors) <= _MAX_ELEMENTS:
                     name = child_search.format_name(element)
                     errors += [f"{name} {error}" for error in element_errors]
@@ -236,8 +239,8 @@ class Summarizer:
 
             for attribute, _, format_container in container_plans:
                 container = getattr(struct, attribute)
-                text = format_container(container) if container else "none"
-                if text != "none":
+                text = format_container(container) if container else _EMPTY_TEXT
+                if text != _EMPTY_TEXT:
                     details = f"{details}, {text}" if details else text
 
             if details:
@@ -282,14 +285,17 @@ class Summarizer:
 
         text = "1 record" if record_count == 1 else f"{record_count} records"
         if not names:
-            return text if record_count else "none"
+            return text if record_count else _EMPTY_TEXT
         texts = [f"{count} {name}" for name, count in Counter(names).items()]
         if record_count:
             texts.insert(0, text)
         return ", ".join(texts)
 
     def _read_batches(self, data: bytes, position: int, *, may_be_metadata: bool) -> tuple[int, list[str]]:
-        """Return the number of ordinary records from ``position`` on, and a name for each other record or bad batch."""
+        """Return the number of ordinary records from ``position`` on, and a name for each other record or bad batch.
+
+        Batches are decoded while they ``may_be_metadata``. Otherwise they are counted by their headers where possible.
+        """
         record_count = 0
         names: list[str] = []
         try:
@@ -303,12 +309,14 @@ class Summarizer:
                 batch = decode_batch(data, position, verify=False, legacy=True)
                 position += batch.size
                 if batch.magic != MAGIC:
+                    # The legacy message formats have no record count in their headers.
                     record_count += sum(1 for _ in batch)
                     continue
 
                 batch_names = self._name_metadata_records(batch)
                 names += batch_names
                 record_count += batch.count - len(batch_names)
+                # A transaction marker has a name too, but belongs to an ordinary topic.
                 may_be_metadata = bool(batch_names) and not batch.is_transactional
         except BatchCutShortError:
             # A broker ends a Fetch response at its size limit, even within a batch.
@@ -341,7 +349,7 @@ class Summarizer:
 def _plan_array(format_element: _Formatter) -> _Formatter:
     def format_array(elements: list[object]) -> str:
         if len(elements) == 1:
-            return format_element(elements[0]) or "none"
+            return format_element(elements[0]) or _EMPTY_TEXT
         text = ", ".join(map(format_element, elements[:_MAX_ELEMENTS]))
         if len(elements) > _MAX_ELEMENTS:
             text += f" and {len(elements) - _MAX_ELEMENTS} more"

@@ -3,6 +3,9 @@
 A capture may show one connection on several routes: before and after NAT, inside and outside a tunnel, or with another
 tunnel per direction. Routes are separate connections unless their sequence numbers show otherwise, and are separated
 again when their bytes differ. In doubt they stay apart, because listing a request twice is safer than omitting it.
+
+A stream buffers its segments until the caller *takes* their bytes with `Stream.take`. A route's bytes are *late* if
+their positions were already taken from another route, so that they can no longer be compared.
 """
 
 from __future__ import annotations
@@ -36,12 +39,17 @@ class Connection:
     streams: dict[Address, Stream]
     client: Address | None = None
     first_packet: int = 0
+    """The number of the connection's first packet in the capture."""
     time: float = 0.0
+    """The time of the first packet, in seconds."""
     last_packet: int = 0
+    """The number of the latest packet."""
     is_closed: bool = False
+    """Whether the connection has ended, or has lost its routes to other connections."""
     routes: dict[Route, Address] = field(default_factory=dict)
     """The routes it was captured on, each with the key of its stream. The first has the addresses of the streams."""
     payload_packets: int = 0
+    """The number of packets with payload, on all routes."""
     handshakes: dict[Route, Segment] = field(default_factory=dict)
     """The SYN of each route, without its data."""
     endings: dict[Route, int] = field(default_factory=dict)
@@ -154,7 +162,8 @@ def _starts_new_connection(earlier: _Direction, syn: Segment) -> bool:
         # The server's first SYN may follow data, with TCP Fast Open.
         return begin is not None and has_other_number
 
-    # Earlier releases of tap started every connection at 0, and could save its end after the next one's start.
+    # Earlier releases of the recording proxy, ``kafkaproto tap``, started every connection at sequence number 0. They
+    # could write the end of a connection after the start of the next.
     is_from_earlier_tap = syn.sequence == 0 and not syn.size
     return has_other_number or is_from_earlier_tap
 
@@ -172,6 +181,7 @@ class ConnectionTable:
         flags = segment.flags
         direction = self._by_route.get(route)
         if flags & SYN and direction is not None and _starts_new_connection(direction, segment):
+            # The addresses are reused, so the earlier connection is closed as if it had been reset.
             direction.connection.add_ending(route, RST)
             direction = None
 
@@ -311,6 +321,7 @@ class ConnectionTable:
         current.connection.is_closed = True
         self._assign_route(route, original)
         original.connection.handshakes |= current.connection.handshakes
+        # No bytes of the added routes have been compared yet.
         original.connection.compared_up_to |= dict.fromkeys(current.connection.routes, -math.inf)
         return original
 

@@ -21,11 +21,14 @@ CONTROLLER = "controller"
 
 
 class AddressBook:
-    """Tracks the addresses of the nodes with one ``role``, ``BROKER`` or ``CONTROLLER``. It does no I/O."""
+    """Tracks the addresses of the nodes with one ``role``, ``BROKER`` or ``CONTROLLER``. It does no I/O.
+
+    ``address_map`` maps advertised addresses to the local addresses that are dialled instead, such as port-forwards.
+    """
 
     def __init__(self, bootstrap: Iterable[Address], role: str, address_map: AddressMap) -> None:
         self.role = role
-        # The local end of a mapping is still dialled as given, but TLS must verify the advertised name.
+        # A local address is stored as its advertised address, because TLS must verify the advertised name.
         self.bootstrap = list(dict.fromkeys(map(address_map.to_advertised, bootstrap)))
         self.seeds = list(self.bootstrap)
         """The addresses to ask about the cluster, in order: the bootstrap nodes, and the known brokers or voters."""
@@ -140,9 +143,12 @@ class AddressBook:
     def explain(self, error: ClientError) -> None:
         """Set the error's ``note`` to say which node the failed address belongs to, and how to reach that node."""
         if isinstance(error, AdminError) and error.retriable and error.address in self._address_map:
-            # With two forwards swapped, a follower responds under the leader's name.
+            # If two port-forwards are swapped, a follower responds at the leader's address.
             error.note = f"{error.address} is dialled at {self._address_map.to_local(error.address)}"
-        if not isinstance(error, NodeUnreachableError | AuthenticationError | ClusterIdError) or error.note:
+        if not isinstance(error, NodeUnreachableError | AuthenticationError | ClusterIdError):
+            return
+        if error.note:
+            # An error may be explained more than once, and keeps its first note.
             return
 
         address = error.address

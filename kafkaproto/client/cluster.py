@@ -1,4 +1,8 @@
-"""Calls about a cluster's nodes, and the verification of changes that are not idempotent."""
+"""Calls about a cluster's nodes, and the verification of changes that are not idempotent.
+
+API key 94, UnregisterController, has two implementations. Stock Kafka 4.4 deletes the controller's registration. *The
+fork*, a Kafka build with the patch for KAFKA-20295, keeps the registration and marks it as decommissioned.
+"""
 
 from __future__ import annotations
 
@@ -65,7 +69,7 @@ class ClusterAdmin(RequestRouter):
         ``node`` is a ``Node`` or a node id. The call is not retried.
         """
         deadline = self._compute_deadline()
-        # An int subclass that has an address is treated as a node, not as an id.
+        # A caller's own node type may extend int. Only its address distinguishes it from an id.
         if isinstance(node, int) and not hasattr(node, "address"):
             connection = await self._connect_to_listed(node, deadline)
             return connection.versions
@@ -124,6 +128,8 @@ class ClusterAdmin(RequestRouter):
         await self._unregister_controller(controller_id, on_warning=None)
 
     async def _unregister_controller(self, controller_id: int, on_warning: Callable[[str], object] | None) -> None:
+        """Send UnregisterController. With ``on_warning``, first check whether the controller is in use."""
+
         async def observe(deadline: float) -> Verifier | None:
             if on_warning is not None:
                 await self._warn_if_in_use(controller_id, on_warning, deadline)
@@ -243,7 +249,7 @@ class ClusterAdmin(RequestRouter):
         inconclusive.
 
         Error codes in ``final`` are not retried. Codes in ``retried_once`` get one retry if there is a verifier.
-        ``results_field`` is passed to `_send`.
+        ``results_field`` may name a list in the response, whose entries are checked for errors too.
         """
         observation = Observation(observe, self._config)
         final_codes = {*final, *retried_once}
@@ -253,10 +259,12 @@ class ClusterAdmin(RequestRouter):
             # This raises if the server lacks the API, in which case there is no need to read the state.
             connection.version_of(type(message))
 
-            # The retry loop reads ``final_codes`` after a failure, so each attempt decides whether it is retried.
+            # The retry loop reads ``final_codes`` after each failure. The codes in ``retried_once`` are final, except
+            # for the first send of a change whose outcome can be verified.
             final_codes.update(retried_once)
+            # ``read`` returns true only once, when it finishes reading the state.
             is_first_send = await observation.read(deadline)
-            has_verifier = callable(observation.state)
+            has_verifier = observation.state is not None and not isinstance(observation.state, ClientError)
             if is_first_send and has_verifier:
                 final_codes.difference_update(retried_once)
 
@@ -265,8 +273,10 @@ class ClusterAdmin(RequestRouter):
         try:
             await self._call_with_retries(attempt, final=final_codes, writes=find_written_api(message))
         except AdminError as error:
-            if error.code != rejection or not error.outcome_unknown:
+            may_be_rejected_repeat = error.code == rejection and error.outcome_unknown
+            if not may_be_rejected_repeat:
                 raise
+            # The verification settles the outcome, or raises an error of its own.
             error.outcome_unknown = False
             if not await _verify_earlier_attempt(observation.state, error):
                 raise
@@ -310,7 +320,8 @@ class ClusterAdmin(RequestRouter):
             state = Registrations(end_offset=quorum.high_watermark, epoch=quorum.leader_epoch)
             async with RegistrationReader(**self._build_client_arguments()) as reader:
                 new_state = await reader.catch_up(state)
-                if new_state is not state:
+                has_loaded_snapshot = new_state is not state
+                if has_loaded_snapshot:
                     raise ClientError("a snapshot has replaced that part of the log")
             return broker_id in state.unregistered_brokers
 

@@ -61,7 +61,7 @@ class Resource:
 
 
 class _RedactedRepr:
-    """A mixin for the config dataclasses, whose repr hides a value that may be secret."""
+    """A mixin for the config dataclasses, whose repr hides the value of a sensitive or unknown config."""
 
     __slots__ = ()
 
@@ -122,14 +122,14 @@ def list_changes(values: Mapping[str, str | int | float | bool | None]) -> list[
 
 def _to_resource(resource: Resource | str) -> Resource:
     """Convert a topic name to a resource, and return any other value unchanged."""
-    # A member of a string enum may have the attributes of a resource.
+    # A caller's own resource type may extend str, as a string enum does. Unlike a name, it has a ``type``.
     if isinstance(resource, str) and not hasattr(resource, "type"):
         return Resource(ConfigResourceType.TOPIC, resource)
     return cast("Resource", resource)
 
 
 def redact_values(text: str, resource: Resource, changes: Sequence[ConfigChange]) -> str:
-    """Redact the secret values that a server's error message repeats."""
+    """Redact the values of sensitive and unknown configs that a server's error message repeats."""
     from kafkaproto.secrets import HIDDEN, is_open
 
     secrets = set()
@@ -214,6 +214,7 @@ class ConfigsAdmin(ClusterAdmin):
         changes = list(cast("Sequence[ConfigChange]", changes))
 
         async def attempt(deadline: float) -> None:
+            # The active controller can change any broker's configs, but only a node itself can change its loggers.
             at_own_node = self._endpoint_type == BROKERS or resource.type is ConfigResourceType.BROKER_LOGGER
             connection = await self._connect_for_configs(resource, deadline, at_own_node=at_own_node)
 
@@ -311,7 +312,9 @@ class ConfigsAdmin(ClusterAdmin):
         by the node that accepts changes.
         """
         is_node_resource = resource.type in (ConfigResourceType.BROKER, ConfigResourceType.BROKER_LOGGER)
-        if not (at_own_node and is_node_resource and resource.name):
+        # An empty name stands for the defaults of all brokers.
+        belongs_to_one_node = is_node_resource and bool(resource.name)
+        if not (at_own_node and belongs_to_one_node):
             return await self._connect_for_writing(deadline)
         try:
             node_id = int(resource.name)

@@ -1,8 +1,10 @@
 """Decommissions a controller on any Kafka from 3.7 on, with the guards enforced by the client.
 
-The active controller stores whatever a ControllerRegistration request contains. So where API key 94 is unavailable, a
-stale registration can be replaced by one that supports every feature level. It gets a new incarnation id, which makes a
-controller that is still running register again with its real ranges.
+The active controller stores whatever a ControllerRegistration request contains. So where UnregisterController is
+unavailable, a stale registration can be replaced by one that supports every feature level. The replacement has a new
+incarnation id, which makes a controller that is still running register again with its real ranges.
+
+The *marker* is an entry among a registration's features that identifies a decommissioned controller.
 """
 
 from __future__ import annotations
@@ -48,6 +50,7 @@ _MAX_LEVEL = 2**15 - 1
 """The highest feature level that the int16 field of a registration can hold."""
 _MARKER_RANGE = (1, 1)
 """The lowest and highest level with which the decommission marker is registered."""
+_STILL_RUNNING_REASON = "it registered again after the change, so it is running; stop it and retry"
 
 
 def open_registration(old: RegisterControllerRecord, cluster_features: set[str]) -> RegisterControllerRecord:
@@ -140,7 +143,9 @@ class Decommissioner:
         can_unregister: bool,
         dry_run: bool,
     ) -> tuple[str | None, RegisterControllerRecord | None]:
-        """Make the change, and return the values of `Decommission.api` and `Decommission.record`.
+        """Make the change, and return the name of the API that made it and the resulting registration.
+
+        The name is ``None`` if no change was needed, and the registration is ``None`` if it was deleted.
 
         UnregisterController is tried first if the leader advertises it. ControllerRegistration is the fallback.
         """
@@ -154,17 +159,20 @@ class Decommissioner:
 
         if can_unregister and await self._try_unregister(target):
             stored = await self._read_back(target, state)
-            if stored is None or DECOMMISSION_MARKER in get_feature_ranges(stored):
-                if stored == old:
-                    # The registration was already marked, so the request changed nothing.
-                    return None, stored
-                return "UnregisterController", stored
-        else:
-            await self._reader.request(_build_registration_request(new), ControllerRegistrationResponse)
-            stored = await self._read_back(target, state)
-            if stored is None or get_feature_ranges(stored) == get_feature_ranges(new):
-                return "ControllerRegistration", stored
-        raise ClientError("it registered again after the change, so it is running; stop it and retry")
+            is_deleted_or_marked = stored is None or DECOMMISSION_MARKER in get_feature_ranges(stored)
+            if not is_deleted_or_marked:
+                raise ClientError(_STILL_RUNNING_REASON)
+            if stored == old:
+                # The registration was already marked, so the request changed nothing.
+                return None, stored
+            return "UnregisterController", stored
+
+        await self._reader.request(_build_registration_request(new), ControllerRegistrationResponse)
+        stored = await self._read_back(target, state)
+        is_deleted_or_replaced = stored is None or get_feature_ranges(stored) == get_feature_ranges(new)
+        if not is_deleted_or_replaced:
+            raise ClientError(_STILL_RUNNING_REASON)
+        return "ControllerRegistration", stored
 
     async def _try_unregister(self, target: int) -> bool:
         """Send UnregisterController, and return whether the cluster can serve it."""

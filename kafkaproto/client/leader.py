@@ -1,7 +1,7 @@
 """Finds the active controller, for every admin call and for readers of the metadata log.
 
 Any controller reports which node is the leader. A bootstrap address of the leader is preferred to its advertised
-address, since the caller chose it: it may be a port-forward, or a rehearsal copy that has the original's cluster id.
+address, since the caller chose it: it may be a port-forward, or lead to a copy of the cluster with the same cluster id.
 """
 
 from __future__ import annotations
@@ -36,7 +36,9 @@ class LeaderFinder:
 
     def __init__(self, discovery: Discovery, *, by_fetch: bool) -> None:
         self.address: Address | None = None
+        """The address at which the leader was reached, or ``None`` if the leader must be looked for."""
         self.epoch = NO_EPOCH
+        """The epoch of the last known leader. It stays ``NO_EPOCH`` without ``by_fetch``."""
         self._discovery = discovery
         self._book = discovery.book
         self._by_fetch = by_fetch
@@ -108,16 +110,34 @@ class LeaderFinder:
         possible_forwards: list[Address] = []
         if not advertised_bootstrap:
             possible_forwards = [address for address in book.bootstrap if address != responder.address]
+
+        # Of several listeners, the one that has just responded is known to work.
+        candidates = sorted(advertised_bootstrap or advertised, key=lambda address: address != responder.address)
+        return await self._connect_to_forward_or_advertised(
+            leader.node_id, possible_forwards, advertised=candidates, deadline=deadline, confirm=bool(ambiguous)
+        )
+
+    async def _connect_to_forward_or_advertised(
+        self,
+        leader_id: int,
+        possible_forwards: list[Address],
+        *,
+        advertised: list[Address],
+        deadline: float,
+        confirm: bool,
+    ) -> Connection:
+        """Connect to a port-forward that leads to the leader, or else to one of the leader's advertised addresses.
+
+        With ``confirm``, the node at an address that several nodes advertise is asked for its id.
+        """
         with trio.move_on_after(_HEAD_START_S) as head_start:
             connection = await self._discovery.search(possible_forwards, self._is_leader, deadline)
             if connection is not None:
                 return connection
 
-        # Of several listeners, the one that has just responded is known to work.
-        candidates = sorted(advertised_bootstrap or advertised, key=lambda address: address != responder.address)
         try:
             return await self._discovery.connect_to_advertised(
-                CONTROLLER, leader.node_id, candidates, deadline, confirm=bool(ambiguous)
+                CONTROLLER, leader_id, advertised, deadline, confirm=confirm
             )
         except ClientError:
             if head_start.cancelled_caught:

@@ -140,6 +140,7 @@ class _RegistrationConsumer:
             try:
                 self.state.apply(decode_metadata_record(self.schema_set, record.value).message)
             except DecodeError:
-                # Forks extend broker registrations. Overlooking a broker only makes the guards stricter.
+                # Forks of Kafka extend broker registrations, so one that can't be decoded is skipped. That is safe:
+                # decommissioning is rejected if a node fetches under the target's id and is not a known broker.
                 if not record.value.startswith(_BROKER_PREFIX):
                     raise
