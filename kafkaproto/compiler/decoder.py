@@ -4,6 +4,8 @@ Consecutive fields of fixed size are gathered in a *run*, which is unpacked in o
 that has its own length.
 
 The generated code addresses a run as ``o`` plus a constant distance, so most fields need not change the variable ``o``.
+
+The *shift* of a length is what its encoding adds to it: 1 in a compact length, and otherwise 0.
 """
 
 from __future__ import annotations
@@ -32,6 +34,7 @@ Store = Callable[[str], str]
 """Receives an expression, and returns the statement that stores its value."""
 
 _INT32_SIGN_BIT = 1 << 31
+_MAX_ONE_BYTE_VARINT = 127
 
 
 class _PendingText(NamedTuple):
@@ -44,6 +47,7 @@ class _PendingText(NamedTuple):
     nullable: bool
     store: Store
     name: str
+    """The field's name, from which the names of local variables are derived."""
 
 
 def write_reader(source: Source, layout: nodes.Layout, classes: Classes) -> None:
@@ -74,6 +78,7 @@ class Reader:
         self._pending_text: _PendingText | None = None
         self._after_run: list[Callable[[], None]] = []
         self._prologue: dict[str, None] = {}
+        """An ordered set of the lines with which the function begins."""
 
     def other(self, source: Source) -> Reader:
         """Return a reader for another function, with the same classes."""
@@ -168,7 +173,7 @@ class Reader:
             source.line(text.store(f'{raw}.decode("utf-8", MALFORMED)'))
 
         if text.nullable:
-            with source.block(_format_null_check(text.length, text.shift)):
+            with source.block(_format_if_not_null(text.length, text.shift)):
                 read()
             with source.block("else:"):
                 source.line(text.store("None"))
@@ -220,11 +225,11 @@ class Reader:
         """Return the name of the global that holds a struct's class."""
         return self.source.use(self.classes[name])
 
-    def _format_default(self, default: nodes.Default, struct: str, name: str) -> str:
+    def _format_default(self, default: nodes.Default, struct_name: str, name: str) -> str:
         if default is nodes.Blank.EMPTY_ARRAY:
             return "[]"
         if default is nodes.Blank.NEW_STRUCT:
-            return f"{self.class_name(struct)}()"
+            return f"{self.class_name(struct_name)}()"
         return literal(self.source, default, name)
 
     def refuse_if(self, condition: str) -> None:
@@ -233,7 +238,10 @@ class Reader:
             self.source.line("raise Refused")
 
     def field(self, field: nodes.Field, target: str) -> str:
-        """Read one field into an attribute of ``target``. Returns the local variable with its length, if it has one."""
+        """Read one field into an attribute of ``target``.
+
+        Returns the local variable with the length of a string or array, and an empty string for any other field.
+        """
         node = field.node
         name = field.attribute
         destination = f"{target}.{name}"
@@ -286,7 +294,7 @@ class Reader:
 
     def widen(self, first: str, of: Callable[..., object]) -> None:
         """Read the remaining bytes of a varint with the function ``of``, if its byte in ``first`` is not the last."""
-        with self.source.block(f"if {first} > 127:"):
+        with self.source.block(f"if {first} > {_MAX_ONE_BYTE_VARINT}:"):
             self.source.line(f"{first}, o = {self.source.use(of)}(data, o, {self.distance}, {first})")
 
     def text(self, node: nodes.Text, store: Store, name: str) -> str:
@@ -316,7 +324,7 @@ class Reader:
     def null_or(self, length: str, shift: int, nullable: bool, store: Store, read: Callable[[], None]) -> None:
         """Call ``read`` for a value that is not null. Store null as ``None`` if ``nullable``, or else reject it."""
         if nullable:
-            with self.source.block(_format_null_check(length, shift)):
+            with self.source.block(_format_if_not_null(length, shift)):
                 read()
             with self.source.block("else:"):
                 self.source.line(store("None"))
@@ -350,6 +358,6 @@ class Reader:
             source.line(store("None"))
 
 
-def _format_null_check(length: str, shift: int) -> str:
+def _format_if_not_null(length: str, shift: int) -> str:
     """Return the head of a block that runs unless the encoded length means null."""
     return f"if {length}:" if shift else f"if {length} >= 0:"

@@ -1,6 +1,8 @@
 """Generates the source that reads arrays.
 
 Numbers are unpacked in one call, and structs several at a time where possible. Other elements are read one by one.
+
+The generated code reads ``data`` at the offset ``o`` plus the constant ``reader.distance``.
 """
 
 from __future__ import annotations
@@ -16,7 +18,10 @@ if TYPE_CHECKING:
 
 
 def array(reader: Reader, node: nodes.Array, store: Store, name: str) -> str:
-    """Read an array. Returns the local variable with its length."""
+    """Emit the lines that read an array, and return the name of the local variable with its encoded length.
+
+    ``store`` turns the expression for the list into the statement that stores it. ``name`` is the field's name.
+    """
     element = node.element
     if isinstance(element, nodes.Fixed) and element.scalar is not nodes.Scalar.UUID:
         return _read_numbers(reader, node, element.scalar, store=store, name=name)
@@ -29,7 +34,8 @@ def array(reader: Reader, node: nodes.Array, store: Store, name: str) -> str:
     # ones.
     if not node.compact:
         remaining_bytes = plus(f"{reader.size()} - o", -reader.distance)
-        reader.refuse_if(f"{count} > {remaining_bytes} or {length} > {nodes.MAX_ELEMENTS + shift}")
+        # Each element takes at least one byte.
+        reader.refuse_if(f"{count} > {remaining_bytes} or {count} > {nodes.MAX_ELEMENTS}")
     reader.move()
 
     def read() -> None:

@@ -1,6 +1,8 @@
 """Generates the source that reads tag sections.
 
 If any version of the struct defines tags, its section gets a generated function. All others use one in ``runtime``.
+
+The generated code reads ``data`` at the offset ``o`` plus a constant distance. A section's function calls it ``d``.
 """
 
 from __future__ import annotations
@@ -16,10 +18,15 @@ if TYPE_CHECKING:
 
 
 def tag_section(reader: Reader, struct: str, section: nodes.TagSection, target: str, count: str) -> None:
-    """Read the tagged fields into an object, if there are any. ``count`` is the local variable with their number."""
+    """Emit the lines that read the tagged fields of a struct, if it has any.
+
+    ``struct`` is the struct's name. ``target`` and ``count`` name generated variables: the object that gets the fields,
+    and the first byte of the number of tagged fields.
+    """
     source = reader.source
+    has_tags_in_any_version = bool(section.fields or section.elsewhere)
     with source.block(f"if {count}:"):
-        if not section.fields and not section.elsewhere:
+        if not has_tags_in_any_version:
             call = f"{source.use(runtime.unknown_tags)}(data, o, {reader.distance}, {count})"
             source.line(f"{target}.unknown_tagged_fields, o = {call}")
         else:
@@ -27,17 +34,18 @@ def tag_section(reader: Reader, struct: str, section: nodes.TagSection, target: 
             source.line(f"o = {name}(data, o, {reader.distance}, {count}, {target})")
 
 
-def _define_section_reader(reader: Reader, struct: str, section: nodes.TagSection) -> str:
+def _define_section_reader(reader: Reader, struct_name: str, section: nodes.TagSection) -> str:
     """Return the name of the function that reads this section into an object, which is generated on first use."""
+    # Each tag needs an ``elif`` branch, and Python limits those. TooDeep leaves the message to the reference codec.
     if len(section.fields) + len(section.elsewhere) > MOST_TAGS:
         raise TooDeep
     source = reader.source
-    name = f"tags_of_{struct}"
+    name = f"tags_of_{struct_name}"
     suffix = 1
     # Two structs of one name may have different sections.
     while source.sections.get(name, section) != section:
         suffix += 1
-        name = f"tags_of_{struct}_{suffix}"
+        name = f"tags_of_{struct_name}_{suffix}"
     if name not in source.sections:
         source.sections[name] = section
         with source.function(f"{name}(data, o, d, count, item)"):
@@ -48,6 +56,7 @@ def _define_section_reader(reader: Reader, struct: str, section: nodes.TagSectio
 
 
 def _write_section_body(reader: Reader, section: nodes.TagSection) -> None:
+    """Emit the body of a section's function: a loop over the tagged fields, with one branch per defined tag."""
     source = reader.source
     # The first two are parameters of the function, as is ``d``, the distance of the section from ``o``.
     item = source.fresh("item")

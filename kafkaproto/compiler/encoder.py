@@ -3,6 +3,8 @@
 Values are gathered in a *segment*, which is packed by one call of ``pack``. It may have values of fixed size, and some
 with a length, for which a table keeps a ``Struct`` per length. The bytes of several segments are joined as *pieces*.
 
+The *shift* of a length is what its encoding adds to it: 1 in a compact length, and otherwise 0.
+
 The function rejects a value without the exact expected type. The reference codec then encodes it or reports the error.
 """
 
@@ -19,6 +21,8 @@ from kafkaproto.layout import nodes
 
 FRAME_LENGTH = "frame_length"
 """A placeholder for the frame's length in its first segment."""
+
+_NULL_LENGTH = -1
 
 Place = Callable[[nodes.Field], str]
 """Returns the expression for the value of a field."""
@@ -197,7 +201,10 @@ class Writer:
         return self.source.use(self.classes[name])
 
     def differs(self, value: str, default: nodes.Default, struct: str, name: str) -> str:
-        """Return the condition that a value is not the default."""
+        """Return the condition that a value is not the default.
+
+        ``struct`` is the name of the field's struct type, if it has one, and ``name`` is the name of the field.
+        """
         match default:
             case nodes.Blank.EMPTY_ARRAY:
                 # A tuple is written like a list, so an empty one is a default too.
@@ -284,7 +291,7 @@ class Writer:
         if node.nullable:
             with source.block(f"if {value} is None:"):
                 source.line(f'{encoded} = b""')
-                source.line(f"{length} = {shift - 1}")
+                source.line(f"{length} = {_NULL_LENGTH + shift}")
             with source.block("else:"):
                 encode()
         else:
@@ -306,7 +313,7 @@ class Writer:
         if node.nullable:
             with source.block(f"if {value} is None:"):
                 source.line(f'{value} = b""')
-                source.line(f"{length} = {shift - 1}")
+                source.line(f"{length} = {_NULL_LENGTH + shift}")
             with source.block("else:"):
                 measure()
         else:
@@ -316,13 +323,16 @@ class Writer:
 
     def count(self, length: str, shift: int) -> None:
         """Write a length without its value, and end the segment."""
-        if not shift:
+        is_compact = shift != 0
+        if not is_compact:
             self.fixed("i", length)
-        elif not self.segment or self._has_length():
+        elif self.segment and not self._has_length():
+            # One call packs the varint together with the fixed-size values before it.
+            self.segment.append(Part("B", length=length, shift=shift))
+        else:
+            # A varint on its own needs no packing, and a second length would multiply the entries of the table.
             self.flush()
             self.piece(f"{self.varints()}[{length}]")
-        else:
-            self.segment.append(Part("B", length=length, shift=shift))
         self.flush()
 
     def _write_nullable_struct(self, node: nodes.NullableStruct, expression: str, name: str) -> None:

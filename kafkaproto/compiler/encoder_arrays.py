@@ -1,7 +1,9 @@
 """Generates the source that writes arrays.
 
-Numbers become a part of the segment. Structs of fixed size are packed in one comprehension. All others are written item
-by item.
+Numbers join the writer's *segment*: the consecutive values that one call of ``struct.pack`` encodes. Structs of fixed
+size are packed in one comprehension. All other arrays are written item by item.
+
+String arguments, such as ``value``, are pieces of the generated source.
 """
 
 from __future__ import annotations
@@ -15,6 +17,8 @@ from kafkaproto.layout import nodes
 if TYPE_CHECKING:
     from kafkaproto.compiler.encoder import Writer
 
+_NULL_COUNT = -1
+
 _MAX_ARRAYS_PER_SEGMENT = 4
 """The limit for numeric arrays in a segment, since each combination of their lengths gets a function."""
 
@@ -22,7 +26,7 @@ _MAX_ARRAYS_PER_SEGMENT = 4
 def array(writer: Writer, node: nodes.Array, expression: str, name: str) -> None:
     """Write the array that is the value of an expression."""
     value = writer.local(expression, name)
-    # A compact length is the count + 1, and null has the count -1.
+    # A compact length is the count + 1.
     shift = int(node.compact)
     element = node.element
     # UUIDs and booleans need a type check of each element, so they are not packed as numbers.
@@ -40,27 +44,30 @@ def array(writer: Writer, node: nodes.Array, expression: str, name: str) -> None
 
 
 def _write_numbers(writer: Writer, node: nodes.Array, code: str, value: str) -> None:
+    """Add an array of numbers, each with the ``struct`` format ``code``, to the segment."""
     source = writer.source
     shift = int(node.compact)
-    count = source.fresh(f"n_{value}")
+    encoded_length = source.fresh(f"n_{value}")
 
     def measure() -> None:
         _check_list(writer, value)
-        source.line(f"{count} = {plus(f'len({value})', shift)}")
+        source.line(f"{encoded_length} = {plus(f'len({value})', shift)}")
 
     if node.nullable:
         with source.block(f"if {value} is None:"):
             source.line(f"{value} = ()")
-            source.line(f"{count} = {shift - 1}")
+            source.line(f"{encoded_length} = {_NULL_COUNT + shift}")
         with source.block("else:"):
             measure()
     else:
         measure()
+
+    # Each combination of lengths in a segment gets a function, and the lengths of strings vary too much to combine.
     length_count, has_string = writer.lengths()
     if has_string or length_count >= _MAX_ARRAYS_PER_SEGMENT:
         writer.flush()
     length_format = "B" if node.compact else "i"
-    writer.sized(length_format, length=(count, shift), element=code, value=f"*{value}")
+    writer.sized(length_format, length=(encoded_length, shift), element=code, value=f"*{value}")
 
 
 def _check_list(writer: Writer, value: str) -> None:
@@ -71,14 +78,15 @@ def _check_list(writer: Writer, value: str) -> None:
 def _write_items(
     writer: Writer, element: nodes.Fixed | nodes.Text | nodes.Blob | nodes.Struct, value: str, shift: int
 ) -> None:
+    """Write the length and the items of an array that is not null."""
     source = writer.source
     _check_list(writer, value)
-    count = source.fresh(f"n_{value}")
-    source.line(f"{count} = {plus(f'len({value})', shift)}")
-    writer.count(count, shift)
+    encoded_length = source.fresh(f"n_{value}")
+    source.line(f"{encoded_length} = {plus(f'len({value})', shift)}")
+    writer.count(encoded_length, shift)
     item = source.fresh(singular(value))
     if isinstance(element, nodes.Struct) and _has_constant_size(element):
-        _pack_constant_size_items(writer, element, value, item=item, count=plus(count, -shift))
+        _pack_constant_size_items(writer, element, value, item=item, count=plus(encoded_length, -shift))
         return
     with source.block(f"for {item} in {value}:"):
         if isinstance(element, nodes.Struct):

@@ -13,33 +13,39 @@ if TYPE_CHECKING:
 
 
 def tag_section(writer: Writer, section: nodes.TagSection, place: Place) -> None:
-    """Write the tag section of an object without unknown tagged fields."""
+    """Emit the lines that write the tag section of an object without unknown tagged fields.
+
+    ``place`` returns the source expression for the value of a field.
+    """
     source = writer.source
     if not section.fields:
         # A pad byte is zero, which is the number of tagged fields.
         writer.fixed("x")
         return
+    # The count is written as one byte. TooDeep leaves a larger section to the reference codec.
     if len(section.fields) > MOST_TAGS:
         raise TooDeep
+
+    # The count precedes the fields, so they are collected in a buffer until it is known.
     count = source.fresh("tags")
-    tagged = source.fresh("tagged")
+    buffer = source.fresh("tagged")
     source.line(f"{count} = 0")
-    source.line(f'{tagged} = b""')
+    source.line(f'{buffer} = b""')
     for tagged_field in section.fields:
         field = tagged_field.field
         value = writer.local(place(field), field.attribute)
         is_set = writer.differs(value, field.default, nodes.find_struct_name(field.node), field.attribute)
         with source.block(f"if {is_set}:"):
             source.line(f"{count} += 1")
-            _write_tagged_field(writer, tagged_field, value, tagged)
+            _write_tagged_field(writer, tagged_field, value, buffer)
     writer.fixed("B", count)
     writer.flush()
     with source.block(f"if {count}:"):
-        writer.piece(tagged)
+        writer.piece(buffer)
 
 
-def _write_tagged_field(writer: Writer, tagged_field: nodes.TaggedField, value: str, tagged: str) -> None:
-    """Append the field's tag, size and value to the bytes in the variable ``tagged``."""
+def _write_tagged_field(writer: Writer, tagged_field: nodes.TaggedField, value: str, buffer: str) -> None:
+    """Append the field's tag, size and value to the bytes in the variable ``buffer``."""
     source = writer.source
     node = tagged_field.field.node
     head = runtime.varints[tagged_field.tag]
@@ -47,8 +53,8 @@ def _write_tagged_field(writer: Writer, tagged_field: nodes.TaggedField, value: 
         writer.value(node, value, tagged_field.field.attribute)
     if isinstance(node, nodes.Fixed):
         head += runtime.varints[node.scalar.size]
-        source.line(f"{tagged} += {head!r} + {writer.result}")
+        source.line(f"{buffer} += {head!r} + {writer.result}")
     else:
         piece = source.fresh(f"piece_{tagged_field.field.attribute}")
         source.line(f"{piece} = {writer.result}")
-        source.line(f"{tagged} += {head!r} + {writer.varints()}[len({piece})] + {piece}")
+        source.line(f"{buffer} += {head!r} + {writer.varints()}[len({piece})] + {piece}")

@@ -71,15 +71,15 @@ class _Compiler:
         optional_key_counts = [f"({field.json_name!r} in value)" for field in tagged]
         key_count = " + ".join([str(len(struct.fields)), *optional_key_counts])
         yield f"if type(value) is not dict or len(value) != {key_count}: _reject()"
-        yield "made = cls()"
+        yield "struct = cls()"
         for field in (*struct.fields, *tagged):
             key = repr(field.json_name)
-            assignments = f"item = value[{key}]; made.{field.attribute} = {self._format_expression(field.node)}"
+            assignments = f"item = value[{key}]; struct.{field.attribute} = {self._format_expression(field.node)}"
             if field in tagged:
                 yield f"if {key} in value: {assignments}"
             else:
                 yield assignments
-        yield "return made"
+        yield "return struct"
 
     def _format_expression(self, node: nodes.Node) -> str:
         """Return the expression that converts the variable ``item``, and compile the converters that it calls."""

@@ -3,6 +3,8 @@
 Many functions take ``data``, an offset ``o``, and a distance ``d``. They read at ``o + d``, and return a new ``o`` for
 the same distance. The distance is a constant in compiled code: it counts the bytes of fixed size that were read since
 ``o`` last changed. Every function rejects its input by raising `Refused`, and leaves the reason to the reference codec.
+
+The ``shift`` of a length is what its encoding adds to it: 1 in a compact length, and otherwise 0.
 """
 
 from __future__ import annotations
@@ -168,7 +170,7 @@ varints = Varints()
 
 
 class Packs(dict[int | tuple[int, ...], Callable[..., bytes]]):
-    """A table of functions that pack a whole segment. The keys are the encoded lengths in it.
+    """A table of functions that pack a segment of consecutive values in one call. The keys are its encoded lengths.
 
     ``parts`` describes the segment. A part with values of fixed size is ``(format, number of values)``. A part with a
     length is ``(format of the length, shift, format of an element)``. The last is empty if only the length is written.
@@ -184,6 +186,7 @@ class Packs(dict[int | tuple[int, ...], Callable[..., bytes]]):
         argument_index = 0
         long_varints: dict[int, bytes] = {}
         for part in self.parts:
+            # A pair describes values of fixed size, and a triple a value with a length.
             if len(part) == 2:
                 fixed_format, value_count = part
                 segment_format += fixed_format
@@ -196,6 +199,7 @@ class Packs(dict[int | tuple[int, ...], Callable[..., bytes]]):
             count = max(encoded_length - shift, 0)
             if element_format == "s" and count > MAX_TEXT:
                 raise Refused
+            # A compact length has the format "B", which holds only a varint of one byte.
             if length_format == "B" and encoded_length > _MAX_ONE_BYTE_VARINT:
                 long_varint = varints[encoded_length]
                 long_varints[argument_index] = long_varint
@@ -211,6 +215,7 @@ class Packs(dict[int | tuple[int, ...], Callable[..., bytes]]):
         pack = Struct(segment_format).pack
         if long_varints:
             return _substitute_varints(pack, long_varints)
+        # The combinations of lengths are unbounded, so a full table starts over.
         if len(self) >= _MAX_CACHED_PACKERS:
             self.clear()
         self[key] = pack
@@ -237,13 +242,15 @@ def sequence(value: object) -> Sequence[Any]:
 
 
 def blob(value: object) -> bytes:
-    """Convert a ``bytearray`` or ``memoryview`` to bytes, and reject everything else."""
+    """Convert ``bytes`` of any class, a ``bytearray`` or a ``memoryview`` to bytes, and reject everything else."""
     if isinstance(value, bytes | bytearray | memoryview):
         return bytes(value)
     raise Refused
 
 
 UUID = uuid.UUID
+
+# A UUID rejects attribute assignment, so `uuid_of` fills its slots through their descriptors.
 _new = object.__new__
 _set_int = vars(uuid.UUID)["int"].__set__
 _set_is_safe = vars(uuid.UUID)["is_safe"].__set__
@@ -312,7 +319,9 @@ class Shapes(dict[tuple[int, ...], "Shape | None"]):
     """
 
     WORTH = 64
+    """The number of lookups after which a shape is common enough to be worth compiling."""
     MOST = 32
+    """The maximum number of compiled shapes, and of candidates whose lookups are counted."""
 
     def __init__(self, make: Callable[[tuple[int, ...]], Shape]) -> None:
         super().__init__()
@@ -320,9 +329,12 @@ class Shapes(dict[tuple[int, ...], "Shape | None"]):
         self._lookups = Counter[tuple[int, ...]]()
 
     def __missing__(self, key: tuple[int, ...]) -> Shape | None:
-        # A shape covers neither null arrays nor lengths of several bytes.
-        if len(self) >= self.MOST or not all(0 < length <= _MAX_ONE_BYTE_VARINT for length in key):
+        if len(self) >= self.MOST:
             return None
+        # A shape covers neither null arrays nor lengths of several bytes.
+        if not all(0 < length <= _MAX_ONE_BYTE_VARINT for length in key):
+            return None
+        # The counts start over when there are too many candidates, so that input cannot exhaust memory.
         if len(self._lookups) >= self.MOST and key not in self._lookups:
             self._lookups.clear()
         self._lookups[key] += 1

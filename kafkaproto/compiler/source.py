@@ -32,6 +32,9 @@ CODES = {
 MOST_DEPTH = 12
 """The maximum nesting of loops in one function. Python rejects more than 20."""
 
+_MAX_BLOCK_DEPTH = 2 * MOST_DEPTH
+"""The limit for nested blocks of any kind, which allows for a condition, such as a null check, around each loop."""
+
 MOST_TAGS = 127
 """The maximum number of tagged fields of a struct in compiled functions.
 
@@ -39,6 +42,7 @@ The encoder writes their count as one byte. The decoder has an ``elif`` branch f
 """
 
 _RESERVED = frozenset(vars(builtins)) | frozenset(vars(runtime)) | {"data", "o", "d", "size"}
+"""The names that `Source.fresh` avoids. Generated decoders use the last four for their input and position."""
 
 
 class TooDeep(Exception):  # noqa: N818 - a decision, not an error
@@ -93,7 +97,7 @@ class Source:
     @contextmanager
     def block(self, head: str) -> Iterator[None]:
         """Add ``head``, and indent below it what is written inside the ``with`` block."""
-        if self._depth > 2 * MOST_DEPTH:
+        if self._depth > _MAX_BLOCK_DEPTH:
             raise TooDeep
         self.line(head)
         self._depth += 1

@@ -60,8 +60,10 @@ def _load_facts(part: str, release: str | None) -> Mapping[str, _Facts]:
         if changed_part != part:
             continue
         if differences is None:
+            # The config does not exist yet in that release.
             facts_by_name.pop(name, None)
         else:
+            # The history does not record importance, so a config that was later removed needs a placeholder.
             facts_by_name[name] = {"importance": "LOW", **facts_by_name.get(name, {}), **differences}
     return facts_by_name
 
@@ -295,11 +297,13 @@ def _get_broker_default(name: str) -> str:
 
 
 def _choose_validator(part: str, name: str, release: str, facts: _Facts) -> Validator | None:
+    """Return a config's validator: a hand-written one if there is one, or else one that is built from its limits."""
     config_type = ConfigType(facts["type"])
     description = facts["valid"]
     # Lists could repeat an entry until KIP-1161.
     allows_duplicates = not is_since(release, "4.2")
 
+    # The table's validator for the client metrics config ``match`` has the rule of the newest release.
     if name == "match" and allows_duplicates:
         return validators.list_of(_CLIENT_MATCH, duplicates=True)
     if description in _VALIDATORS_BY_DESCRIPTION:

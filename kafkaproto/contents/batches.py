@@ -105,9 +105,9 @@ class BatchReader:
         """
         for index, batch in enumerate(iter_batches(data, verify=False, legacy=True)):
             path = f"[{index}]"
-            is_valid = self._verify_checksum(batch, batch.position + batch.CRC_AT)
+            has_valid_crc = self._verify_checksum(batch, batch.position + batch.CRC_AT)
             if isinstance(batch, LegacyBatch):
-                yield from self._iter_legacy_rows(batch, path, is_valid=is_valid)
+                yield from self._iter_legacy_rows(batch, path, has_valid_crc=has_valid_crc)
                 continue
 
             yield Row(
@@ -123,11 +123,11 @@ class BatchReader:
             )
             yield from _iter_header_rows(batch, path)
             if batch.compression is Compression.NONE:
-                yield from self._iter_all_record_rows(batch, path, is_valid=is_valid)
+                yield from self._iter_all_record_rows(batch, path, has_valid_crc=has_valid_crc)
             else:
-                yield self._build_compressed_row(batch, path, is_valid=is_valid)
+                yield self._build_compressed_row(batch, path, has_valid_crc=has_valid_crc)
 
-    def _iter_legacy_rows(self, message: LegacyBatch, path: str, *, is_valid: bool) -> Iterator[Row]:
+    def _iter_legacy_rows(self, message: LegacyBatch, path: str, *, has_valid_crc: bool) -> Iterator[Row]:
         """Yield the rows of a message of format 0 or 1, whose value may hold compressed messages."""
         yield Row(
             offset=message.position,
@@ -140,31 +140,38 @@ class BatchReader:
             type="Message",
             value=None,
         )
-        rows = list(_iter_header_rows(message, path))
-        yield from rows
+        header_rows = list(_iter_header_rows(message, path))
+        yield from header_rows
 
-        for name, content in zip(("key", "value"), message.key_and_value(), strict=True):
-            start = rows[-1].end
-            end = start + _LEGACY_LENGTH_BYTES + len(content or b"")
-            content_row = self._build_content_row(start, message.data[start:end], path, name, content)
-            rows.append(replace(content_row, depth=1))
-        key, value = rows[-2:]
+        key_bytes, value_bytes = message.key_and_value()
+        key = self._build_legacy_content_row(message, path, "key", key_bytes, start=header_rows[-1].end)
+        value = self._build_legacy_content_row(message, path, "value", value_bytes, start=key.end)
 
         if message.compression is not Compression.NONE:
             yield _hide(key) if self._hides_compressed else key
-            yield self._expand_legacy_value(message, value, is_valid=is_valid)
-        elif reason := self._find_reason_to_hide(key, value, is_valid=is_valid):
+            yield self._expand_legacy_value(message, value, has_valid_crc=has_valid_crc)
+        elif reason := self._find_reason_to_hide(key, value, has_valid_crc=has_valid_crc):
             yield from _hide_contents(key, value, reason)
         else:
             yield from self._expand_contents(key, value, is_control=False)
 
-    def _expand_legacy_value(self, message: LegacyBatch, value: Row, *, is_valid: bool) -> Row:
+    def _build_legacy_content_row(
+        self, message: LegacyBatch, path: str, name: str, content: bytes | None, *, start: int
+    ) -> Row:
+        """Return the row of a key or value in message format 0 or 1, whose length prefix begins at ``start``."""
+        end = start + _LEGACY_LENGTH_BYTES + len(content or b"")
+        row = self._build_content_row(start, message.data[start:end], path, name, content)
+        return replace(row, depth=1)
+
+    def _expand_legacy_value(self, message: LegacyBatch, value: Row, *, has_valid_crc: bool) -> Row:
         """Return the value row of a compressed message, with the rows of the inner messages nested in it."""
 
         def iter_inner_rows() -> Iterator[Row]:
             for index, inner_message in enumerate(message.messages()):
                 is_inner_valid = self._verify_checksum(inner_message, value.offset)
-                yield from self._iter_legacy_rows(inner_message, f"[{index}]", is_valid=is_valid and is_inner_valid)
+                yield from self._iter_legacy_rows(
+                    inner_message, f"[{index}]", has_valid_crc=has_valid_crc and is_inner_valid
+                )
 
         inner_rows, error = gather_until_error(iter_inner_rows)
         if error is not None:
@@ -175,10 +182,12 @@ class BatchReader:
             compressed_row = _hide(compressed_row)
         return self._note_unsupported_compression(message, compressed_row.holding(inner_rows))
 
-    def _build_compressed_row(self, batch: RecordBatch, path: str, *, is_valid: bool) -> Row:
+    def _build_compressed_row(self, batch: RecordBatch, path: str, *, has_valid_crc: bool) -> Row:
         """Return one row for the compressed bytes of a batch, with the rows of the records nested in it."""
         _, _, decompressed_size = batch.record_span()
-        record_rows, error = gather_until_error(lambda: self._iter_all_record_rows(batch, path, is_valid=is_valid))
+        record_rows, error = gather_until_error(
+            lambda: self._iter_all_record_rows(batch, path, has_valid_crc=has_valid_crc)
+        )
 
         start = batch.position + HEADER.size
         raw = batch.data[start : batch.position + batch.size]
@@ -225,19 +234,21 @@ class BatchReader:
 
     # The methods below run once per record. They create rows with positional arguments, which is measurably faster.
 
-    def _iter_all_record_rows(self, batch: RecordBatch, path: str, *, is_valid: bool) -> Iterator[Row]:
+    def _iter_all_record_rows(self, batch: RecordBatch, path: str, *, has_valid_crc: bool) -> Iterator[Row]:
         data, position, end = batch.record_span()
         for index in range(batch.count):
             name = f"records[{index}]"
             # An invalid record gets no rows, since a bad length could expose secrets in the following bytes.
             FieldReader(data, position, name, end).check_record()
             fields = FieldReader(data, position, name, end)
-            yield from self._iter_record_rows(batch, fields, f"{path}.{name}", f"[{index}]", is_valid=is_valid)
+            yield from self._iter_record_rows(
+                batch, fields, f"{path}.{name}", f"[{index}]", has_valid_crc=has_valid_crc
+            )
             position = fields.pos
         batch.check_end(position, end)
 
     def _iter_record_rows(
-        self, batch: RecordBatch, fields: FieldReader, path: str, name: str, *, is_valid: bool
+        self, batch: RecordBatch, fields: FieldReader, path: str, name: str, *, has_valid_crc: bool
     ) -> Iterator[Row]:
         """Read one record from ``fields``, and yield the rows of its start, key, value and headers."""
         start = fields.pos
@@ -254,17 +265,17 @@ class BatchReader:
         key = self._read_content_row(fields, path, "key")
         value = self._read_content_row(fields, path, "value")
         headers = self._iter_record_header_rows(fields, path)
-        if reason := self._find_reason_to_hide(key, value, is_valid=is_valid):
+        if reason := self._find_reason_to_hide(key, value, has_valid_crc=has_valid_crc):
             yield from _hide_contents(key, value, reason)
             yield from map(_hide, headers)
         else:
             yield from self._expand_contents(key, value, is_control=batch.is_control)
             yield from headers
 
-    def _find_reason_to_hide(self, key: Row, value: Row, *, is_valid: bool) -> str:
+    def _find_reason_to_hide(self, key: Row, value: Row, *, has_valid_crc: bool) -> str:
         if self._screen is None:
             return ""
-        return self._screen(_extract_content(key), _extract_content(value), is_valid)
+        return self._screen(_extract_content(key), _extract_content(value), has_valid_crc)
 
     def _read_content_row(self, fields: FieldReader, path: str, name: str) -> Row:
         """Read a length-prefixed key or value, and return its row."""

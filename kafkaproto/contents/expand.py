@@ -34,6 +34,9 @@ _OF_CONSUMERS: Mapping[tuple[str, str], str] = {
 }
 """The consumer protocol's embedded messages, by struct and field."""
 
+_CONSUMER_PROTOCOL_TYPES = (None, "", "consumer")
+"""The protocol types for which the consumer protocol is tried. Some messages, such as SyncGroup v4, state none."""
+
 _CONTEXT_FIELDS = frozenset({"name", "protocol_type", "topic", "topic_id"})
 """The fields whose values determine the content of later fields."""
 
@@ -80,7 +83,9 @@ class _Context(NamedTuple):
 
     schemas: SchemaSet
     topics: Mapping[UUID, str]
+    """The names of the known topics, by id."""
     request: Explanation | None
+    """The request to which the message responds, if it is known."""
 
 
 def _expand_rows(context: _Context, message_name: str, rows: Sequence[Row]) -> Sequence[Row]:
@@ -147,7 +152,7 @@ class _RowExpander:
         try:
             if field in _OF_CONSUMERS:
                 protocol_type = self._find_context_value(row.path, "protocol_type")
-                if protocol_type in (None, "", "consumer"):
+                if protocol_type in _CONSUMER_PROTOCOL_TYPES:
                     return messages.versioned(schemas.schema(_OF_CONSUMERS[field]), data)
             if field == ("EnvelopeRequest", "request_data"):
                 return _strip_length_row(explain_request(schemas, with_length(data)))

@@ -47,8 +47,12 @@ def may_be_secret_metadata(schemas: SchemaSet, key: bytes | None, value: bytes) 
     # A fork or a later release may have secrets in any type and version.
     if _has_metadata_framing(key, value):
         return True
-    # Its metadata may also have a key or another frame version. So do ordinary records, so more evidence is needed.
-    return _has_secret_type(schemas, value) and _can_decode(schemas, _FRAME_VERSION_BYTE + value[1:])
+    # Such a release may also give metadata a key or another frame version. Ordinary records look like that too, so the
+    # value must have a secret type, and must decode once its frame version is replaced with the known one.
+    if not _has_secret_type(schemas, value):
+        return False
+    with_known_frame_version = _FRAME_VERSION_BYTE + value[1:]
+    return _can_decode(schemas, with_known_frame_version)
 
 
 def _iter_verified_records(data: bytes) -> Iterator[Record]:

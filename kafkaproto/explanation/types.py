@@ -77,7 +77,7 @@ class TypeTable:
                 nodes_by_path[f"{path}[]"] = field.node.element
 
         # The names are computed only once, since there may be as many rows as bytes.
-        self._struct_names = {path: _get_struct_name(node) for path, node in nodes_by_path.items()}
+        self._struct_names = {path: nodes.find_struct_name(node) for path, node in nodes_by_path.items()}
         self._type_names = {path: type_name(node) for path, node in nodes_by_path.items()}
 
     def type_at(self, path: str) -> str:
@@ -87,11 +87,3 @@ class TypeTable:
     def struct_at(self, path: str) -> str:
         """Return the name of the struct with this path, or an empty string if the path does not lead to a struct."""
         return self._struct_names.get(_ARRAY_INDEX.sub("[]", path), "")
-
-
-def _get_struct_name(node: nodes.Node) -> str:
-    if isinstance(node, nodes.NullableStruct):
-        return node.struct.name
-    if isinstance(node, nodes.Struct):
-        return node.name
-    return ""

@@ -12,7 +12,7 @@ from kafkaproto.native import _native
 Classes = Mapping[str, type[Struct]]
 """The class of each struct, by its name."""
 
-# The enum Kind of native.h: the scalars in their order, then these.
+# The enum Kind of native.h: the scalars in their order, then these. _REST is the number of bytes after a frame's body.
 _SCALAR_KINDS = {scalar: kind for kind, scalar in enumerate(nodes.Scalar)}
 _TEXT, _BLOB, _ARRAY, _NULLABLE_STRUCT, _STRUCT, _REST = range(len(_SCALAR_KINDS), len(_SCALAR_KINDS) + 6)
 
@@ -30,14 +30,19 @@ class _Node(NamedTuple):
 
 
 class _Field(NamedTuple):
-    """An attribute of a struct. It has a ``node`` if it is on the wire. ``blank`` and ``value`` are its default."""
+    """An attribute of a struct."""
 
     attribute: str
     node: _Node | None = None
+    """The field's encoding, or ``None`` if the field is not on the wire."""
     blank: int = _CONSTANT
+    """How the default is created: ``_CONSTANT``, ``_EMPTY_ARRAY`` or ``_NEW_STRUCT``."""
     value: object = None
+    """The constant default, or the description of the default struct."""
     ignorable: bool = False
+    """Whether a version that lacks the field may drop a value other than the default."""
     tag: int = 0
+    """The tag, which only a tagged field uses."""
     json_name: str = ""
 
 
@@ -47,8 +52,10 @@ class _Struct(NamedTuple):
     type: type
     fields: tuple[_Field, ...] = ()
     absent: tuple[_Field, ...] = ()
+    """The fields that are not on the wire, and get their defaults."""
     tagged: tuple[_Field, ...] = ()
     elsewhere: tuple[int, ...] = ()
+    """The tags that only other versions define, which are rejected."""
     flexible: bool = False
 
 

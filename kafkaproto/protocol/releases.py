@@ -40,8 +40,11 @@ class ApiFacts(NamedTuple):
     max: int
     max_unstable: int
     listeners: tuple[str, ...]
+    """The types of listener that serve the API."""
     forwardable: bool
+    """Whether a broker may forward the request to the controller in an Envelope."""
     cluster_action: bool
+    """Kafka's ``ApiKeys.clusterAction``, which marks the APIs that nodes use among themselves."""
 
 
 class MetadataVersionFacts(NamedTuple):
@@ -50,8 +53,11 @@ class MetadataVersionFacts(NamedTuple):
     level: int
     version: str
     release: str
+    """The release that introduced the level, such as ``3.7``."""
     production: bool
+    """Whether the level can be finalized without enabling unstable versions."""
     metadata_changed: bool
+    """Whether the level changed the metadata format, so that a downgrade below it may lose metadata."""
 
 
 class FeatureLevelFacts(NamedTuple):
@@ -282,7 +288,9 @@ def known_metadata_versions() -> Mapping[int, MetadataVersionFacts]:
 
 def infer_release(ranges: Mapping[str, tuple[int, int]]) -> str | None:
     """Infer a node's release from the highest metadata.version in its feature ranges. Return ``None`` if unknown."""
-    _, highest_level = ranges.get(METADATA_VERSION, (0, 0))
+    if METADATA_VERSION not in ranges:
+        return None
+    _, highest_level = ranges[METADATA_VERSION]
     version = known_metadata_versions().get(highest_level)
     return None if version is None else version.release
 

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from kafkaproto.native import _native
 
 P = TypeVar("P")
+"""The caller's type for a pair of a decoded message and its version."""
 Programs = dict[bytes, "tuple[_native.Program, int]"]
 """The C decoder and the version of each metadata record type, keyed by the first three bytes of the record value."""
 
@@ -27,8 +28,9 @@ _BATCH_HEADER = struct.Struct(">8xi4xb4xh34xi")
 
 # The module ``batch`` defines these too, but it imports this module.
 _LENGTH_END = 12
-_MAGIC = 2
-_CONTROL = 0x20
+"""The end of a batch's length field. The length counts only the bytes after this position."""
+_CURRENT_MAGIC = 2
+_CONTROL_FLAG = 0x20
 
 
 def _count_records(data: bytes, position: int, /) -> tuple[int, int]:
@@ -39,9 +41,10 @@ def _count_records(data: bytes, position: int, /) -> tuple[int, int]:
     total = 0
     while position + _BATCH_HEADER.size <= len(data):
         length, magic, attributes, count = _BATCH_HEADER.unpack_from(data, position)
-        if magic != _MAGIC or attributes & _CONTROL or count < 0:
+        if magic != _CURRENT_MAGIC or attributes & _CONTROL_FLAG or count < 0:
             break
         end = position + _LENGTH_END + length
+        # The batch must be long enough for its own header, and must not be truncated.
         if not position + _BATCH_HEADER.size <= end <= len(data):
             break
         total += count

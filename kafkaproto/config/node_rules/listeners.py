@@ -91,6 +91,7 @@ def check_protocols_are_unique(config: NodeConfig) -> RuleViolations:
 def check_listeners_have_protocols(config: NodeConfig) -> RuleViolations:
     """Require the protocol map to cover every listener that the node uses."""
     names = read_names(config, LISTENERS) | read_names(config, ADVERTISED)
+    # A node that is only a broker connects to the controller listeners, but does not have them in ``listeners``.
     if config.is_broker and not config.is_controller:
         names.update(name.upper() for name in read_controller_names(config))
     if config.get(INTER_BROKER_LISTENER) is not None:
@@ -106,8 +107,7 @@ def check_controller_names(config: NodeConfig) -> RuleViolations:
     listener_names = read_names(config, LISTENERS)
 
     if not config.get(PROCESS_ROLES):
-        # In ZooKeeper mode, a broker needs controller listeners only while it migrates to KRaft.
-        if controller_names and not config.is_since("4.0") and not config.get("zookeeper.metadata.migration.enable"):
+        if controller_names and _forbids_controller_listeners(config):
             yield OF_CONTROLLERS, f"must be empty without {PROCESS_ROLES}"
         return
 
@@ -119,8 +119,20 @@ def check_controller_names(config: NodeConfig) -> RuleViolations:
         if not config.is_controller and name in listener_names:
             yield LISTENERS, f"must not have {name}, a controller listener, since {PROCESS_ROLES} has no controller"
 
-    if config.is_broker:
-        return
+    if not config.is_broker:
+        yield from _check_dedicated_controller(config, controller_names, listener_names)
+
+
+def _forbids_controller_listeners(config: NodeConfig) -> bool:
+    """Return whether a node without roles is a ZooKeeper broker that is not migrating, and so uses no controllers."""
+    supports_zookeeper = not config.is_since("4.0")
+    return supports_zookeeper and not config.get("zookeeper.metadata.migration.enable")
+
+
+def _check_dedicated_controller(
+    config: NodeConfig, controller_names: list[str], listener_names: set[str]
+) -> RuleViolations:
+    """Require a node that is only a controller to have only controller listeners, each named once from 3.9 on."""
     if config.is_since("3.9") and len(set(controller_names)) < len(controller_names):
         yield OF_CONTROLLERS, "must not have a name more than once"
     for name in sorted(listener_names.difference(controller_names)):
@@ -130,7 +142,8 @@ def check_controller_names(config: NodeConfig) -> RuleViolations:
 
 def check_controllers_are_not_advertised(config: NodeConfig) -> RuleViolations:
     """Reject advertised controller listeners."""
-    if config.is_controller and not config.is_broker and config.is_set(ADVERTISED):
+    is_dedicated_controller = config.is_controller and not config.is_broker
+    if is_dedicated_controller and config.is_set(ADVERTISED):
         yield ADVERTISED, f"must not be set, since {PROCESS_ROLES} has no broker"
     elif config.is_broker:
         advertised_names = read_names(config, ADVERTISED)

@@ -14,6 +14,10 @@ from kafkaproto.protocol.releases import is_since
 from kafkaproto.secrets import HIDDEN
 
 _ID_SYNONYMS = {"node.id": "broker.id", "broker.id": "node.id"}
+"""If only one of these two configs is set, Kafka uses its value for both."""
+
+_DEFAULT_LISTENER_NAME = "PLAINTEXT"
+"""The name of the only listener of a node that does not set ``listeners``."""
 
 
 class UndecidedError(Exception):
@@ -148,7 +152,8 @@ class NodeConfig:
         if not name.startswith(LISTENER_PREFIX):
             return keys.get(name)
 
-        for entry in split_list(self._values.get(LISTENERS, "PLAINTEXT") or ""):
+        listeners_text = self._values.get(LISTENERS, _DEFAULT_LISTENER_NAME)
+        for entry in split_list(listeners_text or ""):
             listener_name, _, _ = entry.partition(":")
             prefix = build_config_prefix(listener_name)
             if name.startswith(prefix):
