@@ -15,7 +15,7 @@ SCRAM_LEVEL: Final = 11
 KEPT_LEADER_EPOCH_LEVEL: Final = 12
 """3.6-IV0: the leader epoch of a partition does not increase when its ISR shrinks."""
 METADATA_TRANSACTIONS_LEVEL: Final = 13
-"""3.6-IV1: the log may contain records that begin, end and abort a metadata transaction (KIP-866)."""
+"""3.6-IV1: the log may contain records that begin, end and abort a metadata transaction (KIP-868)."""
 CONTROLLER_REGISTRATION_LEVEL: Final = 15
 """3.7-IV0: controllers register (KIP-919), and can be decommissioned."""
 DIRECTORY_ASSIGNMENT_LEVEL: Final = 17
