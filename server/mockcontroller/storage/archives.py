@@ -27,12 +27,14 @@ from mockcontroller.storage.errors import DirectoryError
 MAX_UNPACKED_BYTES = 8 * 1024**3
 """By default Kafka retains 100 MB of metadata beside an active segment of up to 1 GiB."""
 MAX_MEMBERS = 100_000
+"""Bounds the memory for the listing, which is read before anything is unpacked."""
 
 _ZIP_MAGIC = b"PK"
 _MAX_LISTED_PATHS = 5
 _MAX_TRAILER_BYTES = 1024 * 1024
 
 _DAMAGE_ERRORS = (tarfile.TarError, zipfile.BadZipFile, zlib.error, lzma.LZMAError, EOFError, RuntimeError, ValueError)
+"""What the archive modules raise for invalid data. zipfile raises RuntimeError for an encrypted member."""
 _ADVICE = f"archive only {META_PROPERTIES_FILE} and {METADATA_PARTITION}, or unpack it first"
 
 

@@ -47,6 +47,7 @@ class BatchReader:
         self._types_by_prefix: dict[bytes, tuple[type[Message], int]] = {}
         """The class and version of the records seen so far."""
         self._programs: Programs = {}
+        """The C codec's decoder and the version of those records, by prefix. It is empty without the C extension."""
         self._remember_type(NO_OP[:_PREFIX_SIZE], NoOpRecord, version=0)
 
     def read(self, batch: RecordBatch, where: Path) -> Batch:

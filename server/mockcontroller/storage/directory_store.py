@@ -78,7 +78,7 @@ def _continue_log(builder: StoreBuilder, directory: MetadataDirectory) -> Store:
     effective = EffectiveOptions.of(directory, load_result)
     config = builder.ensure_cluster_id(effective.build_config(builder.node_options))
     real_voters = directory.real_voters()
-    # With real voters this node need not be a voter: one of them may lead, and this node reports it.
+    # Real voters are Kafka processes. With them this node need not be a voter: one may lead, and this node reports it.
     if not real_voters:
         effective.check_voter(config)
     _check_directory_id(directory, load_result)

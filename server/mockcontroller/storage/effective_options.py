@@ -112,8 +112,10 @@ class EffectiveOptions:
         if self.dynamic:
             options["quorum"] = "dynamic"
         elif self.voters or self.level is not None:
+            # The log has begun without recording voters, which only a static quorum does.
             options["quorum"] = "static"
-        if self.voters and (self.dynamic or not _has_voter_option(given)):
+        options_override_voters = not self.dynamic and _has_voter_option(given)
+        if self.voters and not options_override_voters:
             options["voters"] = self.voters
         if self.level is not None:
             # `apply_log_settings` takes these from the log.

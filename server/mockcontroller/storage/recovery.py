@@ -29,6 +29,7 @@ def align(directory: MetadataDirectory, loaded: LoadResult) -> int:
     if not segments:
         return loaded.end_offset
 
+    # If no record follows the snapshot, the log may end before the snapshot does.
     if loaded.snapshot is not None and not loaded.log_bytes:
         log_end_offset = recover_segment(segments[-1], truncate=False).next_offset
         if log_end_offset < loaded.snapshot.end_offset:

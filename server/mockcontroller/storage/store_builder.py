@@ -120,6 +120,7 @@ class StoreBuilder:
             segment_bytes=self.options.segment_bytes,
             codec=self.codec,
         )
+        # The log of a copy begins empty, after a snapshot that contains everything loaded.
         log.bytes_since_snapshot = 0 if start_offset == loaded.end_offset else loaded.log_bytes
         return log
 

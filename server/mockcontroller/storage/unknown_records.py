@@ -46,7 +46,8 @@ class UnknownRecords:
                     return record
                 return self.skip(f"{decoded.message.NAME} was decoded, but has no meaning in Apache Kafka")
 
-        if error.path == "type":
+        has_unknown_type = error.path == "type"
+        if has_unknown_type:
             return self.skip(f"{error.reason}; a vendor or a later release wrote it")
         return None
 
