@@ -20,6 +20,7 @@ def render_cli_page() -> str:
         parser = import_module(module).build_parser()
         for action in parser._actions:  # noqa: SLF001 - argparse has no public list
             if _is_specific_option(action):
+                # This expands placeholders such as %(default)s, as argparse does.
                 description = action.help % vars(action)
                 rows.append(f"| `{command}` | `{action.option_strings[0]}` | {description} |\n")
     introduction, _, _ = CLI_PAGE.read_text("utf-8").partition(_HEADER)
@@ -28,7 +29,11 @@ def render_cli_page() -> str:
 
 def _is_specific_option(action: argparse.Action) -> bool:
     """Whether this is a visible option of the subcommand itself. The mock's options are in ``docs/options.md``."""
-    if not action.option_strings or action.dest in ("help", "version") or action.help == argparse.SUPPRESS:
+    is_positional = not action.option_strings
+    is_standard_option = action.dest in ("help", "version")
+    is_hidden = action.help == argparse.SUPPRESS
+    if is_positional or is_standard_option or is_hidden:
         return False
+    # An option of the mock is recognized by its help text, to which the parser appends the default.
     mock_option_helps = tuple(option.help for option in OPTIONS.values())
     return not str(action.help).startswith(mock_option_helps)

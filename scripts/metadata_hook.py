@@ -24,15 +24,17 @@ class IndexHook(MetadataHookInterface):
     def update(self, metadata: dict[str, Any]) -> None:
         """Add the readme and the URLs to the table ``project``."""
         url = os.environ.get("KAFKAPROTO_URL")
-        files_url = f"{url}/blob/v{metadata['version']}"
-        text = Path(self.root, "README.md").read_text("utf-8")
-        replacement = rf"[\g<label>]({files_url}/\g<path>)" if url else r"\g<label>"
-        text = _LINK_TO_A_FILE.sub(replacement, text)
-        metadata["readme"] = {"content-type": "text/markdown", "text": text}
+        # Without a URL, each link is reduced to its label.
+        link_replacement = r"\g<label>"
         if url:
+            files_url = f"{url}/blob/v{metadata['version']}"
+            link_replacement = rf"[\g<label>]({files_url}/\g<path>)"
             metadata["urls"] = {
                 "Source": url,
                 "Documentation": f"{files_url}/docs",
                 "Changelog": f"{files_url}/CHANGELOG.md",
                 "Issues": f"{url}/issues",
             }
+
+        readme = Path(self.root, "README.md").read_text("utf-8")
+        metadata["readme"] = {"content-type": "text/markdown", "text": _LINK_TO_A_FILE.sub(link_replacement, readme)}

@@ -16,8 +16,11 @@ PROGRAM = Path(__file__).with_name("ConfigProbe.java")
 
 _INTEGER_BITS = {"SHORT": 16, "INT": 32, "LONG": 64}
 _DOUBLE_STEP = 0.001
+"""How far on either side of a bound a double is probed."""
 _HUGE_DOUBLE = 1e300
+"""A probe beyond any plausible bound, which shows whether a double is bounded at all."""
 _UNKNOWN_VALUE = "no-such-value"
+"""A probe that is not among any config's choices, so a config that accepts it has no fixed choices."""
 
 _TEXT_FORMS = {"STRING": ("{text}", "{text}.1"), "LIST": ("{text}", "{text}.1", "{text},", "{text},{text}")}
 """How a text is probed: as it is, with a suffix, and in a list also with an empty and a repeated entry."""
@@ -56,6 +59,7 @@ def sweep(release: str, releases: Mapping[str, ReleaseConfigs]) -> dict[tuple[st
 
 
 def _list_probes(config_type: str, printed_limits: Sequence[Mapping[str, Any]]) -> list[str]:
+    """Return the values to try for a config: those around 0 and the printed bounds, or variants of its choices."""
     bounds = {0}
     choices = [_UNKNOWN_VALUE]
     for limits in printed_limits:
@@ -135,6 +139,7 @@ def _derive_limits(facts: ConfigFacts, results: Results) -> Limits:
 
 
 def _derive_text_limits(facts: ConfigFacts, results: Results) -> Limits:
+    """Return the limits of a string or list: its choices, and how it treats empty and repeated entries."""
     limits: Limits = {}
     valid_value = _UNKNOWN_VALUE
     if results[_UNKNOWN_VALUE] is None:
@@ -142,6 +147,7 @@ def _derive_text_limits(facts: ConfigFacts, results: Results) -> Limits:
         choices = [choice for choice in printed_choices if results[choice] is not None]
         accepts_suffixes = any(results[f"{choice}.1"] is not None for choice in choices)
         if not choices or accepts_suffixes:
+            # The accepted values are not a closed set, so no list of choices describes them.
             return {}
         valid_value = choices[0]
         limits["choices"] = choices
@@ -150,16 +156,22 @@ def _derive_text_limits(facts: ConfigFacts, results: Results) -> Limits:
 
     is_list = facts["type"] == "LIST"
     # The choices of a string already say whether it may be empty.
-    if results[""] is None and (is_list or not limits):
+    is_string_with_choices = not is_list and "choices" in limits
+    if results[""] is None and not is_string_with_choices:
         limits["empty"] = False
     if is_list and results[f"{valid_value},"] is None:
         limits["empty_entry"] = False
-    if is_list and results[f"{valid_value},{valid_value}"] == valid_value:
+    drops_duplicates = is_list and results[f"{valid_value},{valid_value}"] == valid_value
+    if drops_duplicates:
         limits["distinct"] = True
     return limits
 
 
 def _derive_bounds(is_accepted: Mapping[float, bool], *, step: float) -> Limits:
+    """Return a number's ``min``, ``max`` and special value ``also``, as far as it has them.
+
+    An accepted number is a bound if the probe one ``step`` beyond it was rejected.
+    """
     accepted = [number for number, verdict in is_accepted.items() if verdict]
     rejected = [number for number, verdict in is_accepted.items() if not verdict]
     limits = {}

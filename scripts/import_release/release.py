@@ -61,7 +61,10 @@ class Import:
             base_definitions = definitions.read_directory(self.schemas / f"kafka-{self.base}")
             lines = list(changes.compare_definitions(base_definitions, self.definitions))
             yield from _format_section("Definitions", self.base, lines)
-        for release in dict.fromkeys([self.release, self.base]):
+        compared_releases = [self.release]
+        if self.base is not None and self.base != self.release:
+            compared_releases.append(self.base)
+        for release in compared_releases:
             stored_facts = facts.read(self.schemas / "releases" / f"kafka-{release}.json")
             if stored_facts is not None:
                 lines = list(changes.compare_facts(stored_facts, self.facts))
@@ -101,13 +104,17 @@ def choose_base(schemas: Path, release: str) -> str | None:
 
 
 def collect_own_texts(schemas: Path, release: str) -> dict[str, Abouts]:
-    """Return the project's own texts for an import, by message name and path.
+    """Return the ``about`` texts that this project wrote, by message name and field path.
 
-    They are those of the newest present release, overridden by those that ``release`` already has.
+    The texts come from the newest release in ``schemas``. Any texts that ``release`` already has take precedence.
     """
-    newest_releases = list_present_releases(schemas)[-1:]
+    present_releases = list_present_releases(schemas)
+    source_releases = [release]
+    if present_releases and present_releases[-1] != release:
+        source_releases = [present_releases[-1], release]
+
     texts_by_message: dict[str, Abouts] = {}
-    for source in dict.fromkeys([*newest_releases, release]):
+    for source in source_releases:
         for definition in definitions.read_directory(schemas / f"kafka-{source}").values():
             texts = texts_by_message.setdefault(str(definition["name"]), {})
             texts.update(definitions.collect_abouts(definition))

@@ -17,32 +17,38 @@ from kafkaproto.schema.text import load_object
 from kafkaproto.schema.versions import Versions
 from scripts.import_release.definitions import Definition, get_nested, render, strip_abouts
 
+_SERVING_KEYS = ("listeners", "deprecatedVersions", "latestVersionUnstable")
+"""The keys that say how a node offers an API. They are dropped, since removed versions are never offered."""
+
 
 def iter_removed_definitions(jar: Path) -> Iterator[tuple[str, str]]:
     """Yield the file name and text of a definition for each message that has lost versions since this jar."""
-    current = bundled_definitions()
+    current_definitions = bundled_definitions()
     with zipfile.ZipFile(jar) as archive:
         texts = {name: archive.read(name).decode() for name in archive.namelist() if name.endswith(".json")}
     for file, text in texts.items():
         definition = strip_abouts(load_object(text, file))
         name = str(definition["name"])
         # The share group APIs of 3.9 were unstable drafts, which no broker offered.
-        if name not in current or name.startswith("Share"):
+        if name not in current_definitions or name.startswith("Share"):
             continue
-        removed = set(Versions.parse(str(definition["validVersions"]))) - set(current[name].valid_versions)
-        if not removed:
-            continue
-        versions = Versions(min(removed), max(removed))
-        for key in ("listeners", "deprecatedVersions", "latestVersionUnstable"):
-            definition.pop(key, None)
-        if name == "ControlledShutdownRequest":
-            # This is the only request whose first header has no client id.
-            definition["headerVersions"] = {"0": "0", "1-2": "1", "3+": "2"}
-        elif name == "RequestHeader":
-            # With version 1 it keeps the client id, as a field that version 0 lacks.
-            versions = Versions(0, 1)
-        reduced_definition = _drop_later_fields(definition, versions)
-        yield f"{name}.json", render(reduced_definition | {"validVersions": str(versions)})
+        old_versions = Versions.parse(str(definition["validVersions"]))
+        removed = set(old_versions) - set(current_definitions[name].valid_versions)
+        if removed:
+            removed_range = Versions(min(removed), max(removed))
+            yield f"{name}.json", render(_restrict_to_versions(definition, removed_range))
+
+
+def _restrict_to_versions(definition: Definition, versions: Versions) -> Definition:
+    """Return a copy of a message's definition with only what is needed to decode these versions."""
+    restricted = {key: value for key, value in definition.items() if key not in _SERVING_KEYS}
+    if definition["name"] == "ControlledShutdownRequest":
+        # This is the only request whose first header has no client id.
+        restricted["headerVersions"] = {"0": "0", "1-2": "1", "3+": "2"}
+    elif definition["name"] == "RequestHeader":
+        # Version 1 is included so that the header keeps its client id field, which version 0 lacks.
+        versions = Versions(0, 1)
+    return _drop_later_fields(restricted, versions) | {"validVersions": str(versions)}
 
 
 def _drop_later_fields(struct: Definition, versions: Versions) -> Definition:

@@ -17,9 +17,11 @@ DOCS = Path(__file__).resolve().parents[2] / "docs"
 
 OPERATIONS = ("decode", "encode")
 OWN_LIBRARY = "kafkaproto"
-_OMITTED_LIBRARY = "own reference path"
+_REFERENCE_CODEC = "own reference path"
+"""This project's own reference codec. Its rows are omitted, since the plot compares libraries."""
 
 _LABEL_WIDTH = 26
+"""The number of characters at which a message's label is wrapped."""
 _GROUP_HEIGHT = 0.8
 """The share of a message's row that its bars fill together."""
 
@@ -27,7 +29,7 @@ _GROUP_HEIGHT = 0.8
 def main() -> None:
     """Draw a bar for each library and message, in a panel for each operation."""
     all_rows = json.loads((DOCS / "bench.json").read_text("utf-8"))["rows"]
-    rows = [row for row in all_rows if row["against"] != _OMITTED_LIBRARY]
+    rows = [row for row in all_rows if row["against"] != _REFERENCE_CODEC]
     # Text stays text, so the picture is small and searchable. The salt makes its ids reproducible.
     mpl.rcParams.update({"svg.fonttype": "none", "svg.hashsalt": OWN_LIBRARY, "font.family": "sans-serif"})
     figure, panels = pyplot.subplots(1, len(OPERATIONS), sharey=True, figsize=(11, 6), layout="constrained")
@@ -55,6 +57,7 @@ def _collect_times(operation: str, rows: Sequence[Mapping[str, object]]) -> dict
     """Return the time in µs by library and by the message's label.
 
     Each row compares this codec's time (``own``) with the time (``yardstick``) of another library (``against``).
+    ``what`` is the row's title: the operation, the benchmark's ``case`` and a description of the message.
     """
     times_by_library: dict[str, dict[str, float]] = {OWN_LIBRARY: {}}
     for row in rows:

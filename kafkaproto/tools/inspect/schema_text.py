@@ -76,7 +76,9 @@ def definition_lines(schema: MessageSchema) -> Iterator[Line]:
     about = f": {schema.about}" if schema.about else ""
     yield [("title", schema.name), ("note", about)]
     for key, value in facts(schema).items():
-        if key != "name" and value not in (None, "", [], False):
+        is_in_title = key == "name"
+        is_unset = value in (None, "", [], False)
+        if not is_in_title and not is_unset:
             yield [("type", f"{_INDENT}{key}: "), ("value", _format_fact(value))]
     if schema.valid_versions:
         yield from table(

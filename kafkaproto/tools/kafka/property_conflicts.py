@@ -17,8 +17,14 @@ def find_conflicts(properties: NodeProperties, oldest_release: str = RELEASES[-1
     ``oldest_release`` is the oldest release that the node may run. A rule is skipped if it needs a placeholder that
     cannot be resolved here.
     """
-    # Kafka's own tool does not check the voters' hosts, so that rule applies only if no release could start with them.
-    rules = [rule for rule in RULES if rule.function is not check_voter_hosts or rule.applies_to(oldest_release)]
+    rules = []
+    for rule in RULES:
+        # Kafka's own tool does not check the voters' hosts, so they are rejected here only if even the oldest release
+        # could not start with them.
+        if rule.function is check_voter_hosts and not rule.applies_to(oldest_release):
+            continue
+        rules.append(rule)
+
     config = NodeConfig(properties.resolve_available(), RELEASES[-1])
     for violation in find_contradictions(config, rules):
         yield f"{violation.config}: {violation.rule}"

@@ -47,6 +47,7 @@ def find_coordinator_id(node: NodeState, key: str, key_type: int = GROUP) -> int
     topic = node.committed.topics.find(TOPICS[key_type])
     if topic and topic.partitions:
         partition = topic.partitions.get(key_hash % len(topic.partitions))
+        # A registration that was copied from another cluster has no address, so clients cannot reach that leader.
         if partition is not None and partition.leader in brokers and not brokers[partition.leader].is_copied:
             return partition.leader
 
@@ -111,7 +112,9 @@ def describe_missing_groups(
     def describe(group_id: str) -> Any:
         code = check_key(node, context, group_id, AclOperation.DESCRIBE, if_empty=ErrorCode.INVALID_GROUP_ID)
         message = None
-        if not node.committed.features.get(feature, 0):
+        is_feature_enabled = node.committed.features.get(feature, 0) != 0
+        if not is_feature_enabled:
+            # This takes precedence over any error of the group itself.
             code = int(ErrorCode.UNSUPPORTED_VERSION)
         elif not code:
             reason = "is a classic group" if group_id in node.raft.broker_state.group_offsets else "does not exist"

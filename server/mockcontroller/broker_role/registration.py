@@ -8,6 +8,9 @@ would get new partitions, on which producers and consumers would wait forever. T
 is left.
 
 A killed mock leaves its registration in the log. The next mock recognizes it by the incarnation id, and removes it.
+
+A *copied* registration comes from another cluster's metadata, and has no address. A *fork* is a mock cluster that
+starts with the state of another one, on new ports. With ``background_changes`` off, its start must not move any leader.
 """
 
 from __future__ import annotations
@@ -79,6 +82,7 @@ def list_real_brokers(node: NodeState) -> list[int]:
 
 def _expand_isrs(node: NodeState, caught_up_ids: frozenset[int]) -> Iterator[Message]:
     """Yield the changes that real leaders request with AlterPartition once their followers have caught up."""
+    # Created on first use, since this runs after every commit and usually finds no partition.
     changes = None
     for partition in islice(node.pending.topics.catching_up(caught_up_ids), BATCH_SIZE):
         if changes is None:
@@ -94,22 +98,35 @@ def _expand_isrs(node: NodeState, caught_up_ids: frozenset[int]) -> Iterator[Mes
 def _register_or_unfence(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> Iterator[Message]:
     """Yield the records of the next step that makes a mock node an unfenced broker with these endpoints."""
     broker = node.pending.brokers.get(broker_id)
-    if broker is None or broker.is_copied or (node.is_own(broker) and _is_outdated(node, broker, endpoints)):
-        # A fork has new ports. Without background changes, registering those ports must not move the leaders.
-        if broker is not None and (broker.is_copied or node.raft.background_changes):
-            yield from handle_broker_fenced(node, broker_id)
-        registration = _build_registration(node, broker_id, endpoints)
-        yield registration.record(node.pending.features.metadata_version or 0)
-    elif broker.fenced and node.is_own(broker):
-        # Topics that the log began with have no replicas, as there was no broker yet.
-        unassigned = iter_partitions(node, lambda partition: not partition.replicas)
-        to_assign = list(islice(unassigned, MOVES_PER_BATCH))
-        # The broker stays fenced until the last batch, so that the next call continues here.
-        if len(to_assign) < MOVES_PER_BATCH:
-            yield fencing_record(broker, UNFENCED)
-            yield from handle_broker_unfenced(node, broker_id)
-        for state in to_assign:
-            yield build_replica_move(node, state, replicas=[broker_id], alive=[broker_id])
+    if broker is None:
+        yield _build_registration_record(node, broker_id, endpoints)
+    elif broker.is_copied:
+        # The mock node takes over the id of the copied broker.
+        yield from handle_broker_fenced(node, broker_id)
+        yield _build_registration_record(node, broker_id, endpoints)
+    elif node.is_own(broker):
+        if _is_outdated(node, broker, endpoints):
+            # A fork has new ports. Without background changes, registering those ports must not move the leaders.
+            if node.raft.background_changes:
+                yield from handle_broker_fenced(node, broker_id)
+            yield _build_registration_record(node, broker_id, endpoints)
+        elif broker.fenced:
+            yield from _assign_partitions_and_unfence(node, broker)
+
+
+def _assign_partitions_and_unfence(node: NodeState, broker: BrokerRegistration) -> Iterator[Message]:
+    """Yield one batch of records that give the broker the partitions without replicas. The last batch unfences it."""
+    broker_id = broker.broker_id
+    # Topics that the log began with have no replicas, as there was no broker yet.
+    unassigned = iter_partitions(node, lambda partition: not partition.replicas)
+    to_assign = list(islice(unassigned, MOVES_PER_BATCH))
+    # The broker stays fenced until the last batch, so that the next call continues here.
+    is_last_batch = len(to_assign) < MOVES_PER_BATCH
+    if is_last_batch:
+        yield fencing_record(broker, UNFENCED)
+        yield from handle_broker_unfenced(node, broker_id)
+    for state in to_assign:
+        yield build_replica_move(node, state, replicas=[broker_id], alive=[broker_id])
 
 
 def _is_outdated(node: NodeState, broker: BrokerRegistration, endpoints: tuple[Endpoint, ...]) -> bool:
@@ -132,9 +149,10 @@ def _list_release_features(release: str) -> tuple[FeatureRange, ...]:
     return tuple(FeatureRange(name, lowest, highest) for name, (lowest, highest) in ranges.items())
 
 
-def _build_registration(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> BrokerRegistration:
+def _build_registration_record(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> Message:
+    """Build a mock node's RegisterBrokerRecord. The incarnation id is also the id of its only log directory."""
     incarnation_id = own_incarnation(broker_id)
-    return BrokerRegistration(
+    registration = BrokerRegistration(
         broker_id=broker_id,
         epoch=node.pending.end_offset,
         incarnation_id=incarnation_id,
@@ -143,6 +161,7 @@ def _build_registration(node: NodeState, broker_id: int, endpoints: tuple[Endpoi
         rack=node.raft.broker_state.racks.get(broker_id),
         log_dirs=(incarnation_id,),
     )
+    return registration.record(node.pending.features.metadata_version or 0)
 
 
 def _build_unregistration(node: NodeState, broker_id: int) -> UnregisterBrokerRecord:
@@ -182,6 +201,7 @@ def build_replica_move(
         isr=isr,
         leader=next((replica for replica in isr if replica in alive), NO_LEADER),
     )
+    # The new assignment supersedes a reassignment in progress, and the eligible leaders of the old replicas.
     if partition.removing_replicas or partition.adding_replicas:
         change.removing_replicas = change.adding_replicas = []
     if partition.eligible_leader_replicas or partition.last_known_elr:

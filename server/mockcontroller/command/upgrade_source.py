@@ -13,7 +13,7 @@ from mockcontroller.command.upgrade_options import describe_source
 from mockcontroller.decisions.features.validation import Update
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.quorum import Voter
-from mockcontroller.planner import Goal, Unknown, inspect_cluster, inspect_directory
+from mockcontroller.planner import ClusterFacts, Goal, Unknown, inspect_cluster, inspect_directory
 from mockcontroller.planner.file_facts import add_listed_controllers
 from mockcontroller.storage.replay import Progress
 from mockcontroller.upgrade.image_facts import NOT_IN_THE_LOG
@@ -72,13 +72,7 @@ class UpgradeSource:
         ``static`` overrides the active controller's ``controller.quorum.voters``. ``gone`` has the ids of the nodes
         that are permanently gone.
         """
-        facts = self._facts
-        if static is not None:
-            quorum = replace(facts.quorum, declared_voter_ids=frozenset(static))
-            if quorum.is_dynamic is False:
-                quorum = replace(quorum, voters=tuple(map(Voter, static)))
-            running = False if self._is_live else NOT_IN_THE_LOG
-            facts = add_listed_controllers(replace(facts, quorum=quorum), running=running)
+        facts = self._facts if static is None else self._override_static_voters(static)
         goal = Goal(
             release_version=self._release_version,
             explicit_updates=tuple(updates),
@@ -87,3 +81,15 @@ class UpgradeSource:
             predicts_kafka=True,
         )
         return Upgrade.of(Situation(facts, goal), self._image)
+
+    def _override_static_voters(self, voter_ids: tuple[int, ...]) -> ClusterFacts:
+        """Return a copy of the facts in which ``controller.quorum.voters`` has these ids."""
+        quorum = replace(self._facts.quorum, declared_voter_ids=frozenset(voter_ids))
+        # The setting is the voter set only in a static quorum. ``is_dynamic`` may also be ``Unknown``.
+        is_known_to_be_static = quorum.is_dynamic is False
+        if is_known_to_be_static:
+            quorum = replace(quorum, voters=tuple(map(Voter, voter_ids)))
+
+        # A voter that was not found in a live cluster counts as stopped. A directory does not show which nodes run.
+        running = False if self._is_live else NOT_IN_THE_LOG
+        return add_listed_controllers(replace(self._facts, quorum=quorum), running=running)

@@ -47,7 +47,9 @@ _CONTENT_SECURITY_POLICY = (
 )
 
 _MAX_BODY_BYTES = 4 * 1024 * 1024
+"""The limit on a request body, which is read into memory whole."""
 _INT64_LIMIT = 2**63
+"""The exclusive upper bound of numeric parameters. Kafka's widest integers, such as offsets, are int64."""
 
 _STATUS_BY_ERROR: Mapping[type[Exception], int] = {
     NotFoundError: HTTPStatus.NOT_FOUND.value,
@@ -60,7 +62,7 @@ _STATUS_BY_ERROR: Mapping[type[Exception], int] = {
     ClusterStateError: HTTPStatus.CONFLICT.value,
     ValueError: HTTPStatus.BAD_REQUEST.value,
 }
-"""The first matching class applies."""
+"""The HTTP status for each error class that a route may raise. The first matching class applies."""
 
 _NUMBER_DESCRIPTIONS: Mapping[object, str] = {int: "an integer", float: "a number"}
 
@@ -74,7 +76,9 @@ _http_log.setLevel(logging.WARNING)
 async def serve(
     clusters: Clusters, address: Address, token: str | None = None, *, task_status: trio.TaskStatus[str]
 ) -> None:
-    """Serve the control port until cancelled. ``task_status`` reports the URL once it accepts requests.
+    """Serve the control port until cancelled, restarting the HTTP server on the same sockets if it fails.
+
+    ``task_status`` reports the URL once the port accepts requests.
 
     Raises ``ListenError`` if the address can't be listened on.
     """
@@ -135,15 +139,13 @@ def _build_app(clusters: Clusters, guard: Guard) -> Starlette:
 
         return Route(path, endpoint, methods=[method])
 
+    routes = [build_route("/openapi.json", "GET", serve_openapi)]
+    for operation in OPERATIONS:
+        routes.append(build_route(operation.path, operation.method, partial(run_operation, operation)))
+    live_page = Mount("/", _Page(directory=PAGE, html=True))
+
     return Starlette(
-        routes=[
-            build_route("/openapi.json", "GET", serve_openapi),
-            *(
-                build_route(operation.path, operation.method, partial(run_operation, operation))
-                for operation in OPERATIONS
-            ),
-            Mount("/", _Page(directory=PAGE, html=True)),
-        ],
+        routes=[*routes, live_page],
         exception_handlers={
             Exception: _respond_to_failure,
             HTTPException: _respond_to_rejection,
@@ -170,22 +172,32 @@ async def _respond_to_failure(_: Request, error: Exception) -> Response:
     return JSONResponse({"error": f"the mock failed: {type(error).__name__}"}, status_code=500)
 
 
-async def _parse_arguments(run: Callable[..., object], request: Request) -> dict[str, Any]:
+async def _parse_arguments(run: Callable[..., object], request: Request) -> dict[str, object]:
     """Return the keyword arguments for a route's function, from the path, the query and the body."""
-    types = {name: annotation for name, annotation in get_type_hints(run).items() if name not in ("clusters", "return")}
-    texts: dict[str, Any] = {**request.path_params}
-    for name, value in request.query_params.multi_items():
-        if name not in types or name == "body" or name in texts:
-            query_names = ", ".join(key for key in types if key != "body" and key not in request.path_params)
-            raise OptionError(f"{name}: unknown or repeated query parameter; expected {query_names or 'none'}")
-        texts[name] = value
-    arguments = {name: _parse_parameter(name, text, types[name]) for name, text in texts.items()}
-    if "body" in types:
+    type_hints = get_type_hints(run)
+    # The caller passes ``clusters``, and ``return`` is the hint of the result.
+    non_query_names = {"clusters", "return", "body", *request.path_params}
+    query_names = [name for name in type_hints if name not in non_query_names]
+
+    texts = {**request.path_params, **_read_query(request, query_names)}
+    arguments = {name: _parse_parameter(name, text, type_hints[name]) for name, text in texts.items()}
+    if "body" in type_hints:
         arguments["body"] = await _read_body(request)
     return arguments
 
 
-def _parse_parameter(name: str, text: str, type_: Any) -> Any:
+def _read_query(request: Request, allowed_names: list[str]) -> dict[str, str]:
+    """Return the query parameters by name. Raises `OptionError` for an unknown or repeated parameter."""
+    texts: dict[str, str] = {}
+    for name, text in request.query_params.multi_items():
+        if name not in allowed_names or name in texts:
+            expected = ", ".join(allowed_names) or "none"
+            raise OptionError(f"{name}: unknown or repeated query parameter; expected {expected}")
+        texts[name] = text
+    return texts
+
+
+def _parse_parameter(name: str, text: str, type_: type) -> object:
     """Convert a path or query parameter to its annotated type if that is numeric. Raises `OptionError`."""
     if type_ not in _NUMBER_DESCRIPTIONS:
         return text

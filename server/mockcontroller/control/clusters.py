@@ -19,18 +19,23 @@ _log = logging.getLogger("mockcontroller.control")
 
 
 class _RunningCluster(NamedTuple):
+    """A started cluster. Cancelling ``scope`` stops it, and ``ended`` is set once all of its tasks have finished."""
+
     cluster: AsyncMockCluster
     scope: trio.CancelScope
     ended: trio.Event
 
 
 class Clusters(Mapping[int, AsyncMockCluster]):
-    """Clusters by sequential number, from 1. They run in the given nursery."""
+    """The running clusters by sequential number, from 1.
+
+    They run in ``nursery``. Each keeps its newest ``max_request_history`` requests, or all requests if that is 0.
+    """
 
     def __init__(self, nursery: trio.Nursery, max_request_history: int = 0) -> None:
         self._max_request_history = max_request_history
         self._nursery = nursery
-        self._ids = count(1)
+        self._numbers = count(1)
         self._running: dict[int, _RunningCluster] = {}
 
     def __getitem__(self, number: int) -> AsyncMockCluster:
@@ -48,7 +53,7 @@ class Clusters(Mapping[int, AsyncMockCluster]):
         return number
 
     async def fork(self, number: int, *, new_cluster_id: bool = False) -> int:
-        """Start another cluster with the state of that one, and return its number."""
+        """Start a new cluster with the state of cluster ``number``, and return the new cluster's number."""
         return await self.start(self[number].cluster.fork(new_cluster_id=new_cluster_id))
 
     async def end(self, number: int) -> None:
@@ -58,7 +63,8 @@ class Clusters(Mapping[int, AsyncMockCluster]):
         await running.ended.wait()
 
     async def _run(self, plan: Plan, *, task_status: trio.TaskStatus[int]) -> None:
-        number = next(self._ids)
+        """Run one cluster until it ends. ``task_status`` reports its number once clients can connect."""
+        number = next(self._numbers)
         ended = trio.Event()
         try:
             with unwrap_exception_group():

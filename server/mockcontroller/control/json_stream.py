@@ -11,7 +11,9 @@ from starlette.responses import Response
 from starlette.types import Receive, Scope, Send
 
 _ITEMS_PER_PIECE = 200
+"""How many array items are encoded at once, into one piece of JSON text."""
 _CHUNK_BYTES = 256 * 1024
+"""The size at which the collected pieces are sent as one chunk. Only the last chunk of a response is smaller."""
 
 _encode = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
 
@@ -28,6 +30,7 @@ class JsonStreamResponse(Response):
         self._pieces = _iter_pieces(content)
         super().__init__(self._next_chunk(), status_code)
         if len(self.body) >= _CHUNK_BYTES:
+            # More chunks follow, so the length of the first one is not that of the response.
             del self.headers["content-length"]
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -40,6 +43,7 @@ class JsonStreamResponse(Response):
         await send({"type": "http.response.body", "body": chunk})
 
     def _next_chunk(self) -> bytes:
+        """Encode pieces until the chunk is full or the content ends."""
         chunk = bytearray()
         for piece in self._pieces:
             chunk += piece.encode()
@@ -49,6 +53,7 @@ class JsonStreamResponse(Response):
 
 
 def _iter_pieces(value: object) -> Iterator[str]:
+    """Yield the JSON text of the value in pieces. Array items are encoded whole, so they must not hold iterators."""
     if isinstance(value, dict):
         yield "{"
         for index, (key, member) in enumerate(value.items()):
@@ -60,8 +65,8 @@ def _iter_pieces(value: object) -> Iterator[str]:
         yield "["
         items = iter(value)
         separator = ""
-        while piece := list(islice(items, _ITEMS_PER_PIECE)):
-            without_brackets = _encode(piece)[1:-1]
+        while batch := list(islice(items, _ITEMS_PER_PIECE)):
+            without_brackets = _encode(batch)[1:-1]
             yield separator + without_brackets
             separator = ","
         yield "]"

@@ -113,7 +113,11 @@ async def end_cluster(clusters: Clusters, number: int) -> None:
     """Stop a cluster."""
     _require_mock(clusters, number)
     await clusters.end(number)
-    # The process may have exempted the cluster's objects from garbage collection.
+    _allow_garbage_collection()
+
+
+def _allow_garbage_collection() -> None:
+    """Let the garbage collector free a cluster's discarded state, whose objects the process may have frozen."""
     gc.unfreeze()
 
 
@@ -136,7 +140,7 @@ async def reset_cluster(clusters: Clusters, number: int) -> ClusterShape:
     """Restore the cluster's initial state, at the same addresses."""
     mock = _require_mock(clusters, number)
     await mock.reset()
-    gc.unfreeze()
+    _allow_garbage_collection()
     return cluster_shape(number, mock.cluster)
 
 
@@ -243,15 +247,20 @@ async def list_requests(
     With wait, block until there is one, or return 408 after wait seconds.
     """
     mock = _require_mock(clusters, number)
-    key = None if api is None else _parse_api_key(api)
+    api_key = None if api is None else _parse_api_key(api)
 
     def find() -> Iterator[RequestShape]:
-        first_offset = max(offset, mock.received.evicted)
-        first_index = first_offset - mock.received.evicted
-        arrived = enumerate(mock.received[first_index:], start=first_offset)
-        return (request_shape(index, request) for index, request in arrived if key in (None, request.api_key))
+        # Offsets also count the requests that were evicted from the history, whereas indexes do not.
+        oldest_offset = mock.received.evicted
+        first_offset = max(offset, oldest_offset)
+        first_index = first_offset - oldest_offset
+        return (
+            request_shape(request_offset, request)
+            for request_offset, request in enumerate(mock.received[first_index:], start=first_offset)
+            if api_key is None or request.api_key == api_key
+        )
 
-    return await _collect_items(mock, find, wait, api or "request")
+    return await _collect_items(mock, find, wait, item_name=api or "request")
 
 
 @_route("GET", "/clusters/{number}/activity")
@@ -297,7 +306,10 @@ async def list_records(
     """
     mock = _require_mock(clusters, number)
 
-    return await _collect_items(mock, lambda: record_shapes(mock.cluster, offset, type), wait, type or "record")
+    def find() -> Iterator[RecordShape]:
+        return record_shapes(mock.cluster, offset, type)
+
+    return await _collect_items(mock, find, wait, item_name=type or "record")
 
 
 @_route("GET", "/clusters/{number}/state")

@@ -82,8 +82,10 @@ class RequestDispatcher:
             listener_kind = context.client.kind
             handler = HANDLERS[listener_kind].get(api_key)
             if handler is None:
+                # A handler is registered only once ``handler_of`` has imported its module.
                 handler = handler_of(api_key, listener_kind) or unserved(api_key)
 
+            # ``operation`` is the permission on the cluster that the API requires, if any.
             if (
                 state.authorizer is not None
                 and handler.operation is not None
@@ -100,6 +102,7 @@ class RequestDispatcher:
                 return self._build_not_controller_reply(context)
 
             result = handler.function(state, context)
+            # A shortcut for writes, which ``_apply_result`` would reach only after its other checks.
             if isinstance(result, ControllerResult):
                 return self._write(result, context, promise)
             return self._apply_result(result, context, promise, needs_leader)
@@ -120,6 +123,7 @@ class RequestDispatcher:
         """Carry out a handler's result, and return the response or a promise of it."""
         if isinstance(result, ReadResult):
             if result.beside is not None:
+                # The handler also has a request for the active controller, which the response does not wait for.
                 self._queue.start_soon(partial(self._send_in_background, result.beside))
             version = context.request.api_version if result.version is None else result.version
             return Reply(result.body, version)
@@ -173,6 +177,7 @@ class RequestDispatcher:
             return wrap(local_response)
 
         async def wait_for_response() -> None:
+            """Wait for the local write, if any, and send the request to the leader if this node is not active."""
             try:
                 if isinstance(local_response, Promise):
                     reply = await self._queue.wait(local_response)
@@ -205,6 +210,7 @@ class RequestDispatcher:
             self._queue.put(finish_request)
 
         def finish_request() -> None:
+            # The marker is left alone if a voter change of a later epoch has replaced it.
             if deferred.changes_voters and self._state.voter_change_epoch == epoch:
                 self._state.voter_change_epoch = _NO_VOTER_CHANGE
 

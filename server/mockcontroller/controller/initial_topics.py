@@ -36,6 +36,7 @@ def topic_batch(node: NodeState, topics: Iterable[InitialTopic]) -> PendingBatch
     leader = replicas[0] if replicas else NO_LEADER
     directories = []
     if node.pending.features.at_least(DIRECTORY_ASSIGNMENT_LEVEL):
+        # A mock broker registers its incarnation id as the id of its only log directory.
         directories = [broker.incarnation_id for broker in replica_brokers]
 
     records: list[Message] = []

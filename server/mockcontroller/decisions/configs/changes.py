@@ -173,8 +173,9 @@ def decide(
     batches: tuple[PendingBatch, ...] = ()
     if records and not validate_only:
         batches = (PendingBatch.data(*records, *build_clear_elr_records(node, records)),)
+    # ``loggers`` handles each occurrence of a logger resource separately. PARTS has all other resource types.
     merged_types = KNOWN_TYPES if loggers is None else PARTS
-    return Decision(rejections, batches, merged_types)
+    return Decision(rejections, batches, merged=merged_types)
 
 
 def build_clear_elr_records(node: NodeState, records: Iterable[ConfigRecord]) -> list[ClearElrRecord]:
@@ -237,6 +238,15 @@ def _check_records(node: NodeState, resource: Resource, records: Sequence[Config
         raise ApiError(ErrorCode.INVALID_REQUEST, "topics have no default configs of their own")
     check_name(resource)
 
+    new_configs, changed = _collect_values_to_check(node, resource, records)
+    check_values(node, resource, new_configs, changed)
+    _check_exists(node, resource)
+
+
+def _collect_values_to_check(
+    node: NodeState, resource: Resource, records: Iterable[ConfigRecord]
+) -> tuple[dict[str, str], dict[str, str]]:
+    """Return the resource's configs once the records are applied, and the subset that gets a new value."""
     current = node.pending.configs.get(resource, {})
     new_configs = dict(current)
     changed: dict[str, str] = {}
@@ -250,9 +260,7 @@ def _check_records(node: NodeState, resource: Resource, records: Sequence[Config
         # A config that Kafka has removed is checked only if the request changes it.
         for name in REMOVED_TOPIC_CONFIGS.keys() - changed.keys():
             new_configs.pop(name, None)
-
-    check_values(node, resource, new_configs, changed)
-    _check_exists(node, resource)
+    return new_configs, changed
 
 
 def _check_min_isr_with_elr(resource: Resource, records: Iterable[ConfigRecord]) -> None:
@@ -296,34 +304,49 @@ def check_values(node: NodeState, resource: Resource, result: Mapping[str, str],
     if not values:
         return
 
+    config_def = _load_definitions(node, resource)
+    if not is_broker:
+        _check_configs_are_defined(config_def, resource, values)
+    level = node.pending.features.metadata_version if settings.validation else None
+    _check_each_value(config_def, resource, values, level)
+    if resource.type == ConfigResourceType.TOPIC:
+        _check_topic_consistency(config_def, new_configs=result, checked=values)
+
+
+def _load_definitions(node: NodeState, resource: Resource) -> ConfigDef:
+    """Return the node's config definitions for the resource's type."""
     # Imported only when there is a value to check, because the definitions take time to read.
     from kafkaproto.config.builtin import definitions
     from mockcontroller.decisions.configs.rules import rules_of
 
-    part = PARTS[resource.type]
+    settings = node.config.configs
+    type_name = PARTS[resource.type]
     rules = rules_of(settings)
-    if is_broker or resource.type == ConfigResourceType.TOPIC:
-        config_def = rules.of(resource.type)
-    else:
-        config_def = definitions(part, settings.release)
+    if resource.type in (ConfigResourceType.BROKER, ConfigResourceType.TOPIC):
+        return rules.of(resource.type)
+    return definitions(type_name, settings.release)
 
-    is_subscription = resource.type == ConfigResourceType.CLIENT_METRICS
-    for name in values:
-        if not is_broker and config_def.key_of(name) is None:
+
+def _check_configs_are_defined(config_def: ConfigDef, resource: Resource, names: Iterable[str]) -> None:
+    """Raise ``ApiError`` for the first config that the resource's type does not have."""
+    for name in names:
+        if config_def.key_of(name) is None:
+            is_subscription = resource.type == ConfigResourceType.CLIENT_METRICS
             code = ErrorCode.INVALID_REQUEST if is_subscription else ErrorCode.INVALID_CONFIG
-            raise ApiError(code, f"no {part.replace('_', ' ')} has a config {name}")
+            noun = PARTS[resource.type].replace("_", " ")
+            raise ApiError(code, f"no {noun} has a config {name}")
 
-    level = node.pending.features.metadata_version if settings.validation else None
+
+def _check_each_value(config_def: ConfigDef, resource: Resource, values: Mapping[str, str], level: int | None) -> None:
+    """Raise one ``ApiError`` for all invalid values. With a ``level``, the rules of that metadata.version apply too."""
     violations: list[Violation] = []
     for name, value in values.items():
         violations += config_def.violations(name, value, level)
     if violations:
+        is_subscription = resource.type == ConfigResourceType.CLIENT_METRICS
         is_range_error = _is_interval_out_of_range(config_def, values, violations)
         code = ErrorCode.INVALID_REQUEST if is_subscription and is_range_error else ErrorCode.INVALID_CONFIG
         raise ApiError(code, "; ".join(str(violation) for violation in violations))
-
-    if resource.type == ConfigResourceType.TOPIC:
-        _check_topic_consistency(config_def, result, values)
 
 
 def _is_interval_out_of_range(
