@@ -1,7 +1,11 @@
 """``SchemaSet``: a set of message definitions, with methods that read, write and explain its messages.
 
 ``SchemaSet.bundled()`` has the definitions of Kafka 4.4.0. Other sets are created with overlays, or from a directory or
-a jar. The argument ``which`` of many methods is a message's class or its name.
+a jar. The argument ``which`` of the inherited methods is a message's class or its name.
+
+Each frame first goes to a fast reader or writer for whole frames, which is cached per message and version. A fast
+reader raises one of ``REFUSALS`` for bytes that it cannot handle. The ``_in_parts`` methods are the fallback: they
+process the header and the body separately, and either succeed or raise a descriptive error.
 """
 
 from __future__ import annotations

@@ -49,6 +49,7 @@ def read_log(
     and a ``Recovery`` that describes it is appended to the list. Nothing on disk is changed.
 
     ``gapless`` is for logs that are never compacted, such as the metadata log. A missing offset is then an error too.
+    ``limit`` is the maximum decompressed size of a batch, in bytes.
     """
     segments = log_segments(folder)
     for index, path in enumerate(segments):
@@ -62,9 +63,9 @@ def read_log(
                 try:
                     batch = file.read()
                 except BatchError as error:
-                    # Damage is at the end of the log, where a crash can cause it, only if all later segments are empty.
+                    # A crash can damage only the end of the log, so damage that is followed by data is corruption.
                     later_segments = segments[index + 1 :]
-                    if tail is None or any(segment.stat().st_size > 0 for segment in later_segments):
+                    if tail is None or _contain_data(later_segments):
                         raise LogError(str(error), path, file.position) from error
                     tail.append(file.broken_end(str(error)))
                     break
@@ -73,6 +74,10 @@ def read_log(
                     break
                 if batch.last_offset >= start_offset:
                     yield batch
+
+
+def _contain_data(segments: list[Path]) -> bool:
+    return any(segment.stat().st_size > 0 for segment in segments)
 
 
 def cut_log(folder: Path, offset: int) -> int:

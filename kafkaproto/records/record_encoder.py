@@ -41,10 +41,10 @@ def encode_records(records: Iterable[Record], base_offset: int, base_timestamp: 
     table_size = _VARINT_TABLE_SIZE
 
     previous_offset_delta = -1
-    # The prefix and the two lengths are encoded again only when one of these four inputs changes. No size is ever -2,
-    # so the first record always encodes them.
-    cached_time_delta = cached_key_size = cached_value_size = cached_extra_size = -2
-    prefix = key_length = value_length = b""
+    # The prefix (record size, attributes and time delta) and the key and value size varints are cached until one of
+    # these four inputs changes. The lowest size is -1, for null, so -2 makes the first record fill the cache.
+    previous_time_delta = previous_key_size = previous_value_size = previous_uncached_size = -2
+    prefix = key_size_varint = value_size_varint = b""
 
     for record in records:
         offset_delta = record.offset - base_offset
@@ -67,31 +67,39 @@ def encode_records(records: Iterable[Record], base_offset: int, base_timestamp: 
         else:
             value_size = len(value)
 
-        offset = table[offset_delta] if offset_delta < table_size else _encode_varint(offset_delta)
-        headers = _encode_headers(record.headers) if record.headers else _NO_HEADERS
-        extra_size = len(offset) + len(headers)
+        offset_varint = table[offset_delta] if offset_delta < table_size else _encode_varint(offset_delta)
+        encoded_headers = _encode_headers(record.headers) if record.headers else _NO_HEADERS
+        uncached_size = len(offset_varint) + len(encoded_headers)
 
         if (
-            extra_size != cached_extra_size
-            or value_size != cached_value_size
-            or key_size != cached_key_size
-            or time_delta != cached_time_delta
+            uncached_size != previous_uncached_size
+            or value_size != previous_value_size
+            or key_size != previous_key_size
+            or time_delta != previous_time_delta
         ):
-            cached_extra_size = extra_size
-            cached_value_size = value_size
-            cached_key_size = key_size
-            cached_time_delta = time_delta
+            previous_uncached_size = uncached_size
+            previous_value_size = value_size
+            previous_key_size = key_size
+            previous_time_delta = time_delta
 
-            timestamp = table[time_delta] if 0 <= time_delta < table_size else _encode_varint(time_delta)
-            key_length = table[key_size] if 0 <= key_size < table_size else _encode_varint(key_size)
-            value_length = table[value_size] if 0 <= value_size < table_size else _encode_varint(value_size)
+            time_varint = table[time_delta] if 0 <= time_delta < table_size else _encode_varint(time_delta)
+            key_size_varint = table[key_size] if 0 <= key_size < table_size else _encode_varint(key_size)
+            value_size_varint = table[value_size] if 0 <= value_size < table_size else _encode_varint(value_size)
 
             # The 1 is the attributes byte.
-            size = 1 + len(timestamp) + len(key_length) + len(key) + len(value_length) + len(value) + extra_size
-            record_length = table[size] if size < table_size else _encode_varint(size)
-            prefix = record_length + _NO_ATTRIBUTES + timestamp
+            size = (
+                1
+                + len(time_varint)
+                + len(key_size_varint)
+                + len(key)
+                + len(value_size_varint)
+                + len(value)
+                + uncached_size
+            )
+            size_varint = table[size] if size < table_size else _encode_varint(size)
+            prefix = size_varint + _NO_ATTRIBUTES + time_varint
 
-        extend((prefix, offset, key_length, key, value_length, value, headers))
+        extend((prefix, offset_varint, key_size_varint, key, value_size_varint, value, encoded_headers))
     return b"".join(parts)
 
 

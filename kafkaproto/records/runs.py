@@ -3,6 +3,9 @@
 Records have the same layout if their fields are at the same positions: all lengths are equal, and the offset and
 timestamp deltas are equally wide. A run can then be viewed as a table with one record per row. A column, which is the
 same byte of every record, is one extended slice, so that each check takes one call for the whole run.
+
+"The model" is the already decoded record before a run, whose layout the run repeats. A name that ends in ``_at`` is a
+byte position in the data.
 """
 
 from __future__ import annotations
@@ -100,10 +103,14 @@ def read_run(data: bytes, start: int, end: int, most: int, model: Record) -> lis
         shift = chunk_at - start  # from a field of the model to the same field of the chunk's first record
 
         # Each check shortens the chunk to the records that pass it.
-        count = _count_same_layout(data, constant_positions, start, chunk_at, record_size, chunk_size)
+        count = _count_same_layout(
+            data, constant_positions, model_at=start, chunk_at=chunk_at, record_size=record_size, count=chunk_size
+        )
         first_delta = model_offset_delta + first_index + 1
-        count = _count_consecutive_offsets(data, offset_at + shift, record_size, count, first_delta, offset_width)
-        count, time_deltas = _read_time_deltas(data, timestamp_at + shift, record_size, count, model_timestamp_bytes)
+        chunk_offset_at = offset_at + shift
+        count = _count_consecutive_offsets(data, chunk_offset_at, record_size, count, first_delta, offset_width)
+        chunk_timestamp_at = timestamp_at + shift
+        count, time_deltas = _read_time_deltas(data, chunk_timestamp_at, record_size, count, model_timestamp_bytes)
 
         for key, value in layout.iter_unpack(data[chunk_at : chunk_at + count * record_size]):
             offset += 1

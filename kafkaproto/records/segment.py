@@ -80,6 +80,8 @@ class BatchFile:
 
     * ``position`` is where the next batch begins.
     * ``path`` names the file in errors.
+    * ``verify`` rejects a batch whose checksum does not match.
+    * ``limit`` is the maximum decompressed size of a batch, in bytes.
     * ``next_offset`` is the lowest offset that the next batch may have. If it is ``None``, offsets are not checked.
     * ``gapless`` also rejects a batch that begins above ``next_offset``.
     * ``legacy`` also accepts message formats 0 and 1, which no metadata log has.
@@ -188,6 +190,7 @@ class BatchFile:
 
         budget = _SEARCH_COST_FACTOR * (self.size - self.position + PAGE)
         for position, size in self._iter_candidates():
+            # Each candidate is charged an extra page, which also limits the number of small candidates.
             budget -= size + PAGE
             if budget < 0 or self._is_valid_batch(position):
                 return position
@@ -221,9 +224,11 @@ class BatchFile:
         first_page_bytes = PAGE - self.position % PAGE
         # An intact batch begins with its int64 base offset, whose leading bytes are zeros. Zeros in the first page are
         # evidence only if they reach a non-zero byte of that offset, or extend beyond the offset.
-        expected_start = (self.next_offset or 0).to_bytes(8, "big") + b"\1"
-        expects_non_zero = any(expected_start[:first_page_bytes])
-        if expects_non_zero and _is_zeros(self._read_at(self.position, first_page_bytes)):
+        expected_offset = (self.next_offset or 0).to_bytes(8, "big")
+        covers_non_zero_byte = any(expected_offset[:first_page_bytes])
+        extends_beyond_offset = first_page_bytes > len(expected_offset)
+        zeros_are_evidence = covers_non_zero_byte or extends_beyond_offset
+        if zeros_are_evidence and _is_zeros(self._read_at(self.position, first_page_bytes)):
             return True
 
         page_positions = range(self.position + first_page_bytes, end, PAGE)

@@ -22,10 +22,12 @@ class Tag(NamedTuple):
 
 @dataclass(slots=True)
 class TagHistory:
-    """The defined tags that one section has had so far, and its highest tag."""
+    """The tags that have been read from one section, which reveal duplicate and unordered tags."""
 
     known: set[int] = field(default_factory=set)
+    """The tag numbers read so far that this version defines."""
     highest: int = -1
+    """The highest tag number read so far, or -1 before the first tag."""
 
 
 class TagSection(ConstructBase):
@@ -93,8 +95,8 @@ class TagSection(ConstructBase):
         """Read the value after the tag that begins at ``start``. The value of an unknown tag is its bytes."""
         value_start = stream.tell()
         if tag.number in self.fields:
-            attribute, node = self.fields[tag.number]
-            value = parse_at(node, stream, f"{path} -> {attribute}")
+            attribute, construct = self.fields[tag.number]
+            value = parse_at(construct, stream, f"{path} -> {attribute}")
             actual_size = stream.tell() - value_start
             if actual_size != tag.size:
                 stream.remark(start, f"but its value takes {actual_size}")
@@ -108,29 +110,29 @@ class TagSection(ConstructBase):
 
     def _build(self, obj: dict[str, Any], stream: Stream, context: Any, path: str) -> Any:
         encoded_fields: dict[int, bytes] = {}
-        for tag, (attribute, node) in self.fields.items():
+        for number, (attribute, construct) in self.fields.items():
             if attribute in obj["known"]:
                 buffer: Stream = io.BytesIO()
-                node._build(obj["known"][attribute], buffer, context, f"{path} -> {attribute}")
-                encoded_fields[tag] = buffer.getvalue()
-        self._check_unknown_tags([tag for tag, _ in obj["unknown"]], stream, path)
-        for tag, data in obj["unknown"]:
-            encoded_fields[tag] = bytes(data)
+                construct._build(obj["known"][attribute], buffer, context, f"{path} -> {attribute}")
+                encoded_fields[number] = buffer.getvalue()
+        self._check_unknown_tags([number for number, _ in obj["unknown"]], stream, path)
+        for number, data in obj["unknown"]:
+            encoded_fields[number] = bytes(data)
 
         UVARINT._build(len(encoded_fields), stream, context, path)
-        for tag, data in sorted(encoded_fields.items()):
-            UVARINT._build(tag, stream, context, path)
+        for number, data in sorted(encoded_fields.items()):
+            UVARINT._build(number, stream, context, path)
             UVARINT._build(len(data), stream, context, path)
             stream.write(data)
         return obj
 
-    def _check_unknown_tags(self, tags: list[int], stream: Stream, path: str) -> None:
-        previous_tag = -1
-        for tag in tags:
-            if tag <= previous_tag:
-                raise Fault(f"unknown tag {tag} after {previous_tag}: they must ascend", path, stream.tell())
-            if tag > MAX_TAG:
-                raise Fault(f"unknown tag {tag}, more than {MAX_TAG}", path, stream.tell())
-            if tag in self.fields:
-                raise Fault(f"unknown tag {tag}, which this version defines", path, stream.tell())
-            previous_tag = tag
+    def _check_unknown_tags(self, numbers: list[int], stream: Stream, path: str) -> None:
+        previous_number = -1
+        for number in numbers:
+            if number <= previous_number:
+                raise Fault(f"unknown tag {number} after {previous_number}: they must ascend", path, stream.tell())
+            if number > MAX_TAG:
+                raise Fault(f"unknown tag {number}, more than {MAX_TAG}", path, stream.tell())
+            if number in self.fields:
+                raise Fault(f"unknown tag {number}, which this version defines", path, stream.tell())
+            previous_number = number

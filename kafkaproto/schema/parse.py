@@ -71,6 +71,10 @@ _NULLABLE_SCALARS = (Primitive.STRING, Primitive.BYTES, Primitive.RECORDS)
 _MAX_API_KEY = 32767
 _MAX_ERROR_LENGTH = 300
 """The maximum length of an error message, which may quote long strings from the definition."""
+_TYPE_HINT_SIMILARITY = 0.6
+"""The lowest ``difflib`` similarity at which the error for an unknown type suggests a primitive type."""
+_MISSPELLED_KEY_SIMILARITY = 0.8
+"""The lowest similarity at which an unknown key counts as misspelled. A match rejects the whole definition."""
 
 _JsonObject = Mapping[str, object]
 
@@ -299,8 +303,9 @@ class _Parser:
         default = self._read_default(raw, field_type)
         # Records default to null whether or not they are nullable.
         if default is None and field_type is not Primitive.RECORDS:
-            present = versions & struct_versions
-            if present and (present & nullable) != present:
+            present_versions = versions & struct_versions
+            is_always_nullable = (present_versions & nullable) == present_versions
+            if present_versions and not is_always_nullable:
                 self.fail(f"default null, but nullableVersions {nullable} are not all of the versions {versions}")
 
         return FieldSpec(
@@ -354,7 +359,7 @@ class _Parser:
         is_struct_name = _NAME.fullmatch(type_name) is not None and type_name[0].isupper()
         if not is_struct_name:
             reason = f"unknown type {type_name!r}"
-            suggestion = _find_similar(type_name, _PRIMITIVES, min_similarity=0.6)
+            suggestion = _find_similar(type_name, _PRIMITIVES, min_similarity=_TYPE_HINT_SIMILARITY)
             if suggestion is not None:
                 reason += f", {suggestion} is meant?"
             self.fail(reason)
@@ -404,7 +409,7 @@ class _Parser:
         """Reject any key that looks like a misspelling of a valid key."""
         for key in raw:
             if key not in valid_keys:
-                suggestion = _find_similar(key, valid_keys, min_similarity=0.8)
+                suggestion = _find_similar(key, valid_keys, min_similarity=_MISSPELLED_KEY_SIMILARITY)
                 if suggestion is not None:
                     self.fail(f"unknown key {key!r}, {suggestion} is meant?")
 

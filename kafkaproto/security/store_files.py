@@ -145,6 +145,7 @@ def load_trusted(settings: Mapping[str, str], warn: Warn = ignore_warning) -> Tr
     if store.pem is not None:
         certificates = _read_pem_certificates(store.source, store.pem)
     elif store.data.startswith(jks.MAGIC):
+        # Of a key's chain, Java trusts only the leaf.
         certificates = [entry.chain[0] for entry in _open_jks(store)]
     else:
         certificates = _load_pkcs12_certificates(store, warn)
@@ -241,6 +242,7 @@ def _open_jks(store: _Store) -> list[jks.Entry]:
         return [entry for entry in jks.read_entries(store.data, store.password) if entry.chain]
     except jks.JksError as error:
         reason = f"can't be opened: {store.password_setting} is wrong, or the file is damaged ({error})"
+    # Raised outside the handler, so that the original error is not kept as its context.
     raise store.source.error(reason)
 
 
@@ -300,6 +302,7 @@ def _open_pkcs12(store: _Store) -> Pkcs12Store:
     except ValueError:
         problem = "wrong" if store.password else "missing"
         reason = f"can't be opened: {store.password_setting} is {problem}, or the file is damaged"
+    # Raised outside the handlers, so that the original error is not kept as its context.
     raise store.source.error(reason)
 
 

@@ -194,11 +194,8 @@ class DiscreetParser(argparse.ArgumentParser):
     def error(self, message: str) -> NoReturn:
         """Exit with a misplaced or unknown option as the cause, or else with the redacted message."""
         misplaced = self._find_misplaced_options()
-        if misplaced:
-            # If the command itself is invalid, the options that follow it are not the mistake.
-            is_unknown_command = "invalid choice" in message and not self._has_command()
-            if not is_unknown_command or self._current_arguments[0] in misplaced:
-                self.refuse(f"{' '.join(misplaced)} must come after the command")
+        if misplaced and self._is_caused_by_misplaced_options(message, misplaced):
+            self.refuse(f"{' '.join(misplaced)} must come after the command")
 
         before_separator = takewhile(lambda argument: argument != "--", self._current_arguments)
         unknown = [argument for argument in before_separator if self._is_unknown_option(argument)]
@@ -206,6 +203,14 @@ class DiscreetParser(argparse.ArgumentParser):
             self.refuse(unrecognized(unknown, self.options(), self.in_front))
 
         self.refuse(_redact_values(message, self._current_arguments))
+
+    def _is_caused_by_misplaced_options(self, message: str, misplaced: Sequence[str]) -> bool:
+        """Return whether argparse's error ``message`` is due to the misplaced options, not to an unknown command."""
+        is_unknown_command = "invalid choice" in message and not self._has_command()
+        if not is_unknown_command:
+            return True
+        # Without a known command, all subcommand options seem to precede it. Only the first argument certainly does.
+        return self._current_arguments[0] in misplaced
 
     def refuse(self, message: str) -> NoReturn:
         """Exit with a usage error whose message is already redacted."""
@@ -216,6 +221,7 @@ def _redact_values(message: str, arguments: Sequence[str]) -> str:
     """Hide the value of each ``name=value`` that the message quotes from the arguments."""
     from kafkaproto.secrets import HIDDEN
 
+    # An assignment is either a whole argument, or the value of an option, as in ``--add-config=name=value``.
     assignments = []
     for argument in arguments:
         if argument.startswith("-"):
@@ -352,7 +358,7 @@ def int32(text: str) -> int:
 
 
 def add_format(parser: argparse._ActionsContainer, json_is: str = "for programs") -> None:
-    """Add ``--format`` with the choices text and json, and ``--json``. ``json_is`` describes the JSON in the help."""
+    """Add ``--format text|json`` and its shorthand ``--json``. ``json_is`` is the help text for the JSON format."""
     parser.add_argument(
         "--format", choices=("text", "json"), default="text", help=f"json: {json_is}; default: %(default)s"
     )

@@ -1,4 +1,8 @@
-"""The options that identify a command's cluster and say how to reach it, in addition to Kafka's bootstrap options."""
+"""The options that identify a command's cluster and say how to reach it, in addition to Kafka's bootstrap options.
+
+``--fallback OPTION VALUE`` makes a connection option a default. Generated commands use it, so that a user can override
+their connection options by adding explicit ones.
+"""
 
 from __future__ import annotations
 
@@ -108,29 +112,48 @@ def attach_values(arguments: Sequence[str]) -> list[str]:
 
 
 def apply_fallback(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> None:
-    """Fill in the connection options that were not given. Exits on a usage error, or without a bootstrap option."""
+    """Fill in the connection options that were not given from their ``--fallback`` values.
+
+    All fallbacks are ignored if an explicit bootstrap option shares no address with its fallback. Exits with a usage
+    error for an invalid fallback, or unless exactly one bootstrap option results.
+    """
     defaults, fallback_mappings = _parse_fallback(parser, arguments.fallback)
 
     explicit_addresses: set[str] = set()
     for name in ("bootstrap_server", "bootstrap_controller"):
         if getattr(arguments, name) is not None:
             explicit_addresses = _split_addresses(getattr(arguments, name))
-            # The credentials, mappings and id of one cluster must not be applied to another, such as its rehearsal.
-            if explicit_addresses.isdisjoint(_split_addresses(defaults.get(name, ""))):
+            fallback_addresses = _split_addresses(defaults.get(name, ""))
+            # The credentials, mappings and id of one cluster must not be applied to another.
+            if explicit_addresses.isdisjoint(fallback_addresses):
                 return
 
-    # --config is the deprecated name of --command-config, and giving both is an error.
-    if getattr(arguments, "config", None) is not None:
-        defaults.pop("command_config", None)
+    _apply_defaults(arguments, defaults)
+    _add_fallback_mappings(arguments, fallback_mappings, explicit_addresses)
+    _require_one_bootstrap_option(parser, arguments)
+
+
+def _apply_defaults(arguments: argparse.Namespace, defaults: dict[str, str]) -> None:
+    has_deprecated_config = getattr(arguments, "config", None) is not None
     for name, value in defaults.items():
+        # --config is the deprecated name of --command-config, and giving both is an error.
+        if name == "command_config" and has_deprecated_config:
+            continue
         if getattr(arguments, name) is None:
             setattr(arguments, name, value)
 
-    # A fallback never redirects an address that was given or mapped explicitly.
-    explicit_addresses.update(map(_get_advertised_address, arguments.connect_to))
+
+def _add_fallback_mappings(
+    arguments: argparse.Namespace, fallback_mappings: Sequence[str], explicit_bootstrap_addresses: set[str]
+) -> None:
+    """Add the fallback ``--connect-to`` mappings, except for addresses that were given or mapped explicitly."""
+    mapped_addresses = {_get_advertised_address(mapping) for mapping in arguments.connect_to}
+    explicit_addresses = explicit_bootstrap_addresses | mapped_addresses
     mappings = [mapping for mapping in fallback_mappings if _get_advertised_address(mapping) not in explicit_addresses]
     arguments.connect_to = [*arguments.connect_to, *mappings]
 
+
+def _require_one_bootstrap_option(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> None:
     has_server = arguments.bootstrap_server is not None
     has_controller = arguments.bootstrap_controller is not None
     if has_server == has_controller:

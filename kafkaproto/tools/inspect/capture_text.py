@@ -1,4 +1,8 @@
-"""Formats each captured request with its response, as a line of text or as a JSON object."""
+"""Formats each captured exchange, which is a request with its response, as a line of text or as a JSON object.
+
+Two parameters keep their released names: ``dialogue`` is the connection of an exchange, and ``teller`` is the formatter
+that summarizes its messages. A line is a list of segments, each of which has a style name and a text.
+"""
 
 from __future__ import annotations
 

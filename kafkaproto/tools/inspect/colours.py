@@ -30,8 +30,10 @@ _STYLES = {
     "removed": "red",
     "changed": "yellow",
 }
+"""The ``rich`` style for each style name that a segment may have. A segment with any other name is printed plain."""
 
 _BULK_GC_THRESHOLD = 100_000
+"""The net number of allocations between two garbage collections during long output."""
 
 
 @contextmanager
@@ -70,7 +72,8 @@ def print_lines(lines: Iterable[Sequence[tuple[str, str]]], *, in_pages: bool = 
     remaining_lines = iter(lines)
     first_page = list(islice(remaining_lines, height))
     all_lines = chain(first_page, remaining_lines)
-    if height and len(first_page) == height:
+    fills_terminal = height > 0 and len(first_page) == height
+    if fills_terminal:
         with _open_pager() as pager:
             _write_lines(all_lines, pager)
     else:

@@ -2,6 +2,9 @@
 
 Unless the arguments specify it, the kind of input is detected. A single request is shown in full. A capture has a line
 per request, and ``--open`` shows one in full.
+
+A capture is streamed as consecutive parts, each of which is a ``Capture`` with some of the exchanges. An exchange is a
+request with its response.
 """
 
 from __future__ import annotations
@@ -101,6 +104,7 @@ def _explain(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
         return _show_message(arguments, schemas, _explain_named_message(arguments, schemas))
 
     content = read_packets_or_blocks(arguments, inline_data)
+    # A hex dump or raw input is a sequence of blocks of bytes, whereas a capture file is an iterator of packets.
     if isinstance(content, Sequence):
         data = b"".join(content)
         if _is_batch_data(schemas, data):
@@ -158,7 +162,7 @@ def _show_explanation(arguments: argparse.Namespace, explanation: Explanation) -
 def _stream_json(arguments: argparse.Namespace, explanation: Explanation | None) -> Members | None:
     if explanation is None:
         return None
-    return Members(explanation.iter_json(arguments.show_secrets, iter))
+    return Members(explanation.iter_json(arguments.show_secrets, make_array=iter))
 
 
 def _iter_text_lines(arguments: argparse.Namespace, explanations: Sequence[Explanation]) -> Iterator[Line]:
@@ -191,26 +195,42 @@ def _show_capture(arguments: argparse.Namespace, schemas: SchemaSet, parts: Iter
         return _show_exchange(arguments, schemas, formatter, exchange)
 
     if arguments.format == "json":
-        for connection, exchange in _iter_exchanges(all_parts):
-            print(json_text(exchange_object(exchange.number, connection, exchange, formatter)))
-        for line in outdated.summary():
-            print_error(TOOL, line)
+        _list_exchanges_as_json(all_parts, formatter, outdated)
     else:
         width = None if arguments.full else terminal_width()
         _, first_exchange = first_part.exchanges[0]
         start_time, _ = first_exchange.begin
-        listing = chain.from_iterable(capture_lines(part, formatter, width, start_time) for part in all_parts)
-        # The summary is evaluated lazily, after the listing has counted all requests.
-        summary = ([("fault", line)] for line in outdated.summary())
-        print_lines(chain(listing, summary))
+        _list_exchanges_as_text(all_parts, formatter, outdated, width=width, start_time=start_time)
     report_hidden(TOOL, formatter.hidden)
     return SUCCESS
+
+
+def _list_exchanges_as_json(parts: Iterator[Capture], formatter: ExchangeFormatter, outdated: OutdatedClients) -> None:
+    for connection, exchange in _iter_exchanges(parts):
+        print(json_text(exchange_object(exchange.number, connection, exchange, formatter)))
+    for line in outdated.summary():
+        print_error(TOOL, line)
+
+
+def _list_exchanges_as_text(
+    parts: Iterator[Capture],
+    formatter: ExchangeFormatter,
+    outdated: OutdatedClients,
+    *,
+    width: int | None,
+    start_time: float,
+) -> None:
+    listing = chain.from_iterable(capture_lines(part, formatter, width, start_time) for part in parts)
+    # The summary is evaluated lazily, after the listing has counted all requests.
+    summary = ([("fault", line)] for line in outdated.summary())
+    print_lines(chain(listing, summary))
 
 
 def _merge_first_parts(parts: Iterator[Capture]) -> Capture:
     """Merge the first parts of a capture, until they have two exchanges or the capture ends.
 
-    Raises ``InputError`` if the capture has no exchange.
+    A second exchange tells the caller to print a listing instead of one request in full. Raises ``InputError`` if the
+    capture has no exchange.
     """
     merged = Capture()
     omitted_count = 0

@@ -84,8 +84,8 @@ def read_blocks(arguments: argparse.Namespace, word: str | None) -> Sequence[byt
     ``word`` is a dump, or ``-`` for stdin. A dump of several packets has a block for each packet. Raises ``UsageError``
     if both sources or neither are given, and ``InputError`` for invalid input.
     """
-    with _open_input(arguments.file, word, metavar="DATA", form=arguments.form) as (source, stream):
-        return _decode_blocks(source, stream, arguments.form)
+    with _open_input(arguments.file, word, metavar="DATA", form=arguments.form) as (source, text_or_stream):
+        return _decode_blocks(source, text_or_stream, arguments.form)
 
 
 def read_traffic(arguments: argparse.Namespace, word: str | None, schemas: SchemaSet) -> Iterator[Capture]:
@@ -99,11 +99,11 @@ def read_packets_or_blocks(
     """Return a lazy iterator of packets if the input is a capture file, or else the result of ``read_blocks``."""
     with ExitStack() as stack:
         opened_input = _open_input(arguments.file, inline_data, metavar="DATA", form=arguments.form)
-        source, stream = stack.enter_context(opened_input)
-        if isinstance(stream, str) or not is_capture(stream.peek(_MAGIC_BYTES)):
-            return _decode_blocks(source, stream, arguments.form)
+        source, text_or_stream = stack.enter_context(opened_input)
+        if isinstance(text_or_stream, str) or not is_capture(text_or_stream.peek(_MAGIC_BYTES)):
+            return _decode_blocks(source, text_or_stream, arguments.form)
         # The stream must stay open after this function returns, so the iterator takes it over.
-        return _read_packets_and_close(stream, stack.pop_all())
+        return _read_packets_and_close(text_or_stream, stack.pop_all())
 
 
 def _read_packets_and_close(stream: io.BufferedReader, resources: ExitStack) -> Iterator[Packet]:
@@ -120,18 +120,18 @@ def parse_traffic(schemas: SchemaSet, content: Iterator[Packet] | Sequence[bytes
 
 def read_json(path: Path | None, word: str | None) -> object:
     """Parse the JSON in the file ``path`` or the inline argument ``word``. Raises the errors of ``read_blocks``."""
-    with _open_input(path, word, metavar="JSON") as (source, stream):
-        if isinstance(stream, str):
-            return parse_json(stream)
-        return parse_json(decode_text(_read_whole(source, stream)))
+    with _open_input(path, word, metavar="JSON") as (source, text_or_stream):
+        if isinstance(text_or_stream, str):
+            return parse_json(text_or_stream)
+        return parse_json(decode_text(_read_whole(source, text_or_stream)))
 
 
-def _decode_blocks(source: str, stream: IO[bytes] | str, form: str | None) -> Sequence[bytes]:
+def _decode_blocks(source: str, text_or_stream: IO[bytes] | str, form: str | None) -> Sequence[bytes]:
     """Return the blocks of bytes that inline text or a stream holds. ``source`` names the input in errors."""
-    if isinstance(stream, str):
-        return _TEXT_DECODERS[form](stream)
+    if isinstance(text_or_stream, str):
+        return _TEXT_DECODERS[form](text_or_stream)
 
-    data = _read_whole(source, stream)
+    data = _read_whole(source, text_or_stream)
     if form == "raw":
         return [data]
     compression = _UNSUPPORTED_COMPRESSIONS.get(data[:_MAGIC_BYTES])

@@ -57,10 +57,12 @@ def add_encode(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--frame", action="store_true", help="the whole frame of a request or a response")
     parser.add_argument("--correlation-id", type=int, default=0, metavar="N", help="of the frame (%(default)s)")
     parser.add_argument("--client-id", metavar="TEXT", help="of a request's frame (null)")
-    forms = parser.add_mutually_exclusive_group()
-    forms.add_argument("--hex", dest="form", action="store_const", const="hex", help="hexadecimal digits (default)")
-    forms.add_argument("--base64", dest="form", action="store_const", const="base64", help="padded base64")
-    forms.add_argument("--raw", dest="form", action="store_const", const="raw", help="the bytes themselves")
+    output_forms = parser.add_mutually_exclusive_group()
+    output_forms.add_argument(
+        "--hex", dest="form", action="store_const", const="hex", help="hexadecimal digits (default)"
+    )
+    output_forms.add_argument("--base64", dest="form", action="store_const", const="base64", help="padded base64")
+    output_forms.add_argument("--raw", dest="form", action="store_const", const="raw", help="the bytes themselves")
     parser.set_defaults(command=_encode)
 
 
@@ -79,10 +81,10 @@ class _JsonConverter:
         self.hidden_count = 0
 
     def convert(self, message: Message, version: int) -> dict[str, JsonValue]:
-        form = self._schemas.to_json(message, version)
+        document = self._schemas.to_json(message, version)
         if not self._show_secrets:
-            self.hidden_count += hide_in_form(message, form)
-        return form
+            self.hidden_count += hide_in_form(message, document)
+        return document
 
 
 def _decode(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
@@ -96,7 +98,7 @@ def _decode(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
 def _print_frame(arguments: argparse.Namespace, schemas: SchemaSet) -> None:
     frame, api_key, version = _read_frame(arguments, schemas)
     converter = _JsonConverter(schemas, show_secrets=arguments.show_secrets)
-    form = {
+    document = {
         "name": frame.body.schema().name,
         "version": version,
         "headerVersion": frame.header_version,
@@ -108,7 +110,7 @@ def _print_frame(arguments: argparse.Namespace, schemas: SchemaSet) -> None:
     if is_removed(api_key, version):
         _report_removed_version(frame.body, version)
     _report_unknown_tags([frame.header, frame.body])
-    _print_form(arguments, form, converter.hidden_count)
+    _print_json(arguments, document, converter.hidden_count)
 
 
 def _read_frame(arguments: argparse.Namespace, schemas: SchemaSet) -> _DecodedFrame:
@@ -132,17 +134,17 @@ def _print_message(arguments: argparse.Namespace, schemas: SchemaSet) -> None:
     selected_schemas, is_removed_version = select_schemas(name, version, schemas)
     message = selected_schemas.decode(name, version, read_bytes(arguments, inline_data))
     converter = _JsonConverter(selected_schemas, show_secrets=arguments.show_secrets)
-    form = converter.convert(message, version)
+    document = converter.convert(message, version)
 
     if is_removed_version:
         _report_removed_version(message, version)
     _report_unknown_tags([message])
-    _print_form(arguments, form, converter.hidden_count)
+    _print_json(arguments, document, converter.hidden_count)
 
 
-def _print_form(arguments: argparse.Namespace, form: object, hidden_count: int) -> None:
+def _print_json(arguments: argparse.Namespace, document: object, hidden_count: int) -> None:
     indent = None if arguments.compact else 2
-    print(json_text(form, indent=indent))
+    print(json_text(document, indent=indent))
     report_hidden(TOOL, hidden_count)
 
 
@@ -162,9 +164,9 @@ def _encode(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     kind = schemas.schema(name).kind
     _check_frame_options(arguments, name, kind)
 
-    form = read_json(arguments.file, inline_json)
-    message = schemas.from_json(name, version, form)
-    if count_hidden(message, form):
+    document = read_json(arguments.file, inline_json)
+    message = schemas.from_json(name, version, document)
+    if count_hidden(message, document):
         print_error(TOOL, f"written as text: {HIDDEN}, which decode puts in place of a secret without --show-secrets")
 
     correlation_id = arguments.correlation_id

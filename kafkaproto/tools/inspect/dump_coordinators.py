@@ -24,6 +24,7 @@ _TRANSACTION_STATES = {
     "6": "Dead",
     "7": "PrepareEpochFence",
 }
+"""The name of each transaction state, by its number in the transaction log."""
 
 _VERSION_BYTES = 2
 """The size of the version before a consumer's subscription or assignment."""
@@ -61,19 +62,21 @@ def decode_coordinator_record(
 
     value_class = schemas.message(f"{key_name.removesuffix('Key')}Value")
     value = decode_versioned(schemas, value_class, record.value)
-    form = schemas.to_json(value.message, value.version)
-    hide(value.message, form)
+    value_form = schemas.to_json(value.message, value.version)
+    hide(value.message, value_form)
 
     trailing_bytes = key.trailing + value.trailing
-    if key_name == "GroupMetadataKey" and form["protocolType"] == "consumer":
-        trailing_bytes += _expand_members(schemas, value.message, form)
+    if key_name == "GroupMetadataKey" and value_form["protocolType"] == "consumer":
+        # Member metadata is opaque bytes, whose format is defined here only for the consumer protocol.
+        trailing_bytes += _expand_members(schemas, value.message, value_form)
     elif key_name == "TransactionLogKey":
-        status = str(form["transactionStatus"])
-        form["transactionStatus"] = _TRANSACTION_STATES.get(status, status)
+        # Kafka's tool prints the state's name instead of its number.
+        status = str(value_form["transactionStatus"])
+        value_form["transactionStatus"] = _TRANSACTION_STATES.get(status, status)
 
     # Kafka prints tagged fields at their place in the definition.
     json_names = (field.json_name for field in value.message.schema().root.fields)
-    ordered_form = {json_name: form[json_name] for json_name in json_names if json_name in form}
+    ordered_form = {json_name: value_form[json_name] for json_name in json_names if json_name in value_form}
     return CoordinatorRecord(key_form, {"version": str(value.version), "data": ordered_form}, trailing_bytes)
 
 

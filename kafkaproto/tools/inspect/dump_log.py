@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import argparse
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -184,6 +184,7 @@ class _BatchFileDumper:
             file_size = file.size
             is_partial = max_bytes is not None and max_bytes < file_size
             if is_partial:
+                # The reader treats ``size`` as the end of the file.
                 file.size = max_bytes
             self._dump_batches(file, is_partial=is_partial)
             invalid_bytes = 0 if is_partial else file.size - file.position
@@ -222,30 +223,46 @@ class _BatchFileDumper:
                 if compression_error:
                     self._report_damage(position, compression_error)
 
+            # The fast path renders a whole batch of ordinary metadata records, and returns nothing for any other batch.
             if payloads := self._renderer.plain_payloads(batch):
                 self._output.plain_records(payloads)
             elif self._shows_contents or self._options.deep_iteration:
-                for reason in self._dump_records(batch):
-                    self._report_damage(position, reason)
+                self._dump_records(position, batch)
 
-    def _dump_records(self, batch: RecordBatch) -> Iterator[str]:
-        """Dump the records of a batch, and yield each error as it occurs."""
+    def _dump_records(self, position: int, batch: RecordBatch) -> None:
+        """Dump the records of the batch at byte ``position``, and report each error as it occurs."""
         try:
-            # In the message formats 0 and 1, each record is a message with its own checksum.
-            legacy_messages = batch.messages() if isinstance(batch, LegacyBatch) else (None,)
-            for message in legacy_messages:
-                # A batch of the current format has no legacy message, and holds its records itself.
-                for index, record in enumerate(message or batch):
-                    rendered = self._renderer.render(batch, index, record, contents=self._shows_contents)
-                    rendered.message = message
-                    self._output.record(batch, rendered)
-                    # The checksum of the outermost message was already reported with the batch.
-                    if message is not None and message is not batch and not message.is_valid:
-                        yield f"the record with offset {record.offset}: {_describe_checksum(message)}"
-                    if rendered.error:
-                        yield f"the record with offset {record.offset}: {rendered.error}"
+            if isinstance(batch, LegacyBatch):
+                self._dump_legacy_records(position, batch)
+            else:
+                self._dump_format_2_records(position, batch)
         except BatchError as error:
-            yield str(error)
+            self._report_damage(position, str(error))
+
+    def _dump_format_2_records(self, position: int, batch: RecordBatch) -> None:
+        for index, record in enumerate(batch):
+            rendered = self._renderer.render(batch, index, record, contents=self._shows_contents)
+            self._output.record(batch, rendered)
+            if rendered.error:
+                self._report_record_damage(position, record.offset, rendered.error)
+
+    def _dump_legacy_records(self, position: int, batch: LegacyBatch) -> None:
+        """Dump a batch of format 0 or 1, in which each record is a message with its own checksum."""
+        for message in batch.messages():
+            record = message.record()
+            rendered = self._renderer.render(batch, number=0, record=record, contents=self._shows_contents)
+            rendered.message = message
+            self._output.record(batch, rendered)
+
+            # The checksum of the outermost message was already reported with the batch.
+            is_inner_message = message is not batch
+            if is_inner_message and not message.is_valid:
+                self._report_record_damage(position, record.offset, _describe_checksum(message))
+            if rendered.error:
+                self._report_record_damage(position, record.offset, rendered.error)
+
+    def _report_record_damage(self, position: int, offset: int, reason: str) -> None:
+        self._report_damage(position, f"the record with offset {offset}: {reason}")
 
     def _report_damage(self, position: int, reason: str) -> None:
         self._errors.append(reason)

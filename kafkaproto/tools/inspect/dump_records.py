@@ -1,4 +1,8 @@
-"""Renders a record's metadata and content in the format of Kafka's ``kafka-dump-log``."""
+"""Renders a record's metadata and content in the format of Kafka's ``kafka-dump-log``.
+
+`Renderer.render` handles any record. Since a metadata log can have millions of records, there is also a fast path:
+`Renderer.plain_payloads` renders a whole batch, with the codecs that `render` has cached for the types it has seen.
+"""
 
 from __future__ import annotations
 
@@ -171,28 +175,33 @@ class Renderer:
         self._hide_and_count_omissions(message, form)
         type_name = snake_case(message.NAME).upper()
 
-        # The fast path needs a prefix of fixed size, which it has if no varint in it has a continuation bit.
-        # It never shows the marker that a registration may have.
         prefix = value[:_PREFIX_BYTES]
-        if prefix.isascii() and not isinstance(message, RegisterControllerRecord):
+        # The prefix consists of varints. An ASCII byte has no continuation bit, so it is a whole varint.
+        is_whole_prefix = prefix.isascii()
+        # The fast path cannot show the decommission marker.
+        may_have_marker = isinstance(message, RegisterControllerRecord)
+        if is_whole_prefix and not may_have_marker:
             codec = codec_of(message.schema(), version)
             payload_start = f'{{"type":"{type_name}","version":{version},"data":'
-            has_secrets = may_hold_secrets(message.NAME)
-            self._fast_path_by_prefix[prefix] = (codec.read, codec.to_json, payload_start, has_secrets)
+            may_have_secrets = may_hold_secrets(message.NAME)
+            self._fast_path_by_prefix[prefix] = (codec.read, codec.to_json, payload_start, may_have_secrets)
 
         data: JsonValue = {"type": type_name, "version": version, "data": form}
         marker = decommission_marker(message)
         return RenderedRecord(record, sequence, payload=_encode_json(data), data=data, marker=marker)
 
     def plain_payloads(self, batch: RecordBatch) -> list[tuple[Record, str]]:
-        """Return each record of an ordinary metadata batch with its payload as printable ASCII, on the fast path.
+        """Render a metadata batch on the fast path, and return each record with its JSON payload in printable ASCII.
 
-        The list is empty if any record needs `render`, because it is invalid, unusual, the first of its type, or may
-        have a marker.
+        The list is empty if the caller must use `render` instead: for a batch or record that is not ordinary (see
+        below), an invalid record, or a record type that `render` has not cached.
         """
         fast_path = self._fast_path_by_prefix
-        # An ordinary batch has the current format, no producer, and no attribute such as compression.
-        if not fast_path or batch.attributes or batch.base_sequence >= 0 or batch.magic != MAGIC:
+        if not fast_path:
+            return []
+        # An ordinary batch has no attribute such as compression, no producer, and the current format.
+        is_ordinary_batch = not batch.attributes and batch.base_sequence < 0 and batch.magic == MAGIC
+        if not is_ordinary_batch:
             return []
 
         payloads = []
@@ -201,16 +210,20 @@ class Renderer:
         try:
             for record in batch.records():
                 value = record.value or b""
-                read, to_json, payload_start, has_secrets = fast_path[value[:_PREFIX_BYTES]]
+                read, to_json, payload_start, may_have_secrets = fast_path[value[:_PREFIX_BYTES]]
                 message, end = read(value, _PREFIX_BYTES)
                 form = to_json(message)
-                if has_secrets:
+                if may_have_secrets:
                     self._hide_secrets(message, form)
+                # Most records have neither unknown tags nor nested structs that could hold any, which saves the call.
                 if message.unknown_tagged_fields or message.STRUCTS:
                     unknown_tags += count_unknown_tags(message)
 
                 text = plain_json(form)
-                if not text or end != len(value) or record.key is not None or record.headers:
+                if not text:
+                    break  # The payload needs escaping.
+                is_ordinary_record = end == len(value) and record.key is None and not record.headers
+                if not is_ordinary_record:
                     break
                 payloads.append((record, f"{payload_start}{text}}}"))
             else:

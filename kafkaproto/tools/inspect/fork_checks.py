@@ -1,5 +1,9 @@
 """The checks of ``kafkaproto check-fork``: whether a server implements API key 94 as KIP-1312 or KAFKA-20295 do.
 
+API key 94 removes a controller's registration, so that a controller that no longer exists stops blocking feature
+upgrades. Stock Kafka (KIP-1312) deletes the registration. The fork (KAFKA-20295) "marks" it instead: it writes the
+registration again, with the additional feature ``DECOMMISSION_MARKER``.
+
 A response alone proves nothing, so each check also reads the metadata log. The checks run in order, and those that
 change the cluster come last. Each check returns a description of its success, or raises an error that determines its
 status.
@@ -33,6 +37,7 @@ _UNSUPPORTED_RANGE = (0, 0)
 """The range of levels of a feature that a node does not list."""
 
 _MARKER_RANGE = (1, 1)
+"""The range of levels with which a marked registration lists ``DECOMMISSION_MARKER``."""
 
 _INTERRUPTION_ADVICE = "run again, and suspect the server if this repeats"
 
@@ -63,6 +68,8 @@ class _UncheckableError(Exception):
 
 
 class _Check(NamedTuple):
+    """A named check. ``run`` returns the description of its success."""
+
     name: str
     run: Callable[[], Awaitable[str]]
     is_required: bool = False
@@ -93,10 +100,15 @@ class ForkChecks:
 
         # The earlier checks set these for the later ones.
         self._supported_ranges: Mapping[str, tuple[int, int]] = {}
+        """The lowest and highest level of each feature that the active controller supports."""
         self._stale_ranges: Mapping[str, tuple[int, int]] = {}
+        """The feature ranges with which the stale controller is registered."""
         self._upgrade: FeatureUpdate | None = None
+        """An upgrade that only the stale controller blocks, or ``None`` if no feature can be raised."""
         self._upgrade_obstacle = ""
+        """Why the first candidate for that upgrade was rejected."""
         self._marks_registrations = False
+        """Whether the server marks a removed registration, instead of deleting it."""
 
     @classmethod
     async def prepare(cls, reader: RegistrationReader, unauthorized: RegistrationReader | None) -> Self:
@@ -160,8 +172,6 @@ class ForkChecks:
             return Result(check.name, Status.INTERRUPTED, f"there was an election; {_INTERRUPTION_ADVICE}")
         return result
 
-    # -- Rejections. A request that is invalid in two ways shows which condition the server tests first.
-
     async def _check_api(self) -> str:
         node_versions = await self._probe.read_versions()
         versions = node_versions.apis.get(ApiKey.UNREGISTER_CONTROLLER)
@@ -183,12 +193,14 @@ class ForkChecks:
         return await self._expect_rejection(ErrorCode.INVALID_REQUEST, [self._active_id])
 
     async def _check_standby(self) -> str:
+        """Check that a standby responds with NOT_CONTROLLER before it validates the id. Both ids sent are invalid."""
         connection = await self._connect_to_standby()
         if connection is None:
             raise _UncheckableError("no other controller is reachable")
         return await self._expect_rejection(ErrorCode.NOT_CONTROLLER, [self._test_id, self._active_id], connection)
 
     async def _check_authorization(self) -> str:
+        """Check that authorization is tested first, with requests that are also invalid for their id or recipient."""
         if self._unauthorized is None:
             raise _UncheckableError("it needs --unauthorized-config")
         connections = [await connect_to_controller(self._probe.reader, self._probe.active, self._unauthorized)]
@@ -221,8 +233,6 @@ class ForkChecks:
         removals = [await self._probe.remove(controller_id, connection) for controller_id in controller_ids]
         return _check_rejections(expected, removals)
 
-    # -- The life cycle of a stale registration
-
     async def _register_stale_controller(self) -> str:
         """Register a controller that supports no level above the finalized ones, so that it blocks any upgrade."""
         supported = (await self._probe.read_versions()).supported_features
@@ -239,7 +249,7 @@ class ForkChecks:
         return f"registered controller {self._test_id}, which supports no higher levels than the finalized ones"
 
     async def _choose_upgrade(self, supported: Mapping[str, tuple[int, int]], finalized: Mapping[str, int]) -> None:
-        """Store an upgrade by one level that the cluster would accept, and the first obstacle to any other.
+        """Find a feature that the cluster would raise by one level, and set ``_upgrade`` and ``_upgrade_obstacle``.
 
         kraft.version is left out, since registrations do not decide it.
         """
@@ -319,10 +329,12 @@ class ForkChecks:
             raise _UncheckableError(f"no feature could be raised before the checks; {self._upgrade_obstacle}")
         return self._upgrade
 
-    # -- Guards
-
     async def _check_voter(self) -> str:
-        """Try to remove the registration of a voter. Implementations differ, so both outcomes may pass."""
+        """Try to remove the registration of a voter.
+
+        Implementations differ, so both a rejection and a removal pass. The exception is the fork with a static quorum,
+        which must reject the request.
+        """
         quorum = await self._probe.reader.describe_metadata_quorum()
         log = await self._probe.read_log()
         registrations = dict(log.controllers)
@@ -379,8 +391,8 @@ def _check_marked_registration(
 ) -> str:
     """Check a marked registration, and describe its encoding.
 
-    Encoding A keeps the registered feature ranges, and encoding A+G widens them. Raises ``_MismatchError`` for any
-    other encoding.
+    Encoding A only adds the marker. Encoding A+G also widens ("opens") the feature ranges, so that controllers that do
+    not know the marker allow upgrades too. Raises ``_MismatchError`` for any other encoding.
     """
     stale_ranges = get_feature_ranges(stale)
     marked_ranges = get_feature_ranges(marked)
@@ -398,7 +410,8 @@ def _check_marked_registration(
         _, finalized_level = stale_ranges.get(feature, _UNSUPPORTED_RANGE)
         lowest, highest = marked_ranges.get(feature, _UNSUPPORTED_RANGE)
         # Open ranges are for unpatched controllers of later releases, so they must exceed this release's.
-        if lowest > finalized_level or highest <= highest_supported:
+        is_open_range = lowest <= finalized_level and highest > highest_supported
+        if not is_open_range:
             raise _MismatchError(
                 f"the marked record has neither its old nor open ranges: {feature} is {lowest}-{highest}"
             )

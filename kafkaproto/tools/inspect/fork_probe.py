@@ -34,10 +34,11 @@ R = TypeVar("R", bound=Message)
 
 _CONNECT_TIMEOUT_S = 10.0
 _STALE_LISTENER = Listener(name="CONTROLLER", host="stale-controller.invalid", port=9093)
+"""The endpoint of the nonexistent controller that the probe registers. The domain ``.invalid`` never resolves."""
 
 
 class Removal(NamedTuple):
-    """The result of one request with API key 94."""
+    """The result of one UnregisterController request (API key 94)."""
 
     controller_id: int
     error_code: int
@@ -67,7 +68,7 @@ class ForkProbe:
         return await connection.handshake()
 
     async def remove(self, controller_id: int, connection: Connection | None = None) -> Removal:
-        """Send a request with API key 94 on the given connection, or by default to the active controller."""
+        """Send UnregisterController on the given connection, or by default to the active controller."""
         before = dict((await self.read_log()).controllers)
         request = UnregisterControllerRequest(controller_id=controller_id)
         response = await self._send(request, UnregisterControllerResponse, connection)
@@ -111,6 +112,7 @@ class ForkProbe:
         response = await connection.request(request, response_class)
         if ErrorCode.REQUEST_TIMED_OUT in errors_of(response):
             api_name = request.NAME.removesuffix("Request")
+            # ``check`` raises the client's usual exception for this error code.
             check(api_name, ErrorCode.REQUEST_TIMED_OUT, message=None, connection=connection)
         return response
 

@@ -150,8 +150,10 @@ class _Relay:
         self._client = client
         self._server = server
         self._conversation = Conversation(tap.schemas, from_begin=True)
+        """Splits both directions into frames, and pairs each request with its response as an ``Exchange``."""
         self._awaiting_response: deque[Exchange] = deque()
-        self._is_readable = True
+        self._is_parsing = True
+        """False once the traffic turns out not to be plaintext Kafka. From then on it is forwarded unchanged."""
         self._recorder = None
         if tap.save is not None:
             self._recorder = tap.save.connection(connection.client, connection.server, time.time())
@@ -186,10 +188,11 @@ class _Relay:
 
     def _parse_requests(self, data: bytes) -> list[Exchange]:
         """Parse the client's next bytes, and return an exchange for each request that they complete."""
-        if not self._is_readable:
+        if not self._is_parsing:
             return []
 
         exchanges = list(self._conversation.add_client_piece(Piece(_NO_PACKET, time.time(), data)))
+        # The preamble precedes the first request: a TLS handshake, or a PROXY header that names the original client.
         preamble = self._conversation.preamble
         if preamble.is_complete and self._connection.proxy is None:
             self._connection = self._connection.with_original_client(preamble.client)
@@ -208,12 +211,13 @@ class _Relay:
         elif preamble.error:
             self._stop_parsing(preamble.error)
         elif not self._conversation.requests.is_exact:
+            # The parser has lost track of the frame boundaries.
             self._stop_parsing("does not use the Kafka protocol")
         return exchanges
 
     def _stop_parsing(self, reason: str) -> None:
         """Report the reason, and forward the rest of this connection unchanged."""
-        self._is_readable = False
+        self._is_parsing = False
         self._note(reason)
 
     def _note(self, text: str) -> None:
@@ -221,7 +225,7 @@ class _Relay:
 
     def _report_skipped_bytes(self) -> None:
         """Report all unrecognized bytes in one note, so that a client cannot flood the output."""
-        if not self._is_readable:
+        if not self._is_parsing:
             return
         conversation = self._conversation
         incomplete_bytes = conversation.requests.buffered + len(conversation.preamble.held)
@@ -236,7 +240,7 @@ class _Relay:
             self._record(data, by_client=False)
             chunks.append(data)
             missing_bytes -= len(data)
-            if missing_bytes <= 0 or not self._is_readable:
+            if missing_bytes <= 0 or not self._is_parsing:
                 rest, missing_bytes = await self._forward_frames(b"".join(chunks))
                 chunks = [rest] if rest else []
 
@@ -245,12 +249,12 @@ class _Relay:
         await self._client.send_eof()
 
     async def _forward_frames(self, data: bytes) -> tuple[bytes, int]:
-        """Forward the complete frames, or all of the data if the connection is unreadable.
+        """Forward the complete frames, or all of the data once parsing has stopped.
 
         Returns the bytes that were not forwarded, and the number of bytes that their frame is known to lack.
         """
         start = 0
-        while self._is_readable:
+        while self._is_parsing:
             if len(data) - start < LENGTH_BYTES:
                 return data[start:], 0
             end = start + LENGTH_BYTES + int.from_bytes(data[start : start + LENGTH_BYTES])
