@@ -57,13 +57,17 @@ def describe_topic_partitions(node: NodeState, context: RequestContext) -> ReadR
     if request.cursor is not None:
         first_name = request.cursor.topic_name
         first_index = request.cursor.partition_index
-        if first_index < 0 or (requested_names and first_name not in requested_names):
+        is_cursor_topic_requested = not requested_names or first_name in requested_names
+        if first_index < 0 or not is_cursor_topic_requested:
             return _reject(request, ErrorCode.INVALID_REQUEST)
-    if "" in requested_names and not first_name:
+    # The empty name sorts first, so any cursor with a topic name skips it.
+    starts_with_empty_name = "" in requested_names and not first_name
+    if starts_with_empty_name:
         return _reject(request, ErrorCode.UNKNOWN_SERVER_ERROR)
 
     live_brokers = MetadataCache(node, context).live
     response = DescribeTopicPartitionsResponse()
+    # A page has room for at least one partition, so that the cursor always advances.
     remaining_count = max(1, min(request.response_partition_limit, MOST_PARTITIONS))
     for name in _select_names(node, context, requested_names, first_name):
         start_index = first_index if name == first_name else 0

@@ -47,6 +47,7 @@ def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult 
     request = context.request.body
     assert isinstance(request, ElectLeadersRequest)
     # An empty list requests no election and cannot time out, whereas null requests all elections.
+    requests_all_partitions = request.topic_partitions is None
     if request.timeout_ms <= 0 and request.topic_partitions != []:
         return ControllerResult.reject(build_timeout_response(node.schema_set, context.request))
     if request.election_type not in range(len(ELECTIONS)):
@@ -79,11 +80,14 @@ def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult 
             except ApiError as error:
                 result.error_code = int(error.code)
                 result.error_message = error.text
-            if request.topic_partitions is not None or result.error_code != ErrorCode.ELECTION_NOT_NEEDED:
+            is_omitted = requests_all_partitions and result.error_code == ErrorCode.ELECTION_NOT_NEEDED
+            if not is_omitted:
                 topic_result.partition_result.append(result)
         return records
 
-    if sum(len(indexes) for _, indexes in requested) > BATCH_SIZE:
+    partition_count = sum(len(indexes) for _, indexes in requested)
+    if partition_count > BATCH_SIZE:
+        # Other requests are served between the batches. The response is complete after the last batch.
         return DeferredResult(lambda: write_batches(node, build_batch), lambda *_: ControllerResult(response))
 
     records = build_batch()

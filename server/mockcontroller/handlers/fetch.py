@@ -125,18 +125,17 @@ def _try_fetch(
     code = _check_partition(node, request, partition)
     if code is not None:
         is_leaderless = code is ErrorCode.NOT_LEADER_OR_FOLLOWER and raft.leader_id == NO_LEADER
-        if is_leaderless and request.max_wait_ms and not has_waited:
+        may_wait = request.max_wait_ms != 0 and not has_waited
+        if is_leaderless and may_wait:
             return None
         return _respond(node, version, error_code=int(code), high_watermark=-1)
 
-    if offset == 0 or raft.log.begins_after(offset, last_fetched_epoch):
+    needs_snapshot = offset == 0 or raft.log.begins_after(offset, last_fetched_epoch)
+    if needs_snapshot:
         newest_snapshot = raft.replication.snapshots.newest()
         if newest_snapshot is not None:
-            return _respond(
-                node,
-                version,
-                snapshot_id=SnapshotId(end_offset=newest_snapshot.end_offset, epoch=newest_snapshot.epoch),
-            )
+            snapshot_id = SnapshotId(end_offset=newest_snapshot.end_offset, epoch=newest_snapshot.epoch)
+            return _respond(node, version, snapshot_id=snapshot_id)
 
     has_lost_log = 0 < last_fetched_epoch < raft.first_epoch
     knows_high_watermark = 0 <= partition.high_watermark < UNKNOWN_HIGH_WATERMARK
@@ -146,11 +145,26 @@ def _try_fetch(
         return _respond(node, version, snapshot_id=_take_snapshot(node))
 
     epoch_end = raft.log.end_of_epoch(last_fetched_epoch)
-    if epoch_end.epoch != last_fetched_epoch or epoch_end.offset < offset:
-        if epoch_end.offset < partition.high_watermark < UNKNOWN_HIGH_WATERMARK:
+    has_diverged = epoch_end.epoch != last_fetched_epoch or epoch_end.offset < offset
+    if has_diverged:
+        loses_committed_records = epoch_end.offset < partition.high_watermark < UNKNOWN_HIGH_WATERMARK
+        if loses_committed_records:
             _warn_of_lost_records(request.replica_state.replica_id)
         diverging_epoch = EpochEndOffset(epoch=epoch_end.epoch, end_offset=epoch_end.offset)
         return _respond(node, version, diverging_epoch=diverging_epoch)
+
+    return _serve_records(node, version, request, partition)
+
+
+def _serve_records(
+    node: NodeState, version: int, request: FetchRequest, partition: FetchPartition
+) -> ControllerResult | DeferredResult | None:
+    """Record the progress of a follower whose log matches the leader's, and respond with the next records.
+
+    Returns ``None`` if the request must wait for new records or a new high watermark.
+    """
+    raft = node.raft
+    offset = partition.fetch_offset
 
     # Depending on the version, one of these fields has the replica id, and the other has the default -1.
     replica_id = max(request.replica_id, request.replica_state.replica_id)
@@ -158,14 +172,15 @@ def _try_fetch(
         raft.record_fetch(replica_id, partition.replica_directory_id, offset, node.live_voters(), node.now_ms)
 
     max_bytes = min(request.max_bytes, MOST_BYTES)
-    records = raft.log.read(offset, raft.acknowledged_end, max_bytes, node.schema_set)
-    if not isinstance(records, bytes):
+    records_or_reader = raft.log.read(offset, raft.acknowledged_end, max_bytes, node.schema_set)
+    if not isinstance(records_or_reader, bytes):
         # For batches that are only on disk, the log returns a blocking function that reads them.
-        return DeferredResult(
-            partial(trio.to_thread.run_sync, records, limiter=raft.replication.readers),
-            lambda node, records: _respond(node, version, records=records),
-        )
-    if records or not request.max_wait_ms or partition.high_watermark < node.committed.end_offset:
+        read_in_thread = partial(trio.to_thread.run_sync, records_or_reader, limiter=raft.replication.readers)
+        return DeferredResult(read_in_thread, lambda node, records: _respond(node, version, records=records))
+
+    records = records_or_reader
+    is_follower_behind = bool(records) or partition.high_watermark < node.committed.end_offset
+    if is_follower_behind or request.max_wait_ms == 0:
         return _respond(node, version, records=records)
     return None
 

@@ -18,7 +18,9 @@ from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
 _GROUP_NOT_FOUND_VERSION = 9
+"""From this version on, an unknown group may get GROUP_ID_NOT_FOUND (69) instead of ILLEGAL_GENERATION (22)."""
 _TOPIC_ID_VERSION = 10
+"""From this version on, topics are identified by id instead of name."""
 _MAX_METADATA_LENGTH = 4096
 """The default of offset.metadata.max.bytes, which Kafka compares with the length of a Java string."""
 
@@ -39,12 +41,15 @@ def offset_commit(node: NodeState, context: RequestContext) -> DeferredResult:
         results = []
         for partition in topic.partitions:
             index = partition.partition_index
+            # The first nonzero error code takes precedence.
             code = authorization_code or access.check_exists(index) or group_code
             if not code:
                 # The group is created even if the metadata turns out to be too large.
                 offsets_by_topic = node.raft.broker_state.group_offsets.setdefault(request.group_id, {})
                 offsets = offsets_by_topic.setdefault(access.partitions[index].topic_id, {})
+
                 metadata = partition.committed_metadata or ""
+                # Java counts UTF-16 code units, which have two bytes each.
                 utf16_length = len(metadata.encode("utf-16-le", "surrogatepass")) // 2
                 if utf16_length > _MAX_METADATA_LENGTH:
                     code = int(ErrorCode.OFFSET_METADATA_TOO_LARGE)

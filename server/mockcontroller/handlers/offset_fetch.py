@@ -1,13 +1,13 @@
 """OffsetFetch, key 9, broker listener.
 
 From version 8 on, a request has a list of groups. Before that, the request and the response themselves have the fields
-of a single group. The two layouts use different classes with the same field names, and share the code here.
+of a single group. The two layouts use different classes with the same field names.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any
+from typing import TypeVar
 
 from kafkaproto.constants import AclOperation
 from kafkaproto.messages import OffsetFetchRequest, OffsetFetchResponse
@@ -32,12 +32,14 @@ from mockcontroller.state.node import NodeState
 _GROUP_ERROR_VERSION = 2
 """Before this version, the error of a group is reported in each of its partitions."""
 _BATCH_VERSION = 8
+"""From this version on, a request has a list of groups."""
 _TOPIC_ID_VERSION = 10
+"""From this version on, topics are identified by id instead of name."""
 
 _NO_OFFSET = (-1, NO_EPOCH, "")
 """The offset, leader epoch and metadata of a partition without a committed offset."""
 
-_RequestedGroup = OffsetFetchRequestGroup | OffsetFetchRequest
+_PartitionT = TypeVar("_PartitionT", OffsetFetchResponsePartition, OffsetFetchResponsePartitions)
 
 
 @reads(ApiKey.OFFSET_FETCH, listener="broker")
@@ -45,29 +47,48 @@ def offset_fetch(node: NodeState, context: RequestContext) -> DeferredResult:
     """Return the committed offsets. An unknown group, topic or partition has offset -1 and no error."""
     request = context.request.body
     assert isinstance(request, OffsetFetchRequest)
-    version = context.request.api_version
-
-    # A result is an OffsetFetchResponseGroup or the response itself. The version decides, which a union cannot express.
-    groups_with_results: list[tuple[_RequestedGroup, Any]]
-    if version >= _BATCH_VERSION:
-        results = [OffsetFetchResponseGroup(group_id=group.group_id) for group in request.groups]
-        response = OffsetFetchResponse(groups=results)
-        groups_with_results = list(zip(request.groups, results, strict=True))
+    response = OffsetFetchResponse()
+    # The response is filled in steps, between which other clients are served.
+    if context.request.api_version >= _BATCH_VERSION:
+        steps = _fill_groups(node, context, request, response)
     else:
-        response = OffsetFetchResponse()
-        groups_with_results = [(request, response)]
+        steps = _fill_single_group(node, context, request, response)
+    return respond_paced(steps, lambda _: response)
 
-    def fill_response() -> Iterator[None]:
-        """Fill the response in place, and yield after each topic and group so that other clients can be served."""
-        for group, result in groups_with_results:
-            result.error_code = check_key(node, context, group.group_id, AclOperation.DESCRIBE)
-            if not result.error_code or version < _GROUP_ERROR_VERSION:
-                for topic in _read_topics(node, context, group, result.error_code):
-                    result.topics.append(topic)
-                    yield None
+
+def _fill_groups(
+    node: NodeState, context: RequestContext, request: OffsetFetchRequest, response: OffsetFetchResponse
+) -> Iterator[None]:
+    """Fill a response of version 8 or later, and yield after each topic and group."""
+    for group in request.groups:
+        code = check_key(node, context, group.group_id, AclOperation.DESCRIBE)
+        result = OffsetFetchResponseGroup(group_id=group.group_id, error_code=code)
+        response.groups.append(result)
+        if not code:
+            for topic in _read_topics(node, context, group):
+                result.topics.append(topic)
+                yield None
+        yield None
+
+
+def _fill_single_group(
+    node: NodeState, context: RequestContext, request: OffsetFetchRequest, response: OffsetFetchResponse
+) -> Iterator[None]:
+    """Fill a response before version 8, and yield after each topic and at the end."""
+    code = check_key(node, context, request.group_id, AclOperation.DESCRIBE)
+    response.error_code = code
+    reports_error_per_partition = context.request.api_version < _GROUP_ERROR_VERSION
+    if not code or reports_error_per_partition:
+        group_offsets = node.raft.broker_state.group_offsets.get(request.group_id, {})
+        topics = _iter_committed_topics(node, context, group_offsets) if request.topics is None else request.topics
+        for topic in topics:
+            access = TopicAccess(node, context, topic.name, AclOperation.DESCRIBE)
+            partitions = _read_partitions(
+                OffsetFetchResponsePartition, access, topic.partition_indexes, group_offsets, group_code=code
+            )
+            response.topics.append(OffsetFetchResponseTopic(name=topic.name, partitions=partitions))
             yield None
-
-    return respond_paced(fill_response(), lambda _: response)
+    yield None
 
 
 def _iter_committed_topics(
@@ -85,39 +106,44 @@ def _iter_committed_topics(
 
 
 def _read_topics(
-    node: NodeState, context: RequestContext, group: _RequestedGroup, group_code: int
-) -> Iterator[OffsetFetchResponseTopics | OffsetFetchResponseTopic]:
+    node: NodeState, context: RequestContext, group: OffsetFetchRequestGroup
+) -> Iterator[OffsetFetchResponseTopics]:
     """Yield the result of each requested topic of a group. A null list requests all topics with committed offsets."""
     version = context.request.api_version
     names_by_id = node.committed.topics
     group_offsets = node.raft.broker_state.group_offsets.get(group.group_id, {})
-    # The classes of topics and partitions depend on the version too.
-    partition_type: Any = OffsetFetchResponsePartitions if version >= _BATCH_VERSION else OffsetFetchResponsePartition
     topics = _iter_committed_topics(node, context, group_offsets) if group.topics is None else group.topics
-
-    topic: Any
     for topic in topics:
         name = names_by_id.get(topic.topic_id) if version >= _TOPIC_ID_VERSION else topic.name
         access = TopicAccess(node, context, name, AclOperation.DESCRIBE)
-        code = group_code or access.error_code
-        offsets = {}
-        if not code and access.topic is not None:
-            offsets = group_offsets.get(access.topic.topic_id, {})
+        partitions = _read_partitions(OffsetFetchResponsePartitions, access, topic.partition_indexes, group_offsets)
+        yield OffsetFetchResponseTopics(name=topic.name, topic_id=topic.topic_id, partitions=partitions)
 
-        results = []
-        for index in topic.partition_indexes:
-            offset, leader_epoch, metadata = offsets.get(index, _NO_OFFSET)
-            results.append(
-                partition_type(
-                    partition_index=index,
-                    committed_offset=offset,
-                    committed_leader_epoch=leader_epoch,
-                    metadata=metadata,
-                    error_code=code,
-                )
+
+def _read_partitions(
+    result_class: type[_PartitionT],
+    access: TopicAccess,
+    indexes: list[int],
+    group_offsets: GroupOffsets,
+    *,
+    group_code: int = 0,
+) -> list[_PartitionT]:
+    """Return the results for a topic's partitions. The group's error code takes precedence over the topic's."""
+    code = group_code or access.error_code
+    offsets = {}
+    if not code and access.topic is not None:
+        offsets = group_offsets.get(access.topic.topic_id, {})
+
+    results = []
+    for index in indexes:
+        offset, leader_epoch, metadata = offsets.get(index, _NO_OFFSET)
+        results.append(
+            result_class(
+                partition_index=index,
+                committed_offset=offset,
+                committed_leader_epoch=leader_epoch,
+                metadata=metadata,
+                error_code=code,
             )
-
-        if version >= _BATCH_VERSION:
-            yield OffsetFetchResponseTopics(name=topic.name, topic_id=topic.topic_id, partitions=results)
-        else:
-            yield OffsetFetchResponseTopic(name=topic.name, partitions=results)
+        )
+    return results

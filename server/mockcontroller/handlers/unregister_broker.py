@@ -32,14 +32,17 @@ def unregister_broker(node: NodeState, context: RequestContext) -> ControllerRes
     assert isinstance(request, UnregisterBrokerRequest)
 
     def find_event() -> PartitionEvent | None:
+        """Return the event that moves the broker's leaderships, or ``None`` if the broker is not registered."""
         if request.broker_id not in node.pending.brokers:
             return None
         return PartitionEvent.leaving(request.broker_id)
 
-    return decide_after(node, find_event, lambda: _unregister(node, request))
+    # If the broker has many partitions, most of their changes are committed in batches before it is unregistered.
+    return decide_after(node, find_event, decide=lambda: _unregister(node, request))
 
 
 def _unregister(node: NodeState, request: UnregisterBrokerRequest) -> ControllerResult:
+    """Write the remaining partition changes and the unregistration in one batch."""
     broker = node.pending.brokers.get(request.broker_id)
     if broker is None:
         message = f"broker {request.broker_id} is not registered"

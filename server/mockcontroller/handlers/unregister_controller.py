@@ -1,7 +1,13 @@
 """UnregisterController (KIP-1312) and DecommissionController (KAFKA-20295), key 94, version 0, both listeners.
 
-One handler serves the nodes of every release, both vanilla and patched with the decommission proposal. ``Behaviour``
-describes how they differ. Errors, in this order:
+One handler serves the nodes of every release. They differ by these settings of ``node.config.behaviour``:
+
+* ``patched``: the node implements the decommission proposal, which marks a registration instead of deleting it. A
+  vanilla node is unmodified Kafka.
+* ``guards``: the optional checks, named ``static`` and ``live``, that reject the removal of a voter.
+* ``escalate``: a patched node deletes the registration too, once the metadata.version allows that.
+
+Errors, in this order:
 
 1. CLUSTER_AUTHORIZATION_FAILED (31) without ALTER on CLUSTER.
 2. NOT_CONTROLLER (41) if the node is not active.

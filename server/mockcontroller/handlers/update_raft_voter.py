@@ -69,7 +69,9 @@ def update_raft_voter(node: NodeState, context: RequestContext) -> ControllerRes
     voters = []
     is_voter = False
     for voter in node.live_voters():
-        if voter.voter_id == request.voter_id and (is_static or voter.directory_id == request.voter_directory_id):
+        # Voters of a static quorum are known by their ids alone.
+        matches_directory = is_static or voter.directory_id == request.voter_directory_id
+        if voter.voter_id == request.voter_id and matches_directory:
             is_voter = True
             voter = _apply_update(voter, request)
         voters.append(voter)

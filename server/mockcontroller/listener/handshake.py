@@ -129,7 +129,8 @@ async def _handle_request(context: RequestContext, sasl_server: SaslServer, hand
     reply = handler.answer(context)
     if not isinstance(reply, Reply):
         reply = await reply
-    if reply.outcome == "NONE":
+    succeeded = reply.outcome == "NONE"  # The outcome is the name of the error code.
+    if succeeded:
         sasl_server.record_api_versions()
     return reply
 
@@ -150,31 +151,37 @@ class LimitedSession:
         self._session = session
         self._expiry_time = _compute_expiry_time(session)
         self._sasl_server: SaslServer | None = None
+        """The re-authentication in progress, if any."""
         self._last_reauthentication_time = -math.inf
 
     def answer(self, otherwise: AnswerFunction, context: RequestContext) -> Reply | Awaitable[Reply]:
         """Handle re-authentication, and pass all other requests to ``otherwise`` until the session expires."""
         request = context.request
-        now = trio.current_time()
-        if self._sasl_server is None:
-            may_reauthenticate = now >= self._last_reauthentication_time + _REAUTHENTICATION_INTERVAL_S
-            if request.api_key == ApiKey.SASL_HANDSHAKE and may_reauthenticate:
-                mechanisms = self._security.mechanisms(self._handler.scram_keys)
-                self._last_reauthentication_time = now
-                self._sasl_server = SaslServer(mechanisms, self._handler.schema_set, time.time, before=self._session)
-            elif now < self._expiry_time:
-                return otherwise(context)
-            else:
-                reason = f"the session of {self._session.principal} expired without re-authentication"
-                return self._reject(AuthenticationFailedError(reason), request, delay_s=0)
+        if self._sasl_server is not None:
+            return self._continue_reauthentication(self._sasl_server, request)
 
+        now = trio.current_time()
+        may_reauthenticate = now >= self._last_reauthentication_time + _REAUTHENTICATION_INTERVAL_S
+        if request.api_key == ApiKey.SASL_HANDSHAKE and may_reauthenticate:
+            mechanisms = self._security.mechanisms(self._handler.scram_keys)
+            self._last_reauthentication_time = now
+            self._sasl_server = SaslServer(mechanisms, self._handler.schema_set, time.time, before=self._session)
+            return self._continue_reauthentication(self._sasl_server, request)
+
+        if now < self._expiry_time:
+            return otherwise(context)
+        reason = f"the session of {self._session.principal} expired without re-authentication"
+        return self._reject(AuthenticationFailedError(reason), request, delay_s=0)
+
+    def _continue_reauthentication(self, sasl_server: SaslServer, request: Request) -> Reply | Awaitable[Reply]:
+        """Pass a request to the SASL server, and renew the session if that completes the exchange."""
         try:
-            reply = Reply(self._sasl_server.answer(request), request.api_version)
+            reply = Reply(sasl_server.answer(request), request.api_version)
         except AuthenticationFailedError as error:
             return self._reject(error, request, delay_s=self._security.delay)
 
-        if self._sasl_server.session is not None:
-            self._session = self._sasl_server.session
+        if sasl_server.session is not None:
+            self._session = sasl_server.session
             self._sasl_server = None
             self._expiry_time = _compute_expiry_time(self._session)
         return reply

@@ -14,19 +14,24 @@ if TYPE_CHECKING:
 
 
 class RequestHandler(Protocol):
-    """The part of `Controller` that the server needs. That class documents the members."""
+    """The part of `Controller` that the server needs."""
 
     @property
-    def schema_set(self) -> SchemaSet: ...
+    def schema_set(self) -> SchemaSet:
+        """The message schemas with which requests are decoded and responses are encoded."""
 
     @property
-    def gates(self) -> Mapping[ListenerKind, Mapping[int, tuple[int, int]]]: ...
+    def gates(self) -> Mapping[ListenerKind, Mapping[int, tuple[int, int]]]:
+        """The lowest and highest supported version by API key, for each kind of listener."""
 
-    def check_of(self, api_key: int, listener: ListenerKind, /) -> RequestCheck | None: ...
+    def check_of(self, api_key: int, listener: ListenerKind, /) -> RequestCheck | None:
+        """Return the API's request check, if any. A request that fails the check closes the connection."""
 
-    def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]: ...
+    def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]:
+        """Handle a request without blocking. Returns the response, or an awaitable that must be awaited at once."""
 
-    def scram_keys(self, user: str, mechanism: int, /) -> ScramKeys | None: ...
+    def scram_keys(self, user: str, mechanism: int, /) -> ScramKeys | None:
+        """Return the user's committed SCRAM credential for the mechanism, or ``None``."""
 
 
 class Session(Protocol):

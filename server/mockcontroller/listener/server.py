@@ -32,8 +32,11 @@ logger = logging.getLogger("mockcontroller.server")
 
 _OUT_OF_RESOURCES = frozenset({errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.ENOBUFS})
 _ACCEPT_RETRY_S = 0.1
+"""How long accepting pauses when the system is out of descriptors or memory."""
 _MAX_ACCEPT_BURST = 64
+"""How many more pending connections are accepted at once, before the connected clients get a turn."""
 _BIND_ATTEMPTS = 10
+"""How often `open_listeners` looks for a port that is free on all addresses of a host."""
 
 S = TypeVar("S", bound="Session")
 
@@ -129,8 +132,8 @@ class SessionServer(Generic[S]):
 
         ``peer`` is the client's name in logs, such as ``127.0.0.1:40123``.
 
-        If there are ``limits.max_connections`` already, the stream is closed at once. Raises nothing but
-        trio.Cancelled.
+        At the connection limit, the oldest connection that has sent no request is evicted. If there is none, the
+        new stream is closed at once. Raises nothing but trio.Cancelled.
         """
         session = await self._admit(stream, peer, listener)
         if session is None:

@@ -117,6 +117,7 @@ class ClientSession:
         self._limited_session: LimitedSession | None = None
         """Wraps `answer` if the client must re-authenticate."""
         self._closed_event: trio.Event | None = None
+        """Created by `make_room`, and set once the stream is closed."""
         self._stopping = False
         self._listening = False
         """Whether the session is waiting for the client, and so can be cancelled without losing a response."""
@@ -131,7 +132,9 @@ class ClientSession:
             self._watch = watch
             self._descriptor = stream.socket.fileno()
         self._parking_lot = trio.lowlevel.ParkingLot()
+        """Where the session's task sleeps while the watch serves the socket."""
         self._wake_reason: _Pause | PeerGoneError = None
+        """Why the watch last woke the session's task."""
 
     async def run(self) -> None:
         """Serve until either side ends the session, then close the stream."""
@@ -186,9 +189,8 @@ class ClientSession:
             self._cancel_scope.cancel()
         return idle_since + self._idle_timeout
 
-    # -- The session's task, which does the waiting
-
     async def _serve(self, nursery: trio.Nursery) -> None:
+        """Admit the client, and then wait out each pause in request handling until the session ends."""
         pause: _Pause = NEED_DATA
         if self._security is not None:
             pause = await self._admit_client(self._security)
@@ -318,8 +320,6 @@ class ClientSession:
         if not closed.by_peer:
             await self._responses.linger()
 
-    # -- Handling requests, which never waits
-
     def _handle_data(self, data: bytes, now: float) -> _Pause:
         """Begin a turn, and handle the requests in the received data."""
         self._idle_since = now
@@ -347,10 +347,11 @@ class ClientSession:
             for _ in _CLOCK_CHECKS_PER_TURN:
                 free_bytes_at_next_check = free_bytes - _BYTES_PER_CLOCK_CHECK
                 for _ in _REQUESTS_PER_CLOCK_CHECK:
+                    # Only the first pass after resuming already has a response.
                     if reply is None:
                         request = connection.next_request()
                         if not isinstance(request, Request):
-                            return request
+                            return request  # `Closed` or `NEED_DATA`.
                         context = RequestContext(request, client, connection.unsupported_version)
                         if on_request is not None:
                             on_request(context)
@@ -384,8 +385,6 @@ class ClientSession:
     def _log_failure(self, error: Exception) -> Closed:
         logger.error("%s: a request could not be handled", self.peer, exc_info=error)
         return Closed(f"a request could not be handled ({type(error).__name__})")
-
-    # -- The watch, which serves the socket while the session's task sleeps
 
     async def _delegate_to_watch(self, watch: SocketWatch) -> _Pause:
         """Let the watch serve the socket, and return the reason to pause."""

@@ -3,6 +3,8 @@
 Writing to a full pipe or a paused terminal would block the event loop, with all clients and signals. So `Output` writes
 only what fits, and a thread writes the rest later. If too much is buffered, lines are dropped and a line reports how
 many.
+
+`Output` is never used on Windows. Its platform checks let mypy accept the POSIX-only names there.
 """
 
 from __future__ import annotations
@@ -66,7 +68,8 @@ def open_nonblocking(stream: TextIO, left_out: Callable[[int], str] = lambda _: 
     except (OSError, ValueError):
         # The stream has no descriptor, or is closed.
         return stream
-    if sys.platform != "win32" and (stat.S_ISFIFO(mode) or stat.S_ISSOCK(mode) or stream.isatty()):
+    needs_wrapper = sys.platform != "win32" and (stat.S_ISFIFO(mode) or stat.S_ISSOCK(mode) or stream.isatty())
+    if needs_wrapper:
         return Output(stream, left_out)
     return stream
 
@@ -96,22 +99,27 @@ class Output:
         """Write whole lines. Raises OSError if the reader is gone."""
         data = text.encode(self._encoding, "backslashreplace")
         with self._lock:
-            if not self._buffer and not self._dropped_count:
+            is_dropping = self._dropped_count > 0
+            if not self._buffer and not is_dropping:
                 written = 0
                 with suppress(BlockingIOError):
                     written = self._write_nonblocking(data)
                 self._buffer += data[written:]
-            elif self._dropped_count or len(self._buffer) + len(data) > self._max_buffer_bytes:
+            elif is_dropping or len(self._buffer) + len(data) > self._max_buffer_bytes:
                 self._dropped_count += text.count("\n")
             else:
                 self._buffer += data
 
             if self._buffer and self._writer is None:
-                writer = Thread(target=self._drain_buffer, name="standard streams", daemon=True)
-                # If the system has no thread left, the next line tries again.
-                with suppress(RuntimeError):
-                    writer.start()
-                    self._writer = writer
+                self._start_writer()
+
+    def _start_writer(self) -> None:
+        """Start the thread that drains the buffer. The caller holds the lock."""
+        writer = Thread(target=self._drain_buffer, name="standard streams", daemon=True)
+        # If the system has no thread left, the next line tries again.
+        with suppress(RuntimeError):
+            writer.start()
+            self._writer = writer
 
     def flush(self) -> None:
         """Do nothing, since `write` has already written as much as fits."""
@@ -134,7 +142,7 @@ class Output:
                 # Another process filled the pipe.
                 written = 0
             except OSError:
-                # The reader is gone.
+                # The reader is gone, so the whole buffer is discarded.
                 written = len(self._buffer)
             with self._lock:
                 del self._buffer[:written]

@@ -3,6 +3,8 @@
 Changes come as BrokerRegistrationChangeRecord (17) and, in logs of old releases, as FenceBrokerRecord (7) and
 UnfenceBrokerRecord (8). UnregisterBrokerRecord (1) removes a registration. As in Kafka, unknown tagged fields are
 dropped.
+
+A method that replays a record may return a conflict: a text that says why Kafka's replay would fail on that record.
 """
 
 from __future__ import annotations
@@ -28,6 +30,9 @@ if TYPE_CHECKING:
 
 
 _INCARNATION_NAMESPACE = uuid.UUID("9b4ea1b7-6d59-4f0c-8f0a-1c7f3f1d3c52")
+
+_STATIC_CONFIGS_LEVEL = CORDONED_LOG_DIRS_LEVEL
+"""4.3-IV0, the first metadata.version at which the draft KIP's schema overlay stores a broker's static configs."""
 
 # The valid values of a BrokerRegistrationChangeRecord's fields, in which 1 sets the state, -1 clears it and 0 leaves it
 # unchanged. Only a new registration ends a controlled shutdown.
@@ -109,7 +114,7 @@ class BrokerRegistration(NamedTuple):
         As in Kafka's snapshots, the record omits the fields that its version at this metadata.version lacks. With
         static configs, the record has the overlay's class, which extends the standard fields.
         """
-        has_static_configs = bool(self.static_configs) and metadata_version >= CORDONED_LOG_DIRS_LEVEL
+        has_static_configs = bool(self.static_configs) and metadata_version >= _STATIC_CONFIGS_LEVEL
         record_module = _import_record_module(has_static_configs)
         record: RegisterBrokerRecord = record_module.RegisterBrokerRecord(
             broker_id=self.broker_id,
@@ -169,6 +174,7 @@ class Brokers(ImageSection, Mapping[int, BrokerRegistration]):
     ) -> None:
         self._by_id = dict(by_id or {})
         self._offsets = dict(offsets or {})
+        """The offset of each broker's latest RegisterBrokerRecord."""
 
     def __getitem__(self, broker_id: int) -> BrokerRegistration:
         return self._by_id[broker_id]
@@ -212,7 +218,8 @@ class Brokers(ImageSection, Mapping[int, BrokerRegistration]):
     def change(self, record: BrokerRegistrationChangeRecord) -> str | None:
         """Apply a change to the broker's registration, and return any conflict.
 
-        As in Kafka, an empty list of log directories leaves them unchanged.
+        As in Kafka, an empty list of log directories leaves them unchanged. A record with an invalid value is applied
+        before the conflict is reported, so that a damaged log can be examined.
         """
         conflict = self._find_conflict("changes", record.broker_id, record.broker_epoch)
         if conflict is not None:

@@ -17,6 +17,9 @@ if TYPE_CHECKING:
 MIGRATION = 1
 PRE_MIGRATION = 2
 
+_OLDEST_KAFKA_4_LEVEL = CONTROLLED_SHUTDOWN_LEVEL
+"""3.3-IV3, the lowest metadata.version that Kafka 4.0 and later can read."""
+
 
 class FinalizedFeatures(ImageSection, Mapping[str, int]):
     """The finalized feature levels by feature name.
@@ -31,6 +34,7 @@ class FinalizedFeatures(ImageSection, Mapping[str, int]):
         self._levels = dict(levels or {})
         self.epoch = epoch
         self.migration_state = 0
+        """The state in the latest ZkMigrationStateRecord, or 0 (NONE) without such a record."""
         self.has_legacy_record = False
         """Whether a metadata.version was replayed that Kafka 4.0 and later cannot read."""
         self.highest_level = 0
@@ -74,7 +78,7 @@ class FinalizedFeatures(ImageSection, Mapping[str, int]):
 
         if record.name == METADATA_VERSION:
             self.highest_level = max(self.highest_level, record.feature_level)
-            if record.feature_level < CONTROLLED_SHUTDOWN_LEVEL:
+            if record.feature_level < _OLDEST_KAFKA_4_LEVEL:
                 self.has_legacy_record = True
 
     def clone(self) -> FinalizedFeatures:

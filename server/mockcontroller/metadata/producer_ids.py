@@ -22,7 +22,10 @@ class ProducerIds(PlainSection):
         self.next_id = -1
 
     def set_next(self, record: ProducerIdsRecord) -> str | None:
-        """Set the next producer id from the record. Returns a conflict if the id does not increase."""
+        """Set the next producer id from the record.
+
+        If the id does not increase, Kafka's replay would fail, and a description of that conflict is returned.
+        """
         previous_id = self.next_id
         self.next_id = record.next_producer_id
         if previous_id >= 0 and self.next_id <= previous_id:
@@ -31,6 +34,7 @@ class ProducerIds(PlainSection):
 
     def records(self, metadata_version: int) -> Iterator[ProducerIdsRecord]:
         if self.next_id >= 0:
+            # The image does not keep which broker got the last block, so a snapshot names no broker.
             yield messages.ProducerIdsRecord(broker_id=-1, broker_epoch=-1, next_producer_id=self.next_id)
 
     REPLAYS: ClassVar = {"ProducerIdsRecord": set_next}

@@ -2,6 +2,8 @@
 
 They come from TopicRecord (2), PartitionRecord (3), PartitionChangeRecord (5), RemoveTopicRecord (9) and ClearElrRecord
 (28). ``decisions.partitions`` decides their changes.
+
+A method that replays a record may return a conflict: a text that says why Kafka's replay would fail on that record.
 """
 
 from __future__ import annotations
@@ -28,6 +30,7 @@ if TYPE_CHECKING:
         TopicRecord,
     )
 
+# The values with which a PartitionChangeRecord leaves a field unchanged.
 NO_LEADER_CHANGE = -2
 NO_RECOVERY_STATE_CHANGE = -1
 _RECOVERY_STATES = (0, 1)
@@ -90,9 +93,11 @@ class Topics(ImageSection, Mapping[uuid.UUID, str]):
         self._topics = SharedDict[int, Topic](Topic.copy)
         self._ids_by_name: dict[str, uuid.UUID] = {}
         self._names_by_metric_name: dict[str, tuple[str, ...]] = {}
+        """The topic names, grouped by their form in metrics, where dots become underscores."""
         self._sorted_names: list[str] | None = None
         """All names in order. The list is built when `names_from` first needs it."""
         self._interned_directories: dict[int, uuid.UUID] = {}
+        """One UUID object for each log directory id, which all partitions share to save memory."""
 
         # These dicts are ordered sets of topic keys. They spare the periodic searches a scan of all topics.
         self._reassigning: dict[int, None] = {}
@@ -156,11 +161,13 @@ class Topics(ImageSection, Mapping[uuid.UUID, str]):
         return topics
 
     def catching_up(self, brokers: frozenset[int]) -> Iterator[PartitionRecord]:
-        """Yield the partitions in which one of these brokers leads, and one of them is recovering or outside the ISR.
+        """Yield the partitions led by one of ``brokers`` in which a replica on ``brokers`` has yet to catch up.
 
-        A topic without such a partition is not scanned again until it changes or another broker is passed.
+        Such a replica is a recovering leader, or is outside the ISR. A topic without such a partition is not scanned
+        again until the topic changes or ``brokers`` gains a member.
         """
-        if not brokers <= self._checked_brokers:
+        has_new_brokers = not brokers <= self._checked_brokers
+        if has_new_brokers:
             self._unchecked = self._out_of_sync.copy()
         self._checked_brokers = brokers
 
@@ -169,7 +176,11 @@ class Topics(ImageSection, Mapping[uuid.UUID, str]):
             for partition in self._topics[key].partitions.values():
                 if partition.leader not in brokers or not _is_out_of_sync(partition):
                     continue
-                if partition.leader_recovery_state or brokers.intersection(partition.replicas) - set(partition.isr):
+                if partition.leader_recovery_state:
+                    partitions.append(partition)
+                    continue
+                replicas_outside_isr = brokers.intersection(partition.replicas) - set(partition.isr)
+                if replicas_outside_isr:
                     partitions.append(partition)
 
             if not partitions:
@@ -236,7 +247,10 @@ class Topics(ImageSection, Mapping[uuid.UUID, str]):
             del self._sorted_names[bisect_left(self._sorted_names, name)]
 
     def set_partition(self, record: PartitionRecord) -> str | None:
-        """Add or replace the record's partition, and return any conflict."""
+        """Add or replace the record's partition, and return any conflict.
+
+        Some fields of ``record`` are replaced in place with equal, shared objects.
+        """
         key = record.topic_id.int
         existing_topic = self._topics.get(key)
         # A partition of an unknown topic is kept under a nameless topic, so that a damaged log can be examined.
@@ -271,9 +285,11 @@ class Topics(ImageSection, Mapping[uuid.UUID, str]):
 
         changed = apply_change(partition, record)
         conflict = self._store(changed)
-        # Kafka resizes the list itself while every entry is MIGRATING, whose id is 0.
-        if len(changed.directories) != len(changed.replicas) and any(map(int, changed.directories)):
-            return _describe_invalid(topic, changed, _DIRECTORY_COUNT_SUBJECT)
+        if len(changed.directories) != len(changed.replicas):
+            # Kafka resizes the list itself while every entry is MIGRATING, whose id is 0.
+            has_assigned_directory = any(map(int, changed.directories))
+            if has_assigned_directory:
+                return _describe_invalid(topic, changed, _DIRECTORY_COUNT_SUBJECT)
         return conflict
 
     def clear_eligible_leader_replicas(self, record: ClearElrRecord) -> str | None:
@@ -413,7 +429,8 @@ def _drop_unsupported_fields(partition: PartitionRecord, metadata_version: int) 
 
     sets_elr_fields = partition.eligible_leader_replicas is not None or partition.last_known_elr is not None
     supports_directories = metadata_version >= DIRECTORY_ASSIGNMENT_LEVEL
-    if not sets_elr_fields and (supports_directories or not partition.directories):
+    directories_fit_version = supports_directories or not partition.directories
+    if directories_fit_version and not sets_elr_fields:
         return partition
 
     fields = {name: getattr(partition, name) for name in messages.PartitionRecord.FIELDS}

@@ -60,7 +60,7 @@ class ShutdownResult(Enum):
 
 @dataclass(frozen=True, slots=True)
 class ReadyInfo:
-    """The fields of the broker's ready line.
+    """The details of a broker's registration, which the command prints once the broker is ready.
 
     ``state`` is ``unfenced``, or ``registered`` if the broker is to stay fenced. ``static_configs`` is the number of
     static configs that the broker reported, or ``None`` if the registration version has no such field.
@@ -111,6 +111,7 @@ class MockBroker:
         self._registration_scope = trio.CancelScope()
         self._has_reported_ready = False
         self._has_stale_epoch = False
+        """Whether a heartbeat got STALE_BROKER_EPOCH, which means that the broker is no longer registered."""
 
     def stop(self, timeout_s: float) -> None:
         """Begin a controlled shutdown. `run` ends within ``timeout_s``, which a second call may shorten."""
@@ -120,20 +121,21 @@ class MockBroker:
 
     async def run(self) -> ShutdownResult:
         """Register and send heartbeats until `stop`, and return how the broker ended. Raises ``RegistrationError``."""
-        registered: ReadyInfo | None = None
+        registration: ReadyInfo | None = None
         try:
             with self._run_scope:
                 with self._registration_scope:
-                    registered = await self._register()
-                if registered is None:
+                    registration = await self._register()
+                if registration is None:
                     return ShutdownResult.NEVER_REGISTERED
-                return await self._send_heartbeats(registered)
+                return await self._send_heartbeats(registration)
             return ShutdownResult.NOT_LET_GO
         finally:
             with trio.CancelScope(shield=True):
                 await self._controller.disconnect()
 
     async def _register(self) -> ReadyInfo:
+        """Register the broker. Raises `RegistrationError` for a permanent rejection, or at the timeout."""
         timeout_s = self._settings.registration_timeout_ms / 1000
         last_rejection = ""
         with trio.move_on_after(timeout_s):
@@ -199,7 +201,7 @@ class MockBroker:
             static_configs=static_config_count,
         )
 
-    async def _send_heartbeats(self, registered: ReadyInfo) -> ShutdownResult:
+    async def _send_heartbeats(self, registration: ReadyInfo) -> ShutdownResult:
         """Send heartbeats until the controller allows the shutdown, or a stopping broker turns out unregistered."""
         stay_fenced = self._settings.stay_fenced
         is_caught_up = False
@@ -210,9 +212,10 @@ class MockBroker:
                 return ShutdownResult.UNREGISTERED
 
             want_fence = stay_fenced or not is_caught_up
-            response = await self._send_heartbeat(registered, want_fence=want_fence, want_shut_down=want_shut_down)
-            # A stopping broker does not wait if it has yet to request the shutdown, or if it is unregistered.
-            skip_wait = self._stopping.is_set() and (self._has_stale_epoch or not want_shut_down)
+            response = await self._send_heartbeat(registration, want_fence=want_fence, want_shut_down=want_shut_down)
+            must_request_shutdown = self._stopping.is_set() and not want_shut_down
+            can_exit_now = self._stopping.is_set() and self._has_stale_epoch
+            skip_wait = must_request_shutdown or can_exit_now
 
             if response is not None:
                 if want_shut_down and response.should_shut_down:
@@ -224,9 +227,9 @@ class MockBroker:
                         skip_wait = True
                 if response.is_fenced != is_fenced and not want_shut_down:
                     new_state = "fenced" if response.is_fenced else "unfenced"
-                    logger.info("broker %d is %s", registered.broker_id, new_state)
+                    logger.info("broker %d is %s", registration.broker_id, new_state)
                 is_fenced = response.is_fenced
-                self._report_ready_once(registered, is_fenced=is_fenced)
+                self._report_ready_once(registration, is_fenced=is_fenced)
 
             if not skip_wait:
                 await self._wait_for_next_heartbeat(is_shutting_down=want_shut_down)
@@ -236,28 +239,29 @@ class MockBroker:
         with trio.move_on_after(self._settings.heartbeat_interval_ms / 1000):
             await self._stopping.wait()
             if is_shutting_down:
+                # The event was set already, so only the timeout may end this wait.
                 await trio.sleep_forever()
 
-    def _report_ready_once(self, registered: ReadyInfo, *, is_fenced: bool) -> None:
+    def _report_ready_once(self, registration: ReadyInfo, *, is_fenced: bool) -> None:
         if self._has_reported_ready:
             return
         if not is_fenced:
             self._has_reported_ready = True
-            self._on_ready(replace(registered, state="unfenced"))
+            self._on_ready(replace(registration, state="unfenced"))
         elif self._settings.stay_fenced:
             self._has_reported_ready = True
-            self._on_ready(registered)
+            self._on_ready(registration)
 
     async def _send_heartbeat(
-        self, registered: ReadyInfo, *, want_fence: bool, want_shut_down: bool
+        self, registration: ReadyInfo, *, want_fence: bool, want_shut_down: bool
     ) -> BrokerHeartbeatResponse | None:
         """Send one heartbeat, and return its response. A failure or rejection is logged, and returns ``None``."""
 
         async def build_request(connection: BrokerConnection) -> BrokerHeartbeatRequest:
             return BrokerHeartbeatRequest(
-                broker_id=registered.broker_id,
-                broker_epoch=registered.broker_epoch,
-                current_metadata_offset=registered.broker_epoch,
+                broker_id=registration.broker_id,
+                broker_epoch=registration.broker_epoch,
+                current_metadata_offset=registration.broker_epoch,
                 want_fence=want_fence,
                 want_shut_down=want_shut_down,
                 cordoned_log_dirs=await self._list_cordoned_log_dirs(connection),
@@ -280,8 +284,8 @@ class MockBroker:
             logger.warning(
                 "broker %d is not registered any more under the broker epoch %d (STALE_BROKER_EPOCH from %s); like a "
                 "real broker it does not register again by itself: restart it",
-                registered.broker_id,
-                registered.broker_epoch,
+                registration.broker_id,
+                registration.broker_epoch,
                 connection.address,
             )
         return None

@@ -62,6 +62,7 @@ class Plan(NamedTuple):
     killed: tuple[int, ...] = ()
     """The ids of the nodes that crash once all nodes have registered."""
     real_brokers: RealBrokerConfig | None = None
+    """The configuration of ``--real-brokers``, or ``None`` without that option."""
 
     @property
     def proxied_ids(self) -> tuple[int, ...]:
@@ -78,8 +79,8 @@ class Plan(NamedTuple):
         brokers = self.real_brokers
         if brokers is None:
             return FaultReach(self.nodes, self.listeners)
-        release = next(node.facts for node in self.nodes if node.facts.full == brokers.version)
-        return FaultReach(self.nodes, self.listeners, brokers.node_ids, release, is_proxied=bool(brokers.proxies))
+        broker_facts = next(node.facts for node in self.nodes if node.facts.full == brokers.version)
+        return FaultReach(self.nodes, self.listeners, brokers.node_ids, broker_facts, is_proxied=bool(brokers.proxies))
 
     def check_fault(self, parameters: Mapping[str, Any]) -> None:
         """Raise `OptionError` if the fault does not fit this mock."""
@@ -92,10 +93,11 @@ class Plan(NamedTuple):
         """Return the initial quorum. Each call returns a new one, unless the log is on disk."""
         if self.store is not None and self.store.disk_log is not None:
             return self.store.raft
-        beginning = self.beginning if self.store is None else self.store.raft
-        if beginning is None:
+        initial_quorum = self.beginning if self.store is None else self.store.raft
+        if initial_quorum is None:
+            # The first election increases the epoch to ``first_epoch``.
             return Raft(epoch=self.first_epoch - 1, first_epoch=self.first_epoch)
-        return beginning.fork()
+        return initial_quorum.fork()
 
     @classmethod
     def of(cls, options: Mapping[str, Any]) -> Plan:
@@ -131,18 +133,13 @@ class Plan(NamedTuple):
         if nodes[0].listener_name not in {listener.name for listener in listeners}:
             listeners, security = _rename_controller_listener(listeners, security, nodes[0].listener_name)
 
-        seed = options.get("seed")
-        first_epoch = 1
-        if "cluster_id" in options and seed is None:
-            first_epoch = int(time.time())
-
         plan = cls(
             nodes=nodes,
             several="nodes" in options,
             limits=limits,
             listeners=listeners,
-            seed=seed,
-            first_epoch=first_epoch,
+            seed=options.get("seed"),
+            first_epoch=_choose_first_epoch(options),
             store=store,
             security=security,
             faults=faults,
@@ -156,6 +153,13 @@ class Plan(NamedTuple):
                 store.close()
             raise
         return plan
+
+
+def _choose_first_epoch(options: Mapping[str, Any]) -> int:
+    """Return the value of `Plan.first_epoch`. A seeded run must be reproducible, so it never uses the clock."""
+    if "cluster_id" in options and options.get("seed") is None:
+        return int(time.time())
+    return 1
 
 
 def _get_or_default(options: Mapping[str, Any], name: str) -> Any:

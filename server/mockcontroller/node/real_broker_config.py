@@ -107,11 +107,11 @@ def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str], *, p
     ``entries`` are the values of ``--real-broker-property``, and ``proxied`` is ``--proxy-brokers``. Raises
     `OptionError` if the brokers could not join the cluster.
     """
-    controller = plan.listeners[0]
+    controller_listener = plan.listeners[0]
     node = plan.nodes[0]
-    _check_is_local(controller)
+    _check_is_local(controller_listener)
     client_listeners = [listener for listener in plan.listeners if listener.kind == "broker"]
-    listeners = [*client_listeners, controller._replace(name=INTER_BROKER)]
+    listeners = [*client_listeners, controller_listener._replace(name=INTER_BROKER)]
 
     properties = _configure_internal_security(plan)
     if proxied:
@@ -121,11 +121,13 @@ def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str], *, p
     scram_passwords = _collect_scram_passwords(plan, client_listeners)
 
     if node.authorizer is not None:
-        authorizer = _authorize_brokers(node.authorizer, controller, plan.security.access.get(controller.name))
+        authorizer = _authorize_brokers(
+            node.authorizer, controller_listener, plan.security.access.get(controller_listener.name)
+        )
         plan = plan._replace(nodes=tuple(member._replace(authorizer=authorizer) for member in plan.nodes))
         properties |= _build_authorizer_properties(authorizer)
 
-    properties |= _build_general_properties(node, [controller, *listeners], broker_count=number)
+    properties |= _build_general_properties(node, [controller_listener, *listeners], broker_count=number)
     properties |= _parse_properties(entries)
     if proxied:
         _disable_fetch_sessions(properties)
@@ -139,18 +141,18 @@ def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str], *, p
         node_ids=_choose_node_ids(plan, lowest_id, broker_count=number),
         properties=properties,
         scram_passwords=scram_passwords,
-        client_properties=_build_client_properties(controller.protocol, properties),
+        client_properties=_build_client_properties(controller_listener.protocol, properties),
         hosts={listener.name: _choose_host(listener) for listener in listeners},
         proxies=tuple(client_listeners) if proxied else (),
     )
     return plan._replace(real_brokers=config)
 
 
-def _check_is_local(controller: ListenerConfig) -> None:
+def _check_is_local(controller_listener: ListenerConfig) -> None:
     """Raise `OptionError` if the controller listener may advertise another machine."""
-    if controller.advertised.host not in (controller.listen.host, "localhost", "127.0.0.1", "::1"):
+    if controller_listener.advertised.host not in (controller_listener.listen.host, "localhost", "127.0.0.1", "::1"):
         raise OptionError(
-            f"--real-brokers: the brokers would connect to {controller.advertised.host}, which may be another "
+            f"--real-brokers: the brokers would connect to {controller_listener.advertised.host}, which may be another "
             "machine; add --advertise 127.0.0.1:0"
         )
 
@@ -254,7 +256,11 @@ def _warn_of_ignored_min_isr(node: NodeConfig, properties: Mapping[str, str]) ->
 
 
 def _free_addresses_for_proxies(plan: Plan) -> Plan:
-    """Move the mock's own broker listeners to free ports. They only hand over the partitions of ``--topic``."""
+    """Move the mock's own broker listeners to free ports, so that the proxies can bind the configured addresses.
+
+    The mock needs its listeners only until the real brokers take over the partitions of ``--topic``. Raises
+    `OptionError` for a TLS listener.
+    """
     listeners = []
     for listener in plan.listeners:
         if listener.kind == "broker":
@@ -301,24 +307,24 @@ def _configure_internal_security(plan: Plan) -> Settings:
 
     With SASL, this also adds the brokers' user to the mock's controller listener.
     """
-    controller = plan.listeners[0]
+    controller_listener = plan.listeners[0]
     properties = Settings()
-    if controller.protocol.endswith("SSL"):
-        tls_settings = _select_tls_settings(_copy_settings(plan, controller))
+    if controller_listener.protocol.endswith("SSL"):
+        tls_settings = _select_tls_settings(_copy_settings(plan, controller_listener))
         # These connections stay on this machine, whichever hosts the certificate names.
         tls_settings["ssl.endpoint.identification.algorithm"] = ""
-        properties |= _add_listener_prefix(controller.name, tls_settings)
+        properties |= _add_listener_prefix(controller_listener.name, tls_settings)
         properties |= _add_listener_prefix(INTER_BROKER, tls_settings)
-    if controller.protocol.startswith("SASL_"):
-        properties |= _add_broker_user(plan, controller)
+    if controller_listener.protocol.startswith("SASL_"):
+        properties |= _add_broker_user(plan, controller_listener)
     return properties
 
 
-def _add_broker_user(plan: Plan, controller: ListenerConfig) -> dict[str, str]:
+def _add_broker_user(plan: Plan, controller_listener: ListenerConfig) -> dict[str, str]:
     """Add the brokers' user to the mock's controller listener, and return the brokers' SASL properties."""
-    passwords_by_mechanism = plan.security.access[controller.name].passwords
+    passwords_by_mechanism = plan.security.access[controller_listener.name].passwords
     if not passwords_by_mechanism:
-        raise OptionError(f"--real-brokers: listener {controller.name} must enable PLAIN or SCRAM")
+        raise OptionError(f"--real-brokers: listener {controller_listener.name} must enable PLAIN or SCRAM")
     for security in plan.security.access.values():
         if any(USER in passwords for passwords in security.passwords.values()):
             raise OptionError(f"--real-brokers: the user name {USER} is reserved for the brokers")
@@ -336,19 +342,19 @@ def _add_broker_user(plan: Plan, controller: ListenerConfig) -> dict[str, str]:
     return {
         "sasl.mechanism.controller.protocol": mechanism,
         "sasl.mechanism.inter.broker.protocol": PLAIN,
-        **_add_listener_prefix(controller.name, controller_settings),
+        **_add_listener_prefix(controller_listener.name, controller_settings),
         **_add_listener_prefix(INTER_BROKER, inter_broker_settings),
     }
 
 
 def _authorize_brokers(
-    authorizer: AuthorizerConfig, controller: ListenerConfig, security: ListenerSecurity | None
+    authorizer: AuthorizerConfig, controller_listener: ListenerConfig, security: ListenerSecurity | None
 ) -> AuthorizerConfig:
     """Return an authorizer config that permits the brokers' requests, or raise `OptionError`.
 
     The brokers' SASL user becomes a super user. Clients may share any other principal, so that is never promoted.
     """
-    if controller.protocol.startswith("SASL_"):
+    if controller_listener.protocol.startswith("SASL_"):
         return authorizer._replace(super_users=authorizer.super_users | {f"User:{USER}"})
 
     principal = ANONYMOUS

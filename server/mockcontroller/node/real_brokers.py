@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 _READY_POLL_INTERVAL_S = 0.02
 _WATCH_INTERVAL_S = 1.0
 _TIMEOUT_PER_BROKER_S = 20.0
+"""How much each broker extends the time within which all brokers must be ready."""
 _MAX_EXCERPT_LINE_LENGTH = 400
 
 _log = logging.getLogger("mockcontroller.real_brokers")
@@ -156,11 +157,12 @@ class RealBrokers:
         return await self._has_caught_up(registration)
 
     async def _has_caught_up(self, registration: BrokerRegistration) -> bool:
-        """Return whether a broker has replayed that all real brokers are unfenced, and that the mock's have left."""
+        """Return whether a broker has applied the metadata in which the real brokers replace the simulated ones."""
         state = self._cluster.state
         unfenced_ids = {member.broker_id for member in state.committed.brokers.values() if not member.fenced}
         all_have_joined = unfenced_ids.issuperset(self._config.node_ids)
-        mock_brokers_have_left = unfenced_ids.isdisjoint(self._cluster.listeners)
+        mock_node_ids = self._cluster.listeners.keys()
+        mock_brokers_have_left = unfenced_ids.isdisjoint(mock_node_ids)
         if not (all_have_joined and mock_brokers_have_left):
             return False
         if not self._ready_offset:
@@ -201,6 +203,7 @@ class RealBrokers:
             exited = [broker for broker in running if not broker.alive]
             for broker in exited:
                 running.remove(broker)
+                # If only its supervisor process died, the broker itself may still run.
                 broker.kill()
                 if self._proxies is not None:
                     self._proxies.stop(broker.node_id)
@@ -212,13 +215,21 @@ def _describe_failure(broker: SupervisedBroker, event: str) -> str:
 
     The cause is quoted because the log is about to be deleted.
     """
+    cause = "; ".join(line[:_MAX_EXCERPT_LINE_LENGTH] for line in _select_log_excerpt(broker))
+    return f"broker {broker.node_id} {event}: {cause}"
+
+
+def _select_log_excerpt(broker: SupervisedBroker) -> list[str]:
+    """Return the first errors of a broker's log, or else the last warning, or else the last lines."""
     # Indented lines belong to stack traces.
     lines = [line for line in broker.log().splitlines() if line and not line[0].isspace()]
     errors = [line for line in lines if _is_error_line(line)]
-    # The first errors are the likeliest cause. Without any, the end of the log is the best evidence.
-    excerpt = errors[:2] or broker.complaints()[-1:] or lines[-2:] or ["its log is empty"]
-    cause = "; ".join(line[:_MAX_EXCERPT_LINE_LENGTH] for line in excerpt)
-    return f"broker {broker.node_id} {event}: {cause}"
+    if errors:
+        return errors[:2]
+    warnings = broker.complaints()
+    if warnings:
+        return warnings[-1:]
+    return lines[-2:] or ["its log is empty"]
 
 
 def _is_error_line(line: str) -> bool:
