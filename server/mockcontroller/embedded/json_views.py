@@ -24,6 +24,9 @@ if TYPE_CHECKING:
     from mockcontroller.metadata.topics import Topic
     from mockcontroller.node.cluster import Cluster
 
+_RECORD_OVERLAY = "static-configs"
+"""The schema overlay for records, since a broker's registration may include its static configs."""
+
 
 class _Eviction(TypedDict, total=False):
     evicted_requests: int
@@ -204,13 +207,12 @@ async def summarize_topics(cluster: Cluster, contains: str, limit: int) -> Topic
     topics = cluster.state.committed.topics
     names = [name for name in topics.names_from("") if contains in name]
     listed_topics = filter(None, map(topics.find, names[:limit]))
-    return {
-        "matching": len(names),
-        "topics": await collect_paced(topic.derive(_summarize_topic, None) for topic in listed_topics),
-    }
+    summaries = (topic.derive(_summarize_topic, argument=None) for topic in listed_topics)
+    return {"matching": len(names), "topics": await collect_paced(summaries)}
 
 
 def _summarize_topic(topic: Topic, _: None) -> TopicShape:
+    """Summarize a topic. `Topic.derive`, which caches the summary, requires the second parameter."""
     partitions = topic.partitions.values()
     return {
         "name": topic.name,
@@ -242,7 +244,7 @@ def record_shapes(cluster: Cluster, offset: int, record_type: str | None = None)
 
 
 def _convert_record(message: Message, version: int) -> Mapping[str, Any]:
-    data = SchemaSet.bundled("static-configs").to_json(message, version)
+    data = SchemaSet.bundled(_RECORD_OVERLAY).to_json(message, version)
     hide_in_form(message, data)
     return data
 
@@ -270,12 +272,13 @@ def _convert_by_type(image: Image, messages: Iterable[Message]) -> dict[str, Any
     for message in messages:
         by_type[message.NAME].append(message)
     level = image.features.metadata_version or 0
-    to_json = SchemaSet.bundled("static-configs").to_json
+    to_json = SchemaSet.bundled(_RECORD_OVERLAY).to_json
 
     def convert(name: str, records: list[Message]) -> Iterator[Mapping[str, Any]]:
         if name == "PartitionRecord":
-            # The bulk of a cluster: all have one version, and no secrets.
-            return map(to_json, records, repeat(record_version(records[0], level)))
+            # A fast path for the most numerous records, which all have the same version and no secrets.
+            version = record_version(records[0], level)
+            return map(to_json, records, repeat(version))
         return (_convert_record(record, record_version(record, level)) for record in records)
 
     return {name: convert(name, records) for name, records in by_type.items()}

@@ -20,21 +20,22 @@ if TYPE_CHECKING:
 
 
 class ReceivedRequests(list[ReceivedRequest]):
-    """The requests that one node received, or all. It leaves out the polling of nodes unless ``with_polling`` is set.
+    """The requests that a node or a whole cluster received, in order of arrival.
 
     A forwarded request follows the Envelope that carried it, unless the history has it from a proxy already.
     """
 
     with_polling = False
+    """Whether the routine fetches and heartbeats of other nodes are recorded too."""
     with_completions = False
     """Whether requests get a `Completion`. Only one history of a cluster may have this set."""
 
     limit = 0
     """The most requests that are kept, or 0 for all."""
     evicted = 0
-    """How many were dropped because of the limit, which is also the offset of the oldest one."""
+    """The number of requests dropped because of the limit, which is also the offset of the oldest remaining one."""
     records_since = 0
-    """The offset of the first record since the history was cleared."""
+    """The metadata log's end offset when the history was last cleared."""
     proxied_ids: Collection[int] = ()
     """The brokers whose proxies report to this history."""
     _retained_records: RetainedRecords | None = None
@@ -45,13 +46,14 @@ class ReceivedRequests(list[ReceivedRequest]):
         completion = self._attach_completion(context)
         if self.with_polling or not _is_polling(request.body, node):
             self._add(request, context.client, node.node_id, completion)
+        # A request that a proxied broker forwards has already been recorded at that broker's proxy.
         if request.api_key == ApiKey.ENVELOPE and not is_broker_client_id(request.client_id, self.proxied_ids):
             inner = _read_forwarded(context, node)
             if inner is not None:
                 self._add(inner.request, inner.client, node.node_id, completion)
 
     def record_proxied(self, context: RequestContext, broker_id: int) -> None:
-        """Record a request that a proxy has just received. That includes Fetch, which there comes from a consumer."""
+        """Record a request that a proxy has just received. A Fetch is kept too, since it comes from a consumer."""
         self._add(context.request, context.client, broker_id, self._attach_completion(context))
 
     def _attach_completion(self, context: RequestContext) -> Completion | None:
@@ -90,7 +92,10 @@ class ReceivedRequests(list[ReceivedRequest]):
 
 
 def _read_forwarded(context: RequestContext, node: NodeState) -> RequestContext | None:
-    """Return the request inside an Envelope, if it is readable. Only an accepted Envelope vouches for its principal."""
+    """Return the request inside an Envelope, or ``None`` if it cannot be decoded.
+
+    If the node rejects the Envelope, its principal is not trusted, and the request is attributed to the sender.
+    """
     # Imported lazily, since most mocks get no Envelope.
     from mockcontroller.handlers.envelope import find_forwarded
 
@@ -105,7 +110,7 @@ def _read_forwarded(context: RequestContext, node: NodeState) -> RequestContext 
 
 
 def _is_polling(body: Message, node: NodeState) -> bool:
-    """Whether it is a fetch, or a heartbeat that changes nothing."""
+    """Return whether the request is a fetch, or a heartbeat that changes nothing."""
     if body.NAME != "BrokerHeartbeatRequest":
         return body.schema().api_key in POLLING_APIS
     broker = node.pending.brokers.get(body.broker_id)  # type: ignore[attr-defined]

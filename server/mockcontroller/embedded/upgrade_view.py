@@ -49,8 +49,10 @@ class UpgradeView:
         self._static_configs_by_node = {node_id: list_static_configs(state) for node_id, state in states.items()}
 
         controller_ids = {*self._image.registrations, *self._voter_ids}
-        is_connected = node.is_connected or states.__contains__
-        self._running_ids = {*states, *filter(is_connected, controller_ids)}
+        self._running_ids = set(states)
+        if node.is_connected is not None:
+            # Controllers outside this mock may be running too.
+            self._running_ids.update(filter(node.is_connected, controller_ids))
         self._lagging_ids = set(cluster.raft.lagging)
         self._bootstrap_arguments = ("--bootstrap-controller", str(cluster.ready_facts["bootstrap_controller"]))
 
@@ -71,14 +73,20 @@ class UpgradeView:
             cluster_id=self._cluster_id,
             quorum=replace(facts.quorum, has_leader=self._leader_id is not None),
             static_configs={
-                node_id: StaticConfig(values, values) for node_id, values in self._static_configs_by_node.items()
+                node_id: StaticConfig(current=values, next=values)
+                for node_id, values in self._static_configs_by_node.items()
             },
-            connection=Connection(self._bootstrap_arguments, self._bootstrap_arguments, self._bootstrap_arguments),
+            connection=Connection(
+                options=self._bootstrap_arguments,
+                controller_options=self._bootstrap_arguments,
+                planner_options=self._bootstrap_arguments,
+            ),
         )
         facts = add_listed_controllers(facts, running=False)
         return facts.with_controllers(*map(self._add_live_state, facts.controllers.values()))
 
     def _add_live_state(self, controller: Controller) -> Controller:
+        """Return the controller with the facts that the metadata lacks, such as whether it is running."""
         node_id = controller.node_id
         is_running = node_id in self._running_ids
         controller = replace(

@@ -111,6 +111,7 @@ class ErrorResponseBuilder:
     def fill(self, result: Struct, result_struct: str, requested: Struct, requested_struct: str) -> None:
         """Set the error in ``result`` if it has an error code field, and otherwise in a result for each item."""
         fields = self._fields(self.schema, result_struct)
+        # A records field that is not nullable in this version must be empty to be encoded.
         for field in fields:
             if field.type is Primitive.RECORDS and self.version not in field.nullable:
                 setattr(result, field.attribute, b"")
@@ -156,8 +157,12 @@ class ErrorResponseBuilder:
         if all(field.name != ERROR_CODE for field in self._fields(self.schema, item_spec.name)):
             return None
         item = self.response_type.STRUCTS[item_spec.name]()
-        self.fill(item, item_spec.name, item, item_spec.name)
+        self._fill_without_request(item, item_spec)
         return item
+
+    def _fill_without_request(self, item: Struct, item_spec: StructSpec) -> None:
+        """Set the error in a result that has no corresponding struct in the request. The result stands in for it."""
+        self.fill(item, item_spec.name, requested=item, requested_struct=item_spec.name)
 
     def _sources(self, item_spec: StructSpec, requested_struct: str) -> list[FieldSpec]:
         """Return the request's arrays whose elements have the most field names in common with the result struct."""
@@ -185,7 +190,7 @@ class ErrorResponseBuilder:
             self.fill(item, item_spec.name, element, element_spec.name)
         else:
             self._set_identifier(item, item_spec, source, element)
-            self.fill(item, item_spec.name, item, item_spec.name)
+            self._fill_without_request(item, item_spec)
         return item
 
     def _copy_fields(self, result: Struct, result_struct: str, requested: Struct, requested_struct: str) -> None:
@@ -232,6 +237,6 @@ class ErrorResponseBuilder:
                 setattr(result, field.attribute, identifier)
                 return
 
-    def _fields(self, schema: MessageSchema, struct: str) -> list[FieldSpec]:
+    def _fields(self, schema: MessageSchema, struct_name: str) -> list[FieldSpec]:
         """Return the fields that a struct has in the version of the request."""
-        return [field for field in schema.struct(struct).fields if self.version in field.versions]
+        return [field for field in schema.struct(struct_name).fields if self.version in field.versions]

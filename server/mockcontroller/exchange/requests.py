@@ -1,7 +1,7 @@
 """A request as the controller receives it, and its response.
 
-Both objects are created for every request, so they are mutable dataclasses with slots. Creating such an object takes
-two thirds of the time of a named tuple, whereas a frozen dataclass takes three times as long as a mutable one.
+`RequestContext` and `Reply` are created for every request, so they are mutable dataclasses with slots. Creating one
+takes two thirds of the time of a named tuple, and a third of the time of a frozen dataclass.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ def format_api(key: int) -> str:
 
 @dataclass(slots=True, eq=False)
 class RequestContext:
-    """A request and its client. Read-only.
+    """A request and its client. Only ``on_response`` may be changed after creation.
 
     ``unsupported_version`` is true only for ApiVersions in an unsupported version. The body is then an empty
     ApiVersionsRequest.
@@ -77,7 +77,7 @@ class RequestContext:
 
     @property
     def api_name(self) -> str:
-        """The API's name, such as ``DescribeCluster``. For key 94 it depends on the node's definitions."""
+        """The API's name in the node's message definitions, such as ``DescribeCluster``."""
         return self.request.body.NAME.removesuffix("Request")
 
 

@@ -91,19 +91,26 @@ async def _wait_until(cluster: Cluster, condition: Callable[[], bool], seconds: 
 
 
 def _is_settled(cluster: Cluster) -> bool:
+    """Return whether the cluster has stopped changing by itself."""
     nodes = cluster.nodes
     leader = nodes.get(cluster.active_id)
     if leader is None or not leader.controller.state.is_active:
         # If no node can be elected, nothing changes any more.
         return not any(node.controller.state.may_lead for node in nodes.values())
-    if cluster.raft.broker_state.endpoints and build_next_batch(leader.controller.state):
+    has_mock_brokers = bool(cluster.raft.broker_state.endpoints)
+    has_pending_broker_changes = has_mock_brokers and bool(build_next_batch(leader.controller.state))
+    if has_pending_broker_changes:
         return False
     if cluster.raft.high_watermark != cluster.raft.log.end_offset:
         return False
-    image = leader.controller.state.committed
+    return _are_controllers_registered(cluster, leader.controller.state.committed)
+
+
+def _are_controllers_registered(cluster: Cluster, image: Image) -> bool:
+    """Return whether each running node has registered its incarnation, if the metadata.version supports that."""
     if not image.features.at_least(CONTROLLER_REGISTRATION_LEVEL):
         return True
-    for node_id, node in nodes.items():
+    for node_id, node in cluster.nodes.items():
         registration = image.registrations.get(node_id)
         if registration is None or registration.incarnation_id != node.controller.state.incarnation_id:
             return False
@@ -128,10 +135,12 @@ def capture_state(cluster: Cluster, base: Image | None = None, requests: Iterabl
 
 
 def _list_group_records(cluster: Cluster) -> Iterator[Record]:
+    """Yield a record for each group, and for each offset that it has committed in a topic that still exists."""
     topics = cluster.state.committed.topics
     for group_id, group in cluster.raft.broker_state.group_offsets.items():
         yield Record("Group", (("groupId", json.dumps(group_id)),))
-        for topic_id in filter(topics.__contains__, group):
+        existing_topic_ids = (topic_id for topic_id in group if topic_id in topics)
+        for topic_id in existing_topic_ids:
             for index, (offset, _, metadata) in group[topic_id].items():
                 values = map(json.dumps, (group_id, topics[topic_id], index, offset, metadata))
                 yield Record("CommittedOffset", tuple(zip(_OFFSET_FIELDS, values, strict=True)))
@@ -191,10 +200,12 @@ class Comparison:
         self._ignored_fields: set[_FieldLocation] = set()
         for first, second in zip(_list_surplus(one, other), _list_surplus(other, one), strict=False):
             if first.name != second.name:
+                # The sorted records no longer pair up, so the states differ in more than field values.
                 break
             self._ignore_differences(first, second)
 
     def _ignore_differences(self, first: Record, second: Record) -> None:
+        """Ignore from now on the fields that differ between two runs' versions of the same record."""
         equal_fields: list[tuple[str, str]] = []
         for name, value in first.fields:
             is_string = value.startswith('"')
@@ -241,7 +252,7 @@ def _list_surplus(state: State, other: State) -> list[Record]:
 
 
 def _describe_difference(surplus: Sequence[Record], missing: Sequence[Record]) -> Iterator[str]:
-    """Yield a line per record. One that is identified once on each side is the same record with other values."""
+    """Yield a line per record. A surplus and a missing record that alone share an identity count as one changed one."""
     surplus_counts = Counter(map(str, surplus))
     missing_counts = Counter(map(str, missing))
     counterparts = {}

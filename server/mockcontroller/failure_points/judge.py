@@ -32,7 +32,7 @@ class Judge:
         self._initial_state = first.before
         self._expected_state = first.after
         self._baseline_requests = first.requests
-        # A function without a result returns None.
+        # The output of a function that returns nothing is the line "None".
         self.has_output = list(first.output_lines) not in ([], ["None"])
 
     @property
@@ -59,7 +59,9 @@ class Judge:
         )
         if outcome is Outcome.SAME:
             return await self._judge_output(cluster, run, result)
-        if outcome is Outcome.NOT_MET or (outcome is Outcome.CLEAN_FAILURE and is_permanent):
+        # No retry overcomes a permanent fault, so the client is right to fail without changing anything.
+        is_correct_failure = outcome is Outcome.CLEAN_FAILURE and is_permanent
+        if outcome is Outcome.NOT_MET or is_correct_failure:
             return result
         return await self._judge_failure(cluster, run, result, killed=killed)
 
@@ -88,20 +90,21 @@ class Judge:
         """Run the client again without faults, and decide whether the failure is the client's."""
         offline = list_offline_partitions(cluster.cluster, [*self._baseline_requests, *run.requests])
         rerun = await self._client.run(cluster, earlier=run.requests)
-        is_done = self.comparison.are_equal(rerun.after, self._expected_state, killed=killed)
-        result = result._replace(rerun=is_done, rerun_exit=rerun.result.exit)
-        if offline and self._is_explained_by(offline, run, rerun_succeeds=is_done and rerun.result.exit == 0):
+        reached_expected_state = self.comparison.are_equal(rerun.after, self._expected_state, killed=killed)
+        result = result._replace(rerun=reached_expected_state, rerun_exit=rerun.result.exit)
+        rerun_succeeds = reached_expected_state and rerun.result.exit == 0
+        if offline and self._is_explained_by(offline, run, rerun_succeeds=rerun_succeeds):
             return result._replace(offline=[f"{topic}-{index}" for topic, index in offline])
         return result._replace(wrong=1)
 
     def _is_explained_by(self, offline: Sequence[tuple[str, int]], run: ClientRun, *, rerun_succeeds: bool) -> bool:
         """Whether these offline partitions can be the cause of the run's outcome."""
         if run.result.exit == 0:
-            # They are no reason to report success for any other change that was not made.
+            # A client that reports success must have made every change outside the offline partitions.
             actual = omit_partitions(run.after, offline)
             expected = omit_partitions(self._expected_state, offline)
             return self.comparison.are_equal(actual, expected, killed=True)
-        # A rerun that does all the work shows that the client does not need them.
+        # A rerun that does all the work shows that the client does not need the offline partitions.
         is_unchanged = self.comparison.are_equal(run.after, self._initial_state, killed=True)
         return not (is_unchanged and rerun_succeeds)
 

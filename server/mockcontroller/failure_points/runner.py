@@ -59,11 +59,17 @@ class Settings(NamedTuple):
     """The options of the runner."""
 
     faults: str = DEFAULT_FAULTS
+    """The faults to inject, in the syntax of ``--faults``."""
     timeout: float = 90.0
+    """The time in seconds after which a run counts as hung."""
     jobs: int = 0
+    """The number of runs that may be busy at once, or 0 for the client's default."""
     repeat: int = 1
+    """The minimum number of runs of each case."""
     pairs: int = 0
+    """The number of additional, randomly chosen cases with two faults."""
     compare_output: bool = False
+    """Whether the client's output is judged too."""
 
     def check(self) -> None:
         """Raise `OptionError` if a setting is invalid."""
@@ -88,7 +94,9 @@ async def run_every_fault(
     report: Callable[[Progress], None] = lambda _: None,
     setup: ClientUnderTest | None = None,
 ) -> Report:
-    """Run the cases of the settings, on clusters with these mock options and the state that ``setup`` leaves.
+    """Run the client ``subject`` with each fault that the settings select, and return the results.
+
+    Each cluster has the mock ``options``, and starts in the state that ``setup`` leaves. ``report`` gets the progress.
 
     Raises `OptionError` if an option is invalid, and `BaselineFailedError` if the client fails without faults.
     """
@@ -128,7 +136,11 @@ async def _build_plan(options: Mapping[str, Any]) -> Plan:
         plan = cluster.cluster.fork()
         nursery.cancel_scope.cancel()
     # Each new leader would create the topics of --topic again, after the client deleted them.
-    return plan._replace(nodes=tuple(node._replace(configs=node.configs._replace(topics=())) for node in plan.nodes))
+    nodes = []
+    for node in plan.nodes:
+        configs = node.configs._replace(topics=())
+        nodes.append(node._replace(configs=configs))
+    return plan._replace(nodes=tuple(nodes))
 
 
 async def _run_setup(setup: ClientUnderTest, plan: Plan, seconds: float) -> Plan:
@@ -144,24 +156,24 @@ async def _run_setup(setup: ClientUnderTest, plan: Plan, seconds: float) -> Plan
     return plan
 
 
-def _check_success(result: ClientResult, subject: str) -> None:
+def _check_success(result: ClientResult, description: str) -> None:
     if result.exit != 0:
         failure = "times out" if result.exit is None else f"exits with {result.exit}"
-        raise BaselineFailedError(f"{subject} {failure}:\n{result.output}".rstrip(":\n"))
+        raise BaselineFailedError(f"{description} {failure}:\n{result.output}".rstrip(":\n"))
 
 
 class _Trial:
     """The baseline runs and all cases of one client."""
 
     def __init__(
-        self, subject: ClientUnderTest, plan: Plan, settings: Settings, report: Callable[[Progress], None]
+        self, client: ClientUnderTest, plan: Plan, settings: Settings, report_progress: Callable[[Progress], None]
     ) -> None:
-        self._client_under_test = subject
+        self._client_under_test = client
         self._plan = plan
         self._settings = settings
-        self._runner = ClientRunner(subject, settings.timeout, compare_output=settings.compare_output)
-        self._slots = Slots(settings.jobs or subject.usual_jobs, subject.most_waiting)
-        self._report_progress = report
+        self._runner = ClientRunner(client, settings.timeout, compare_output=settings.compare_output)
+        self._slots = Slots(settings.jobs or client.usual_jobs, client.most_waiting)
+        self._report_progress = report_progress
 
     async def run(self) -> Report:
         """Run the baseline, and then all cases concurrently."""
@@ -234,7 +246,8 @@ class _Trial:
             run, all_triggered = await self._run_with_faults(cluster, case)
             result = await judge.judge(case, cluster, run, all_triggered=all_triggered)
             survivor_id = min(cluster.cluster.nodes, default=None)
-        if not result.offline or result.exit == 0 or survivor_id is None:
+        is_excused_failure = bool(result.offline) and result.exit != 0
+        if not is_excused_failure or survivor_id is None:
             return result
         is_own_failure = await self._fails_with_partitions_online(case, result.offline, survivor_id)
         return result._replace(offline=(), wrong=1) if is_own_failure else result

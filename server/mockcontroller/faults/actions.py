@@ -28,6 +28,7 @@ logger = logging.getLogger("mockcontroller.faults")
 
 _DEFAULT_ERROR_MESSAGE = "error injected by the mock"
 _MAX_ERROR_MESSAGE_LENGTH = 1000
+"""Bounds the text of an edit's exception, which must fit into a protocol string."""
 _RESPONSE_ALTERATIONS = ("edit", "corrupt", "truncate")
 _EVERY_ITEM: Mapping[str, object] = {}
 """The pattern without fields, which every item matches."""
@@ -79,6 +80,10 @@ class FaultActions:
             reply = await self._interfere_with_commit(fault, context)
         else:
             reply = await self._respond(context)
+        return self._alter_response(fault, context, reply)
+
+    def _alter_response(self, fault: Fault, context: RequestContext, reply: Reply) -> Reply:
+        """Apply the actions that change the response or its delivery."""
         alterations = [action for action in _RESPONSE_ALTERATIONS if fault[action] is not None]
         if alterations and isinstance(reply, NoResponse):
             reason = f"{alterations[0]} needs a response, and a Produce request with acks=0 has none"
@@ -119,6 +124,7 @@ class FaultActions:
         return self._reject(context, code, message)
 
     def _edit(self, fault: Fault, context: RequestContext, reply: Reply) -> Reply:
+        """Return the edited response, or UNKNOWN_SERVER_ERROR if the edit raises an exception."""
         try:
             body = edit_response(
                 self._controller.schema_set, reply.body, reply.version, fault["edit"], fault.find_topic
@@ -197,5 +203,5 @@ def _report_missing_error(fault: Fault, context: RequestContext) -> None:
         logger.error("%s: %s", fault, reason)
         fault.fail(reason)
     else:
-        # Released programs inject such faults at the mock's own listeners, and their tests pass.
+        # At the mock's own listeners this is only a warning, so that tests written for earlier versions still pass.
         logger.warning("%s: %s", fault, reason)

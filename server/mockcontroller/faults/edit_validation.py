@@ -32,33 +32,40 @@ class EditValidator:
         self._check_struct(self._response_type.NAME, edit, parents=(), is_pattern=False)
 
     def _check_struct(
-        self, struct: str, edits: Mapping[str, Any], parents: Sequence[FieldSpec], *, is_pattern: bool
+        self, struct_name: str, edits: Mapping[str, Any], parents: Sequence[FieldSpec], *, is_pattern: bool
     ) -> None:
-        fields = {field.json_name: field for field in self._schema.struct(struct).fields}
+        fields = {field.json_name: field for field in self._schema.struct(struct_name).fields}
         for name, value in edits.items():
             if name == WHERE and isinstance(value, Mapping):
-                self._check_struct(struct, value, parents, is_pattern=True)
+                self._check_struct(struct_name, value, parents, is_pattern=True)
             elif name not in fields:
-                raise OptionError(f"fault: edit: {struct} has no field {name!r}{suggest_name(name, fields)}")
+                raise OptionError(f"fault: edit: {struct_name} has no field {name!r}{suggest_name(name, fields)}")
             else:
                 self._check_field((*parents, fields[name]), value, is_pattern=is_pattern)
 
     def _check_field(self, path: Sequence[FieldSpec], value: Any, *, is_pattern: bool) -> None:
+        """Check the value of the last field in ``path``. ``is_pattern`` is set inside a ``where`` pattern."""
         child = self._schema.struct_of(path[-1])
         elements = value if isinstance(value, list) else [value]
         objects = [element for element in elements if isinstance(element, Mapping)]
         if child is not None and objects:
             for fields in objects:
                 self._check_struct(child.name, fields, path, is_pattern=is_pattern)
-            # These may omit fields. An array in an edit replaces the old one, so its elements must be complete.
-            if is_pattern or isinstance(value, Mapping):
+            # An array in an edit replaces the old one, so its elements must be complete.
+            may_omit_fields = is_pattern or isinstance(value, Mapping)
+            if may_omit_fields:
                 return
-        self._check_value(path, value)
+        self._check_error_name(path, value)
+        self._check_encodable(path, value)
 
-    def _check_value(self, path: Sequence[FieldSpec], value: Any) -> None:
+    def _check_error_name(self, path: Sequence[FieldSpec], value: object) -> None:
+        """Raise `OptionError` if an error code field is given a string that names no Kafka error."""
         if is_error_field(path[-1].json_name) and isinstance(value, str) and value not in ErrorCode.__members__:
             location = ".".join(field.json_name for field in path)
             raise OptionError(f"fault: edit: {location}: unknown error{suggest_name(value, ErrorCode.__members__)}")
+
+    def _check_encodable(self, path: Sequence[FieldSpec], value: Any) -> None:
+        """Raise `OptionError` if every version that has the field fails to encode the value."""
         edit = value
         for field in reversed(path):
             edit = {field.json_name: edit}

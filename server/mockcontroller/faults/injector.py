@@ -55,21 +55,31 @@ class FaultInjector:
         """Pass the request to the controller, unless it triggers a fault."""
         request = self._describe(context)
         context = self._apply_lag(request, context)
+
+        # A fault may match the request itself or, in an Envelope, the request that it carries.
         forwarded = None
         if self._envelope_reader is not None:
             forwarded = find_forwarded(self._envelope_reader.state, context)
         route = self._find_route(context)
         layers = [Layer(request, route, partial(self._can_apply, context))]
         if forwarded is not None:
+            # Only a request that a proxied broker forwards has already passed a proxy, where faults apply too.
             inner_route = Route.FORWARDED if route is Route.INTERNAL else Route.DIRECT
             layers.append(Layer(self._describe(forwarded.context), inner_route))
+
         trigger = self._faults.find_trigger(layers)
         if trigger is None:
             return self._controller.answer(context)
-        fault, matched = trigger
+        fault, matched_request = trigger
         fault.hit()
-        logger.info("%s: %s v%d triggers a fault: %s", matched.peer, matched.api, matched.api_version, fault)
-        if forwarded is None or matched is request:
+        logger.info(
+            "%s: %s v%d triggers a fault: %s",
+            matched_request.peer,
+            matched_request.api,
+            matched_request.api_version,
+            fault,
+        )
+        if forwarded is None or matched_request is request:
             return FaultActions(self._controller, self._quorum).apply(fault, context)
         return self._apply_inside_envelope(fault, context, forwarded)
 
@@ -94,7 +104,8 @@ class FaultInjector:
     def _can_apply(self, context: RequestContext, fault: Fault) -> bool:
         """Whether the fault's action is possible on this request.
 
-        At a proxy, an error waits for a request that can carry it. Elsewhere, released programs expect it to trigger.
+        At a proxy, an error fault skips requests whose response cannot carry the error. At the mock's own listeners it
+        always triggers, because programs written for earlier versions expect that.
         """
         if not context.client.proxied or fault["error"] is None:
             return True

@@ -112,20 +112,25 @@ class ItemErrors:
         """Return the response to the remainder, with the failed items at their positions in the request."""
         form: _JsonObject = self._codec.to_json(response, self._version)
         if self._nothing_remains:
-            # In some APIs an empty array means all items.
+            # In some APIs an empty array requests all items, so discard those results and their pagination cursor.
             form.update({result.array_name: [] for result in self.results})
             if "nextCursor" in form:
                 form["nextCursor"] = None
-        for name, position, result in self.results:
-            form[name] = form[name] or []
-            # A result without its own error code has failed in part, so the response may have its other part.
-            parent = None if result.get("errorCode") else _find_same_item(form[name], result)
-            if parent is None:
-                form[name].insert(position, result)
-            else:
-                for field, children in _list_arrays(result):
-                    parent[field] = _merge_children(parent[field], children)
+        for failed in self.results:
+            form[failed.array_name] = form[failed.array_name] or []
+            _insert_failed_result(form[failed.array_name], failed)
         return self._codec.from_json(type(response), self._version, form)
+
+
+def _insert_failed_result(results: list[_JsonObject], failed: _FailedResult) -> None:
+    """Add a failed item to a response's results. An item that failed in part joins the result of its handled part."""
+    fails_in_part = not failed.form.get("errorCode")
+    handled_part = _find_same_item(results, failed.form) if fails_in_part else None
+    if handled_part is None:
+        results.insert(failed.position, failed.form)
+        return
+    for field, children in _list_arrays(failed.form):
+        handled_part[field] = _merge_children(handled_part[field], children)
 
 
 def _find_same_item(results: list[_JsonObject], result: _JsonObject) -> _JsonObject | None:
@@ -154,7 +159,10 @@ def _list_arrays(form: Mapping[str, Any]) -> list[tuple[str, list[Any]]]:
 
 
 def _split_nested(item: Any, named_item: Any, pattern: object) -> tuple[Any, Any]:
-    """Split an item into the selected part, such as some partitions of a topic, and the rest or ``None``."""
+    """Split an item into the selected part, such as some partitions of a topic, and the rest or ``None``.
+
+    ``named_item`` is the item with topic names added, against which the pattern is matched.
+    """
     if not isinstance(pattern, Mapping):
         return item, None
     for name, child_patterns in _list_arrays(pattern):

@@ -1,7 +1,7 @@
 """Which requests the faults of a cluster can reach, so that no fault is accepted and then ignored in silence.
 
 A fault that cannot work with ``--proxy-brokers`` is rejected. Any other that cannot reach its requests only gets a
-warning, because released programs may inject it.
+warning, so that programs written for earlier versions keep working.
 """
 
 from __future__ import annotations
@@ -46,15 +46,20 @@ class FaultReach:
     def check(self, parameters: Mapping[str, Any]) -> None:
         """Raise `OptionError` for a fault that asks of a real broker what only a mock node can do."""
         for action in ("elect", "kill"):
-            node_id = parameters.get(action)
-            # True stands for the leader, but equals the broker id 1.
-            if node_id is not True and node_id in self.broker_ids:
-                raise OptionError(f"fault: {action}={node_id}: that is a real broker, and {action} needs a controller")
+            target_id = parameters.get(action)
+            # True means that the action names no node, but it compares equal to the broker id 1.
+            if target_id is not True and target_id in self.broker_ids:
+                raise OptionError(
+                    f"fault: {action}={target_id}: that is a real broker, and {action} needs a controller"
+                )
         node_id = parameters.get("node")
         if node_id in self.broker_ids and not self.is_proxied:
             raise OptionError(f"fault: node={node_id}: that is a real broker, which needs --proxy-brokers")
-        if not self.is_proxied:
-            return
+        if self.is_proxied:
+            self._check_proxied_actions(parameters, node_id)
+
+    def _check_proxied_actions(self, parameters: Mapping[str, Any], node_id: int | None) -> None:
+        """Raise `OptionError` for a ``lag`` or ``commit`` action that cannot work at a real broker's proxy."""
         controller_id = self.nodes[0].node_id
         if "lag" in parameters:
             raise OptionError(
@@ -64,7 +69,7 @@ class FaultReach:
         if "commit" in parameters and node_id in self.broker_ids:
             raise OptionError(f"fault: commit cannot be used with node={node_id}, since only a controller commits")
         key = api_keys().get(parameters.get("api", ""))
-        if "commit" in parameters and key in self._real_broker_apis and key not in FORWARDED:
+        if "commit" in parameters and self._stays_at_broker(key):
             raise OptionError(
                 f"fault: commit cannot be used with {parameters['api']}, which a real broker handles without the "
                 "controller; use hold, error or drop"
@@ -75,6 +80,7 @@ class FaultReach:
         return next(self._list_warnings(parameters), None)
 
     def _list_warnings(self, parameters: Mapping[str, Any]) -> Iterator[str]:
+        """Yield the fault's warnings in order of precedence. Only the first is reported."""
         if "lag" in parameters and self.broker_ids:
             yield "lag does not apply to real brokers; use --broker-listen without --real-brokers"
         if "lag" in parameters and "broker" not in self._listener_kinds:
@@ -90,14 +96,17 @@ class FaultReach:
             yield "it matches the real brokers' own requests; the requests of their clients need --proxy-brokers"
 
     def _list_api_warnings(self, api: str, version: int | None, node_id: int | None) -> Iterator[str]:
+        """Yield the reasons why requests of the selected API, version and node may never reach the fault."""
         key = api_keys()[api]
         mock_ranges = self._list_mock_ranges(key, node_id)
         proxy_ranges = self._list_proxy_ranges(key, node_id)
         is_for_controller = node_id is not None and bool(mock_ranges)
-        stays_at_broker = key in self._real_broker_apis and key not in FORWARDED
-        if stays_at_broker and not self.is_proxied and not is_for_controller:
+        stays_at_broker = self._stays_at_broker(key)
+        bypasses_mock = stays_at_broker and not self.is_proxied
+        if bypasses_mock and not is_for_controller:
             note = ", and it matches their replication of the metadata log" if key == ApiKey.FETCH else ""
             yield f"{api} requests to the real brokers need --proxy-brokers{note}"
+
         ranges = mock_ranges + proxy_ranges
         if not ranges:
             yield self._explain_missing_api(api, key, node_id)
@@ -106,10 +115,14 @@ class FaultReach:
         if not is_served and key != ApiKey.API_VERSIONS:
             served = ", ".join(f"{lowest}-{highest}" for lowest, highest in sorted(set(ranges)))
             yield f"the served versions of {api} are {served}; see --release and --api-versions"
+
         has_sasl = any(listener.protocol.startswith("SASL_") for listener in self.listeners)
-        if key in PRE_AUTHENTICATION_APIS and has_sasl and not proxy_ranges:
+        precedes_authentication = has_sasl and key in PRE_AUTHENTICATION_APIS
+        if precedes_authentication and not proxy_ranges:
             yield f"on a SASL listener of the mock, faults apply only after authentication; {api} needs {_WITH_PROXY}"
-        if proxy_ranges and stays_at_broker and self._is_inter_broker(key):
+
+        bypasses_proxy = bool(proxy_ranges) and stays_at_broker and self._is_inter_broker(key)
+        if bypasses_proxy:
             yield f"brokers send {api} to one another directly, so only a client's request can match"
 
     def _explain_missing_api(self, api: str, key: int, node_id: int | None) -> str:
@@ -130,9 +143,15 @@ class FaultReach:
         return ranges
 
     def _list_proxy_ranges(self, key: int, node_id: int | None) -> list[_VersionRange]:
-        if self.is_proxied and node_id in (None, *self.broker_ids) and key in self._real_broker_apis:
+        """Return the API's version range at the proxies, or an empty list if no selected proxy serves the API."""
+        selects_proxy = self.is_proxied and node_id in (None, *self.broker_ids)
+        if selects_proxy and key in self._real_broker_apis:
             return [self._real_broker_apis[key]]
         return []
+
+    def _stays_at_broker(self, key: int | None) -> bool:
+        """Return whether a real broker handles the API itself, instead of forwarding it to the controller."""
+        return key in self._real_broker_apis and key not in FORWARDED
 
     def _is_inter_broker(self, key: int) -> bool:
         return self.broker_release is not None and self.broker_release.apis[key].cluster_action

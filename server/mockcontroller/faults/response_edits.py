@@ -24,7 +24,10 @@ def edit_response(
     edit: Mapping[str, Any] | Callable[[Any], object],
     find_topic: TopicLookup = find_no_topic,
 ) -> Message:
-    """Return an edited copy, since handlers share the original's structs. Raises if it cannot be encoded."""
+    """Return an edited copy of the response, since handlers share the original's structs.
+
+    Raises ``KafkaProtoError`` if the edited response cannot be encoded.
+    """
     response_type = type(response)
     form = codec.to_json(response, version)
     if callable(edit):
@@ -49,21 +52,27 @@ class _FormEditor:
         self._version = version
         self._find_topic = find_topic
 
-    def edit_struct(self, struct: str, form: dict[str, Any] | None, edits: object) -> Any:
-        """Edit a struct's form in place, and return it. Without a form, build one from the edits."""
+    def edit_struct(self, struct_name: str, form: dict[str, Any] | None, edits: object) -> Any:
+        """Edit a struct's JSON form in place, and return it. Without a form, build one from the edits.
+
+        If ``edits`` is not a JSON object, it replaces the struct, and the codec decides whether it is valid.
+        """
         if not isinstance(edits, Mapping):
             return edits
         edited_fields = [
             field
-            for field in self._schema.struct(struct).fields
+            for field in self._schema.struct(struct_name).fields
             if self._version in field.versions and field.json_name in edits
         ]
-        if form is None or not self._is_selected(form, edits):
-            return form or {field.json_name: edits[field.json_name] for field in edited_fields}
-        for field in edited_fields:
-            name = field.json_name
-            form[name] = self._edit_field(field, current=form.get(name), edit=edits[name])
-        return form
+        if form is not None and self._is_selected(form, edits):
+            for field in edited_fields:
+                name = field.json_name
+                form[name] = self._edit_field(field, current=form.get(name), edit=edits[name])
+            return form
+        if form:
+            # The struct does not match the ``where`` pattern, so it stays unchanged.
+            return form
+        return {field.json_name: edits[field.json_name] for field in edited_fields}
 
     def _is_selected(self, form: dict[str, Any], edits: Mapping[str, object]) -> bool:
         return WHERE not in edits or matches(add_topic_names(form, self._find_topic), edits[WHERE])

@@ -75,23 +75,42 @@ class _Details(NamedTuple):
     documentation: bool
 
 
+class _Layers(NamedTuple):
+    """The values that are set for a node, in a form that can be a cache key."""
+
+    per_broker: Configured
+    cluster_wide: Configured
+    static: Configured
+
+    def resolve(self, definitions: ConfigDef) -> NodeConfigs:
+        """Return the configs of a node that has these values and broker config definitions."""
+        return NodeConfigs(
+            definitions, own=dict(self.per_broker), defaults=dict(self.cluster_wide), static=dict(self.static)
+        )
+
+
+def _collect_layers(node_id: int, configs: Configs, static: Mapping[str, str]) -> _Layers:
+    broker = Resource(ConfigResourceType.BROKER, str(node_id))
+    per_broker = tuple(configs.get(broker, {}).items())
+    cluster_wide = tuple(configs.get(ALL_BROKERS, {}).items())
+    return _Layers(per_broker, cluster_wide, tuple(static.items()))
+
+
 def find_topic_defaults(node: NodeState, configs: Configs) -> TopicDefaults:
     """Return the topic defaults that follow from the node's static configs and the dynamic ``configs`` of an image.
 
     Equal inputs give the same object, so pure functions of the result can be memoized and need no invalidation.
     """
-    broker_configs = configs.get(Resource(ConfigResourceType.BROKER, str(node.node_id)), {})
-    layers = (broker_configs, configs.get(ALL_BROKERS, {}), _list_controller_settings(node))
+    layers = _collect_layers(node.node_id, configs, static=_list_controller_settings(node))
     rules = rules_of(node.config.configs)
-    return _build_topic_defaults(rules.topic, rules.broker, *(tuple(layer.items()) for layer in layers))
+    return _build_topic_defaults(rules.topic, rules.broker, layers)
 
 
 @lru_cache(maxsize=16)
 def _build_topic_defaults(
-    topic_definitions: ConfigDef, broker_definitions: ConfigDef, *layers: Configured
+    topic_definitions: ConfigDef, broker_definitions: ConfigDef, layers: _Layers
 ) -> TopicDefaults:
-    """Build the defaults. ``layers`` are this broker's configs, the cluster defaults and the static configs."""
-    return TopicDefaults(topic_definitions, NodeConfigs(broker_definitions, *map(dict, layers)))
+    return TopicDefaults(topic_definitions, layers.resolve(broker_definitions))
 
 
 @reads(ApiKey.DESCRIBE_CONFIGS)
@@ -181,18 +200,16 @@ def _describe_resource(node: NodeState, key: _DescriptionKey, details: _Details)
     if resource.type == ConfigResourceType.TOPIC:
         return _describe_topic(find_topic_defaults(node, configs), overrides, details)
     if resource == Resource(ConfigResourceType.BROKER, str(node.node_id)):
-        layers = (configs.get(resource, {}), configs.get(ALL_BROKERS, {}), list_static_configs(node))
+        layers = _collect_layers(node.node_id, configs, static=list_static_configs(node))
         definitions = rules_of(node.config.configs).broker
-        return _describe_node(definitions, tuple(tuple(layer.items()) for layer in layers), details)
+        return _describe_node(definitions, layers, details)
     return [_describe_entry(entry, details) for entry in _list_other_entries(node, resource, dict(overrides))]
 
 
 # Cached, since a node has hundreds of configs, and a client that waits for a restart asks for them every second.
 @lru_cache(maxsize=64)
-def _describe_node(
-    definitions: ConfigDef, layers: tuple[Configured, ...], details: _Details
-) -> list[DescribeConfigsResourceResult]:
-    node_configs = NodeConfigs(definitions, *map(dict, layers))
+def _describe_node(definitions: ConfigDef, layers: _Layers, details: _Details) -> list[DescribeConfigsResourceResult]:
+    node_configs = layers.resolve(definitions)
     return [_describe_entry(entry, details) for entry in node_configs.entries()]
 
 

@@ -166,21 +166,30 @@ class NodeConfigs:
             if key.internal_config and name not in own:
                 continue
             synonym = broker_synonym(name, "group")
-            value = self.in_force(synonym) if synonym else key.default_text
-            if synonym and self._broker.keys[synonym].type is ConfigType.LIST and key.type is not ConfigType.LIST:
-                # The broker config lists the choices, and a group that does not choose gets the first.
-                value, _, _ = (value or "").partition(",")
+            value = self._find_group_default(key, synonym)
 
             candidates: list[Candidate] = []
             if reports_synonyms and synonym:
                 candidates = self.candidates(synonym)
             elif reports_synonyms or name not in own:
+                # A release without synonyms lists only the candidate that is in effect.
                 candidates = [Candidate(name, value, ConfigSource.DEFAULT_CONFIG)]
 
             if name in own:
                 value = _normalize_value(group, key, own[name])
                 candidates.insert(0, Candidate(name, value, ConfigSource.DYNAMIC_GROUP_CONFIG))
             yield Entry(name, key, value, candidates)
+
+    def _find_group_default(self, key: ConfigKey, synonym: str | None) -> str | None:
+        """Return the effective value of a group config for a group that does not set it."""
+        if not synonym:
+            return key.default_text
+        value = self.in_force(synonym)
+        broker_lists_choices = self._broker.keys[synonym].type is ConfigType.LIST and key.type is not ConfigType.LIST
+        if broker_lists_choices:
+            first_choice, _, _ = (value or "").partition(",")
+            return first_choice
+        return value
 
     def new_topic_entries(self, topic: ConfigDef, own: Mapping[str, str]) -> Iterator[Entry]:
         """Yield the configs of a topic for the CreateTopics response.
@@ -351,7 +360,7 @@ def _normalize_value(configs: ConfigDef, key: ConfigKey, text: str) -> str | Non
 def _scale(value: str, factor: int) -> str:
     """Convert a broker config's value to the unit of a topic config, such as hours to milliseconds.
 
-    If a conversion is needed, a value that is not a number counts as 0.
+    A stored value may be invalid. If a conversion is needed, a value that is not a number counts as 0.
     """
     if factor == 1:
         return value

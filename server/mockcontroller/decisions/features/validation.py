@@ -45,21 +45,33 @@ class Cause(StrEnum):
     """Why an update is rejected."""
 
     UPGRADE_TYPE = "upgrade-type"
+    """The upgrade type is unknown."""
     LEVEL = "level"
+    """The level is negative."""
     LOCAL = "local"
+    """The active controller does not support the level."""
     BROKER = "broker"
+    """A broker does not support the level."""
     CONTROLLER = "controller"
+    """Another controller does not support the level."""
     NOT_REGISTERED = "not-registered"
+    """A static voter has not registered, so its supported levels are unknown."""
     DIRECTION = "direction"
+    """An upgrade would lower the level, or a downgrade would raise it."""
     WAY_BACK = "way-back"
     """The feature cannot be downgraded from its current level."""
     UNKNOWN_FEATURE = "unknown-feature"
+    """The active controller's release has no such feature."""
     DEPENDENCY = "dependency"
+    """The level requires a higher level of another feature."""
     MIGRATION = "migration"
+    """A ZooKeeper migration is in progress."""
     SILENT_VOTER = "silent-voter"
     """A voter has not reported its kraft.version range to the current leader."""
     TOO_OLD = "too-old"
+    """The metadata.version is below the lowest that can be finalized."""
     LEVEL_FLOOR = "level-floor"
+    """The metadata.version is too low for Kafka 4.0 to start. Only the upgrade planner reports this cause."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -301,6 +313,7 @@ def range_map(features: Iterable[FeatureRange]) -> Mapping[str, tuple[int, int]]
 def _check_rules(context: FeatureContext, update: Update, proposed_levels: Mapping[str, int]) -> Iterator[Rejection]:
     """Yield the rejections of checks 5 and 6 in the module docstring."""
     is_raft_feature = context.is_raft_feature(update.feature)
+    # Before 4.1, an update of kraft.version is compared with its FeatureLevelRecord, and not with the quorum state.
     current = context.level(KRAFT_VERSION) if is_raft_feature else context.image.features.get(update.feature, 0)
     is_upgrade = update.upgrade_type == UpgradeType.UPGRADE
     contradicts_type = update.level < current if is_upgrade else update.level > current

@@ -86,10 +86,12 @@ def build_change_record(
     leader, is_clean = _elect_leader(old, wish.election, placement, elr, around)
     leader_changed = leader != old.leader
     if leader_changed and not is_clean:
+        # After an unclean election, only the new leader's log counts.
         isr = [leader]
         elr = []
         recovery_state = RECOVERING
     elif leader in elr:
+        # An eligible leader replica is elected only if the ISR is empty, so it becomes the whole ISR.
         isr = [leader]
         elr = [replica for replica in elr if replica != leader]
     if not isr and not around.elr:
@@ -111,15 +113,11 @@ def build_change_record(
         "eligible_leader_replicas": elr,
         "last_known_elr": _compute_last_known_elr(old, recorded_leader, around),
     }
-    changes: dict[str, object] = {}
-    for name, value in new_values.items():
-        old_value = getattr(old, name)
-        # A null list in the old record means the same as an empty list.
-        if value != old_value and (value or old_value):
-            changes[name] = value
+    changes = _select_changed_fields(old, new_values)
     if bumps_epoch:
         changes["leader"] = leader
-    if around.metadata_version >= DIRECTORY_ASSIGNMENT_LEVEL and (wish.directories or replicas != old.replicas):
+    supports_directories = around.metadata_version >= DIRECTORY_ASSIGNMENT_LEVEL
+    if supports_directories and (wish.directories or replicas != old.replicas):
         directories = _reassign_directories(old, replicas, wish.directories, around)
         if directories is not None:
             changes["directories"] = directories
@@ -127,6 +125,17 @@ def build_change_record(
     if not changes:
         return None
     return PartitionChangeRecord(topic_id=topic_id, partition_id=old.partition_id, **changes)  # type: ignore[arg-type]
+
+
+def _select_changed_fields(old: PartitionRecord, new_values: Mapping[str, object]) -> dict[str, object]:
+    """Return the new values that differ from the partition's fields of the same names."""
+    changes: dict[str, object] = {}
+    for name, value in new_values.items():
+        old_value = getattr(old, name)
+        # A null list in the old record means the same as an empty list.
+        if value != old_value and (value or old_value):
+            changes[name] = value
+    return changes
 
 
 def reassign(old: PartitionRecord, target: Sequence[int]) -> PartitionChange:
@@ -202,6 +211,7 @@ def _elect_leader(
         if replica in complete_replicas and context.may_lead(replica):
             return replica, True
 
+    # If both the ISR and the ELR are empty, the last leader may return, although it may have lost records.
     last_known_elr = old.last_known_elr or ()
     if context.elr and not complete_replicas and len(last_known_elr) == 1:
         last_leader = last_known_elr[0]

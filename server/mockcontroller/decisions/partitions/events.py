@@ -25,6 +25,8 @@ from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.options.configs import MIN_INSYNC_REPLICAS
 from mockcontroller.state.node import NodeState
 
+_MIGRATING_DIRECTORY = ZERO_UUID
+"""The placeholder for the directory of a replica whose broker registered without directories."""
 UNASSIGNED_DIRECTORY = uuid.UUID(int=1)
 """The placeholder for a directory that the broker has yet to choose."""
 LOST_DIRECTORY = uuid.UUID(int=2)
@@ -115,7 +117,8 @@ class PartitionChanges:
     ) -> list[PartitionChangeRecord]:
         """Build the records that remove the leaving brokers from the ISR of these partitions and elect leaders.
 
-        ``crashed`` means that the leaving broker may have lost data. ``election`` overrides each topic's default.
+        ``crashed`` means that the leaving broker may have lost data. An unclean shutdown is detected when a broker
+        registers, so exactly one broker leaves in that case. ``election`` overrides each topic's default.
         """
         records = []
         for state in concerned:
@@ -146,7 +149,7 @@ def has_online_directory(partition: PartitionRecord, broker_id: int, online: Col
     directory = directories.get(broker_id)
     if directory in online or directory is None:
         return True
-    if directory in (ZERO_UUID, UNASSIGNED_DIRECTORY):
+    if directory in (_MIGRATING_DIRECTORY, UNASSIGNED_DIRECTORY):
         return True
     # A broker that registered without directories can read every replica that is not marked as lost.
     return not online and directory != LOST_DIRECTORY
@@ -297,7 +300,7 @@ def choose_directory(node: NodeState, broker_id: int) -> uuid.UUID:
     broker = node.pending.brokers.get(broker_id)
     if broker is None or len(broker.log_dirs) > 1:
         return UNASSIGNED_DIRECTORY
-    return broker.log_dirs[0] if broker.log_dirs else ZERO_UUID
+    return broker.log_dirs[0] if broker.log_dirs else _MIGRATING_DIRECTORY
 
 
 def _find_default_election(node: NodeState, topic_id: uuid.UUID) -> Election:

@@ -45,6 +45,7 @@ class ReplicaPlacer:
 
     def __init__(self, node: NodeState) -> None:
         self._active: set[int] = set()
+        """The brokers that are neither fenced nor in controlled shutdown."""
         self._cordoned: set[int] = set()
         self._directories: dict[int, uuid.UUID] = {}
         """The directory of a new replica, for every registered broker."""
@@ -59,13 +60,13 @@ class ReplicaPlacer:
             elif broker.fenced or broker.active:
                 usable.append(broker)
 
-        # Clients cannot reach a broker that was copied from another cluster, so other brokers are preferred as leaders.
+        # Clients cannot reach a broker that was copied from another cluster, so it should not lead. It is placed like a
+        # fenced broker, unless no other broker is active.
         brokers = node.pending.brokers
-        leaders = {broker_id for broker_id in self._active if not brokers[broker_id].is_copied}
-        if not leaders:
-            leaders = self._active
-        self._racks = _group_by_rack(usable, leaders)
-        self._unfenced_count = len(leaders - self._cordoned)
+        reachable_ids = {broker_id for broker_id in self._active if not brokers[broker_id].is_copied}
+        unfenced_ids = reachable_ids or self._active
+        self._racks = _group_by_rack(usable, unfenced_ids)
+        self._unfenced_count = len(unfenced_ids - self._cordoned)
         self._fenced_count = len(usable) - self._unfenced_count
         self._has_directories = node.pending.features.at_least(DIRECTORY_ASSIGNMENT_LEVEL)
 
@@ -144,12 +145,12 @@ class ReplicaPlacer:
             )
 
 
-def _group_by_rack(brokers: Iterable[BrokerRegistration], leaders: Container[int]) -> list[_Rack]:
-    """Group the brokers into racks, ordered by rack name. Brokers that are not in ``leaders`` count as fenced."""
+def _group_by_rack(brokers: Iterable[BrokerRegistration], unfenced_ids: Container[int]) -> list[_Rack]:
+    """Group the brokers into racks, ordered by rack name."""
     racks: dict[str, _Rack] = {}
     for broker in brokers:
         rack = racks.setdefault(broker.rack or "", _Rack(unfenced=[], fenced=[]))
-        members = rack.unfenced if broker.broker_id in leaders else rack.fenced
+        members = rack.unfenced if broker.broker_id in unfenced_ids else rack.fenced
         members.append(broker.broker_id)
     return [racks[name] for name in sorted(racks)]
 
