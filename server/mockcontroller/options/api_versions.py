@@ -33,6 +33,7 @@ def list_api_versions(
     for key, api in facts.apis.items():
         if listener not in api.listeners or key in _TELEMETRY_API_KEYS:
             continue
+        # The highest version of a removed API is -1.
         has_versions = api.max >= 0 and apis_since_4_0[key].max >= 0
         if has_versions:
             version_ranges[key] = (apis_since_4_0[key].min, api.max)
@@ -71,11 +72,13 @@ def parse_version_limits(
         name, first, last = match.groups()
 
         key = int(name) if name.isdecimal() else api_keys().get(name)
-        if key is None or (key not in supported and key not in api_keys().values()):
+        # An overlay may add a supported API that Kafka does not have.
+        if key is None or not _is_known_api(key, supported):
             raise OptionError(f"{option}: unknown API{suggest_name(name, api_keys())}")
         if key in limits:
             raise OptionError(f"{option}: duplicate API")
-        if first is None or key not in supported:
+        is_withheld = first is None
+        if is_withheld or key not in supported:
             limits[key] = None
             continue
 
@@ -86,3 +89,7 @@ def parse_version_limits(
             raise OptionError(f"{option}: no version remains; this node supports {supported_min}-{supported_max}")
         limits[key] = (min_version, max_version)
     return limits
+
+
+def _is_known_api(key: int, supported: Mapping[int, tuple[int, int]]) -> bool:
+    return key in supported or key in api_keys().values()

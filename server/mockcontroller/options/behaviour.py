@@ -1,4 +1,9 @@
-"""How a node retires controllers (API key 94): with the decommission patch, or as stock Kafka does."""
+"""How a node retires controllers (UnregisterController, API key 94).
+
+A *vanilla* node is stock Kafka, which deletes the controller's registration from metadata.version 33 on. A *patched*
+node simulates a fork with the decommission patch. It works from metadata.version 15 on, by keeping the registration and
+marking it as decommissioned. A *guard* is a check that rejects the retirement of a voter.
+"""
 
 from __future__ import annotations
 
@@ -16,21 +21,24 @@ _DEFAULT_ENCODING = "A+G"
 
 
 class Behaviour(NamedTuple):
-    """How a node handles API key 94."""
+    """How a node handles a request to retire a controller."""
 
     patched: bool = True
-    """Whether the node has the decommission patch. Without it, only a sole ``live`` guard has an effect."""
+    """Whether the node has the decommission patch."""
     encoding: str = _DEFAULT_ENCODING
-    """``A`` if a registration is only marked, and ``A+G`` if it also gets open feature ranges."""
+    """``A`` only marks the registration. ``A+G`` also widens its feature ranges, for nodes that ignore the marker."""
     guards: frozenset[str] = frozenset(GUARDS)
     """``static`` rejects the ids in the node's ``controller.quorum.voters``, and ``live`` the current voters."""
     escalate: bool = False
     """Whether a registration is deleted instead of marked, from metadata.version 33 on."""
 
     def enforces(self, guard: str) -> bool:
-        """Return whether a guard applies. Stock Kafka has none up to 4.4, and only ``live`` after it (KAFKA-20865)."""
+        """Return whether a guard applies.
+
+        Stock Kafka has no guard up to 4.4, so a vanilla node ignores the default guards, which include ``static``.
+        Selecting ``live`` alone simulates later releases, which reject voters (KAFKA-20865).
+        """
         if not self.patched and "static" in self.guards:
-            # A stock node with the default guards enforces none of them.
             return False
         return guard in self.guards
 
@@ -57,7 +65,8 @@ def behaviour_of(facts: ReleaseFacts, options: Mapping[str, Any]) -> Behaviour:
 
     if name == "vanilla":
         changes_encoding = encoding not in (None, _DEFAULT_ENCODING)
-        if changes_encoding or guards == {"static"} or escalate is not None:
+        needs_patch = changes_encoding or guards == {"static"} or escalate is not None
+        if needs_patch:
             raise OptionError("--encoding, --escalate and --guards static need a patched node; this one is vanilla")
         return VANILLA._replace(guards=guards)
     if name != "patched":

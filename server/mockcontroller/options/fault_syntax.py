@@ -40,9 +40,10 @@ def parse_fault(said: str | Mapping[str, object]) -> dict[str, Any]:
     raw_parameters = split_parameters(said) if isinstance(said, str) else said
     parameters = _parse_values(raw_parameters)
     _check_prerequisites(parameters)
-    lags = parameters.pop("lag", False)
-    if lags:
-        # A lagging broker stays behind until it is released, not for one request.
+    # The parameter is removed first, so that lag=false does not count as an action.
+    has_lag = parameters.pop("lag", False)
+    if has_lag:
+        # A lagging broker stays behind until it is released, so ``times`` defaults to None, which means always.
         parameters = {"times": None, "lag": True, **parameters}
     _check_actions(parameters)
     return parameters
@@ -55,7 +56,8 @@ def _parse_values(raw_parameters: Mapping[str, object]) -> dict[str, object]:
         if definition is None:
             suggestion = suggest_name(name, PARAMETERS)
             raise OptionError(f"unknown fault parameter {name!r}{suggestion}; expected one of {', '.join(PARAMETERS)}")
-        if value is None and definition.default is None:
+        is_unset = value is None and definition.default is None
+        if is_unset:
             continue
         try:
             parameters[name] = definition.read(value)
@@ -70,8 +72,9 @@ def _check_prerequisites(parameters: Mapping[str, object]) -> None:
     for modifier, modified in MODIFIERS.items():
         if modifier in parameters and modified not in parameters:
             raise OptionError(f"fault: {modifier} requires {modified}")
+    edits_fields = "edit" in parameters and not callable(parameters["edit"])
     # Field names can be validated only against the response of a known API.
-    if "edit" in parameters and "api" not in parameters and not callable(parameters["edit"]):
+    if edits_fields and "api" not in parameters:
         raise OptionError("fault: edit requires an API")
 
 
@@ -79,8 +82,10 @@ def _check_actions(parameters: Mapping[str, object]) -> None:
     if not ACTIONS & parameters.keys():
         action_names = [name for name in PARAMETERS if name in ACTIONS]
         raise OptionError(f"a fault needs an action: {', '.join(action_names)}")
-    # The conflicts of drop depend on its value.
-    present = {*parameters, f"drop={parameters.get('drop')}"}
+    present = set(parameters)
+    if "drop" in parameters:
+        # The conflicts of drop depend on its value.
+        present.add(f"drop={parameters['drop']}")
     for action, ineffective_actions in _INEFFECTIVE_WITH.items():
         conflicts = [name for name in ineffective_actions if name in parameters]
         if action in present and conflicts:
@@ -91,6 +96,7 @@ def check_nodes(words: Mapping[str, object], node_ids: Collection[int]) -> None:
     """Raise `OptionError` if a fault's parameters (``words``) name an unknown node."""
     for name in ("node", "elect", "kill"):
         node_id = words.get(name)
+        # A bare ``elect`` or ``kill`` has the value True, and chooses the node itself.
         names_a_node = node_id is not None and node_id is not True
         if names_a_node and node_id not in node_ids:
             raise OptionError(f"fault: {name}={node_id}: the nodes are {', '.join(map(str, node_ids))}")
@@ -130,7 +136,7 @@ def _read_json_value(name: str, text: str, start: int) -> tuple[object, int]:
 
 
 def format_fault(words: Mapping[str, object]) -> str:
-    """Format a fault's parameters (``words``) as a string, in the order of the table."""
+    """Format a fault's parameters (``words``) as a string, in the order of `PARAMETERS`."""
     names = [name for name in PARAMETERS if name in words and words[name] is not False]
     return " ".join(_format_parameter(name, words[name]) for name in names)
 
@@ -141,6 +147,7 @@ def _format_parameter(name: str, value: object) -> str:
     if value is True:
         return name
     if value is None:
+        # Only ``times`` can be None.
         return f"{name}=always"
     if callable(value):
         return f"{name}={getattr(value, '__name__', 'function')}"

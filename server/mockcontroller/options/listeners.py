@@ -69,18 +69,19 @@ def _list_addresses(
     """Return the addresses of the listeners of one kind. The listener that the address options set comes first."""
     listen_option, advertise_option = _ADDRESS_OPTIONS[kind]
     listeners = [] if settings is None else settings.places(kind)
-    if kind == "broker" and not listeners and options.get("real_brokers"):
+    lacks_broker_listener = kind == "broker" and not listeners
+    if lacks_broker_listener and options.get("real_brokers"):
         # Real brokers copy this listener, and take over the partitions of --topic from the mock's own broker.
         options = {listen_option: "127.0.0.1:0", **options}
 
     uses_default_address = not listeners and default_of(listen_option) is not None
     if listen_option in options or uses_default_address:
         if listeners:
-            name = _pop_selected_listener(listeners, _parse_prefix(options, listen_option)).name
-        elif settings is not None:
-            name = settings.name(kind)
+            # The option replaces the addresses of a listener from the settings, and keeps its name.
+            replaced_listener = _pop_selected_listener(listeners, _parse_prefix(options, listen_option))
+            name = replaced_listener.name
         else:
-            name = _DEFAULT_NAMES[kind]
+            name = _choose_new_listener_name(settings, kind)
         listen = _parse_address(options, listen_option)
         sources = (flag(listen_option), flag(advertise_option))
         listeners.insert(0, ListenerAddresses(name, listen, advertise=None, said_by=sources))
@@ -88,10 +89,18 @@ def _list_addresses(
     if advertise_option in options:
         if not listeners:
             raise OptionError(f"{flag(advertise_option)} requires {flag(listen_option)} HOST:PORT")
-        advertise = _parse_address(options, advertise_option)
-        listen_source, _ = listeners[0].said_by
-        listeners[0] = listeners[0]._replace(advertise=advertise, said_by=(listen_source, flag(advertise_option)))
+        listeners[0] = _apply_advertise_option(listeners[0], options, advertise_option)
     return listeners
+
+
+def _choose_new_listener_name(settings: NodeSettings | None, kind: ListenerKind) -> str:
+    return _DEFAULT_NAMES[kind] if settings is None else settings.name(kind)
+
+
+def _apply_advertise_option(listener: ListenerAddresses, options: Mapping[str, Any], option: str) -> ListenerAddresses:
+    """Return the listener with the advertised address of ``option``, which errors then name as its source."""
+    listen_source, _ = listener.said_by
+    return listener._replace(advertise=_parse_address(options, option), said_by=(listen_source, flag(option)))
 
 
 def _pop_selected_listener(listeners: list[ListenerAddresses], name: str) -> ListenerAddresses:

@@ -31,6 +31,7 @@ NODE_ID_MAX = 2**31 - 1
 NODES_MAX = 100
 """The limit for nodes, and for voters. Real quorums have three to seven."""
 REGISTRATIONS_MAX = 10_000
+"""The limit for ``--register``, far above the number of controllers in a real cluster."""
 
 _STRING_MAX_BYTES = 32_767
 """The longest string that the protocol can carry."""
@@ -39,11 +40,11 @@ _PATCH_RELEASE = re.compile(r"^(\d+\.\d+)\.\d+$")
 """A release such as 3.9.1. The group is its minor release."""
 
 FIRST_RELEASE_WITH_UPSTREAM_KEY_94 = "4.4"
-"""In earlier releases an overlay defines the messages of key 94."""
+"""The first release with UnregisterController (API key 94). Earlier ones get its messages from an overlay."""
 
 
 class StaleRegistration(NamedTuple):
-    """The stale registration of a controller of ``release``. Nothing has to listen at its endpoint."""
+    """The registration left by a controller of ``release`` that no longer runs. The default endpoint is a dummy."""
 
     node_id: int
     release: str
@@ -99,6 +100,7 @@ class NodeConfig(NamedTuple):
     """The cluster id, or ``None`` if the controller generates one."""
     release: str
     behaviour: Behaviour
+    """How the node retires controllers: as stock Kafka does, or with the decommission patch."""
     metadata_version: int
     """The level of metadata.version."""
     quorum: str
@@ -110,8 +112,11 @@ class NodeConfig(NamedTuple):
     static_voters: tuple[int, ...]
     """The ids in this node's own ``controller.quorum.voters``."""
     registrations: tuple[StaleRegistration, ...]
+    """The stale registrations that the log begins with."""
     listener_name: str
+    """The name of the controller listener."""
     authorizer: AuthorizerConfig | None
+    """The authorizer's settings, or ``None`` if ACLs are not enforced."""
     configs: ConfigSettings
     values: Mapping[str, Any]
     """The unparsed value or default of every node option. An option that has its own field must be read from there."""
@@ -246,6 +251,7 @@ def _check_unparsed_values(config: NodeConfig) -> None:
 
         check_overlay(values["overlay"], config.overlays)
     if values["api_versions"]:
+        # Listing the versions parses the option, and raises if it is invalid.
         config.list_api_versions()
     rack = values["broker_rack"] or ""
     if len(rack.encode()) > _STRING_MAX_BYTES:

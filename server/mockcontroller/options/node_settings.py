@@ -191,7 +191,8 @@ class NodeSettings:
         listener, so that it does not give access without authentication or encryption.
         """
         declared_names = {*addresses(self._settings, LISTENERS), *controller_listeners(self._settings)}
-        if listener.name in declared_names or "config" not in self._options or self._is_secured(listener.name):
+        is_added_to_file = "config" in self._options and listener.name not in declared_names
+        if not is_added_to_file or self._is_secured(listener.name):
             return listener.name
 
         for candidate in listeners:
@@ -204,9 +205,10 @@ class NodeSettings:
 
     def _add_security(self, listener: ListenerConfig, template_name: str) -> ListenerConfig:
         """Return the listener with the protocol and the security settings of the listener ``template_name``."""
-        is_added = listener.kind == "broker" and template_name not in addresses(self._settings, LISTENERS)
+        is_added_by_option = listener.kind == "broker" and template_name not in addresses(self._settings, LISTENERS)
         protocol = self._protocols.get(template_name)
-        if protocol is None and is_added and "config" in self._options:
+        if protocol is None and is_added_by_option and "config" in self._options:
+            # The file's protocol map need not cover a listener that the file does not declare.
             protocol = self._default_protocol
         if protocol is None or protocol not in SecurityProtocol.__members__:
             valid_protocols = ", ".join(SecurityProtocol.__members__)
@@ -257,6 +259,7 @@ class NodeSettings:
     def _list_client_settings(self) -> list[str]:
         """Return the names of the client settings among the node's settings, which Kafka ignores."""
         names = [name for name in _CLIENT_ONLY if name in self._settings]
+        # A server's JAAS config has a listener and mechanism prefix. Beside one, an unprefixed config is a client's.
         has_prefixed_jaas = any(name.endswith(f".{_JAAS}") for name in self._settings)
         if _JAAS in self._settings and has_prefixed_jaas:
             names.append(_JAAS)
@@ -322,12 +325,17 @@ def _parse_listener_name(setting: str) -> str:
 
 
 def _is_used(name: str, protocol: str, mechanisms: str) -> bool:
-    """Return whether a listener needs the value of a setting, whose name may start with a SASL mechanism."""
+    """Return whether a listener needs the value of a setting, whose name may start with a SASL mechanism.
+
+    ``mechanisms`` is the listener's ``sasl.enabled.mechanisms``.
+    """
     first_part, _, _ = name.partition(".")
     if first_part == "ssl":
         return protocol.endswith("SSL")
-    applies = _is_security_setting(name) or first_part in mechanisms.lower()
-    return protocol.startswith("SASL_") and applies and not _OUTBOUND.search(name)
+    if not protocol.startswith("SASL_") or _OUTBOUND.search(name):
+        return False
+    is_for_enabled_mechanism = first_part in mechanisms.lower()
+    return _is_security_setting(name) or is_for_enabled_mechanism
 
 
 def _is_security_setting(name: str) -> bool:

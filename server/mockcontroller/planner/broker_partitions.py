@@ -44,7 +44,9 @@ from mockcontroller.upgrade.unknown import Unknown
 from mockcontroller.upgrade.wording import format_names
 
 _TOPICS_PER_REQUEST = 1_000
+"""Bounds the size of a DescribeConfigs request and its response in a cluster with many topics."""
 _MAX_CONCURRENT_BROKERS = 16
+"""Bounds the number of requests in flight in a cluster with many brokers."""
 
 _SUCCESSOR_CONFIGS = tuple(chain.from_iterable(removal.successors for removal in REMOVED_TOPIC_CONFIGS.values()))
 _TOPIC_CONFIGS = sorted(
@@ -69,9 +71,13 @@ class _BrokerView:
     """The facts that one broker reports about itself."""
 
     led_partitions: _PartitionIndex
+    """The partitions that the broker leads."""
     hosted_topics: frozenset[str] | Unknown
+    """The topics that have a replica in the broker's log directories."""
     min_isr: int | Unknown
+    """The min.insync.replicas of topics that do not set their own."""
     dynamic_configs: Mapping[Resource, Mapping[str, str]] | Unknown
+    """The broker's own dynamic configs, and the cluster-wide defaults."""
 
 
 async def add_partitions(facts: ClusterFacts, discovery: Discovery, probes: Mapping[int, Probe]) -> ClusterFacts:

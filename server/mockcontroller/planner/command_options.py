@@ -24,6 +24,7 @@ PLACEHOLDER = "HOST:PORT"
 """The text that a command shows if no address is known."""
 
 _MAX_BOOTSTRAP_ADDRESSES = 5
+"""Keeps printed commands short. A client needs only one address that responds."""
 
 
 def list_matching_addresses(endpoints: Iterable[Endpoint], config: ClientConfig) -> list[Address]:
@@ -60,6 +61,9 @@ def add_connection(
 ) -> ClusterFacts:
     """Return the facts with the options that the commands of a report need to reach the cluster.
 
+    There are three sets of options: for tools that work only at controllers, for the other tools, which use brokers if
+    the operator did or metadata.version requires it, and for ``kafka-upgrade`` itself.
+
     The discovered ``controllers`` and ``brokers`` are used where the operator gave no address of that kind.
     ``needed_files`` are the node files that ``ok-to-stop`` requires.
     """
@@ -90,7 +94,9 @@ def add_connection(
         *_format_input_options(inputs, needed_files),
         *_format_shared_options(facts, inputs, is_discovered=True),
     )
-    connection = Connection(tool_options, controller_options, planner_options)
+    connection = Connection(
+        options=tool_options, controller_options=controller_options, planner_options=planner_options
+    )
     return replace(facts, connection=connection, assumptions=assumptions)
 
 
@@ -129,12 +135,15 @@ def _format_input_options(inputs: Inputs, files: Sequence[NodeFile]) -> list[str
 
 
 def _format_shared_options(facts: ClusterFacts, inputs: Inputs, *, is_discovered: bool) -> list[str]:
-    """Return the options that every command takes: the address mappings, and the cluster id if it must be pinned."""
+    """Return the options that every command takes: the address mappings, and the cluster id if it must be verified.
+
+    ``is_discovered`` is whether the command may connect to an address that the operator did not give.
+    """
     arguments: list[str] = []
     for entry in AddressMap.parse(inputs.config.connect_to).format_entries():
         arguments += format_option(CONNECT_TO, entry)
     # An address that the operator did not choose may lead to another cluster where the command runs.
-    needs_pin = is_discovered or inputs.config.expect_cluster_id is not None
-    if needs_pin and isinstance(facts.cluster_id, str) and facts.cluster_id:
+    must_verify_cluster = is_discovered or inputs.config.expect_cluster_id is not None
+    if must_verify_cluster and isinstance(facts.cluster_id, str) and facts.cluster_id:
         arguments += format_option(EXPECT_CLUSTER_ID, facts.cluster_id)
     return arguments

@@ -98,6 +98,8 @@ class PartialInspection:
         else:
             quorum = no_leader_reason
         facts = self._build_initial_facts(quorum)
+        # A denied DescribeQuorum says nothing about the leader. Any other failure means that none was reached.
+        may_have_leader = isinstance(quorum, QuorumInfo) or quorum is NEEDS_DESCRIBE
 
         brokers = Responses()
         if self._bootstrap_role == BROKER:
@@ -106,8 +108,7 @@ class PartialInspection:
         controllers = Responses()
         if isinstance(quorum, QuorumInfo):
             controllers = await self._ask_voters(quorum)
-        elif quorum is not NEEDS_DESCRIBE:
-            # The quorum is unknown for lack of a leader, not of permission, so the voters are asked directly.
+        elif not may_have_leader:
             survey = await self._survey_voters(brokers, quorum)
             if survey is not None:
                 facts = self._add_survey(facts, survey)
@@ -120,7 +121,6 @@ class PartialInspection:
         if self._bootstrap_role == BROKER:
             facts = await self._add_partitions(facts, brokers)
         activity = await self._watch_fetches(quorum)
-        may_have_leader = isinstance(quorum, QuorumInfo) or quorum is NEEDS_DESCRIBE
         if may_have_leader:
             facts = replace(facts, dry_run=await self._request_dry_run(facts))
 
@@ -231,7 +231,8 @@ class PartialInspection:
         brokers = []
         for node in nodes:
             probe = responses.probes.get(node.id)
-            ranges = responses.failures.get(node.id, _FENCED) if probe is None else probe.versions.supported_features
+            failure = responses.failures.get(node.id, _FENCED)
+            ranges = failure if probe is None else probe.versions.supported_features
             brokers.append(Broker(node_id=node.id, ranges=ranges, fenced=node.is_fenced, running=not node.is_fenced))
         return facts.with_brokers(*brokers), responses
 
@@ -256,7 +257,9 @@ class PartialInspection:
         request version 0, which has no validate-only flag and would make the change.
         """
         level = Goal(release_version=self._inputs.release_version).level
-        if level is None or isinstance(facts.levels, Unknown) or level <= facts.levels[METADATA_VERSION]:
+        if level is None or isinstance(facts.levels, Unknown):
+            return None
+        if level <= facts.levels[METADATA_VERSION]:
             return None
 
         update = FeatureUpdate(METADATA_VERSION, level)

@@ -1,4 +1,7 @@
-"""Surveys the controllers directly when no leader can be reached, to learn which voters exist and which respond."""
+"""Surveys the controllers directly when no leader can be reached, to learn which voters exist and which respond.
+
+The survey starts at the *seeds*: the addresses that the client already knows, such as its bootstrap addresses.
+"""
 
 from __future__ import annotations
 
@@ -43,9 +46,11 @@ class Survey:
     candidate_ids: frozenset[int]
     """The ids of the voters, or of the controllers that may be voters."""
     responses: Responses
+    """The response or failure of each candidate."""
     probe: Probe
     """The response of any one controller."""
     gaps: tuple[Gap, ...]
+    """An entry for each controller that responded, but whose id is unknown."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,6 +146,7 @@ async def _ask_seed(discovery: Discovery, address: Address, possible_ids: Collec
     except NotReadyError:
         knows_leader = False
     except AdminError:
+        # The Fetch request was rejected, but DescribeCluster also names the leader, or -1 without one.
         if description is not None:
             knows_leader = description.controller_id >= 0
     else:
@@ -236,6 +242,8 @@ def _can_reach_advertised_addresses(
     for responder in responders:
         address = responder.probe.address
         is_advertised = responder.node_id is not None and address in addresses.get(responder.node_id, ())
-        if is_advertised and (are_all_mapped or address not in mappings):
+        # Reaching one voter through an address mapping says nothing about voters that have no mapping.
+        is_representative = are_all_mapped or address not in mappings
+        if is_advertised and is_representative:
             return True
     return False

@@ -68,19 +68,19 @@ class ArchiveWriter:
         # One lock for all releases, so that a test run with many of them has only one extra JVM at a time.
         lock_file = self._tools.distribution.folder.parent / "class-archives.lock"
         # An OSError means that the cache is read-only or full, or that another writer has the lock.
-        with suppress(OSError), _try_lock(lock_file, wait=wait) as locked:
-            if locked and self._archive.is_due():
+        with suppress(OSError), _lock_if_supported(lock_file, wait=wait) as is_locked:
+            if is_locked and self._archive.is_due():
                 self._archive.directory.mkdir(exist_ok=True)
-                self._attempt()
+                self._write_or_record_failure()
 
-    def _attempt(self) -> None:
+    def _write_or_record_failure(self) -> None:
         archive = self._archive
         for abandoned in archive.directory.glob(f"{_SCRATCH_PREFIX}*"):
             shutil.rmtree(abandoned, ignore_errors=True)
         # Not a TemporaryDirectory, which would be removed at exit while a JVM still writes into it.
         scratch = Path(tempfile.mkdtemp(prefix=_SCRATCH_PREFIX, dir=archive.directory))
         try:
-            new_archive = self._train(scratch)
+            new_archive = self._create_archive(scratch)
             self._verify(scratch, new_archive)
             archive.install(new_archive)
             archive.failure_file.unlink(missing_ok=True)
@@ -91,19 +91,22 @@ class ArchiveWriter:
         finally:
             shutil.rmtree(scratch, ignore_errors=True)
 
-    def _train(self, scratch: Path) -> Path:
-        """Format, start and stop the node. Returns the path at which it was to write the archive."""
+    def _create_archive(self, scratch: Path) -> Path:
+        """Format, start and stop a node, and return the archive that its JVM writes at exit."""
         version = self._tools.version
         config = scratch / "server.properties"
         new_archive = scratch / "node.jsa"
         config.write_text(dumps(_build_properties()), encoding="ascii")
         log = scratch / "node.log"
+
         format_arguments = ["format", "--cluster-id", CLUSTER_ID, "--config", config.name]
         with self._run(log, [], main_class("kafka-storage", version), *format_arguments) as storage_tool:
             storage_tool.wait(TIMEOUT_S)
+
         options = [f"-XX:ArchiveClassesAtExit={new_archive.name}"]
         with self._run(log, options, main_class("kafka-server-start", version), config.name) as node:
             _wait_until_started(node, log)
+            # The supervisor turns SIGINT into a clean shutdown. On SIGTERM it would kill the JVM.
             node.send_signal(signal.SIGINT)
             node.wait(TIMEOUT_S)
         if not new_archive.exists():
@@ -184,7 +187,7 @@ def _describe_failure(event: str, log: Path) -> NodeFailedError:
 
 
 @contextmanager
-def _try_lock(path: Path, *, wait: bool) -> Iterator[bool]:
+def _lock_if_supported(path: Path, *, wait: bool) -> Iterator[bool]:
     """Lock a file, and yield whether the system has locks. Without ``wait``, a held lock raises ``BlockingIOError``."""
     if sys.platform == "win32":
         yield False

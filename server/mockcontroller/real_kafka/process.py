@@ -24,15 +24,18 @@ from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.tools import KafkaTools
 
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
+"""An arbitrary cluster id, for nodes that form a cluster of their own."""
 READY_TIMEOUT_S = 60.0
 STOP_TIMEOUT_S = 20.0
 POLL_S = 0.02
 BOOT_TRIES = 3
+"""How often a start is attempted, since another process may take the chosen port before the node binds it."""
 
 _MAX_LOG_LINE_LENGTH = 400
 _FAILURE_LOG_LINES = 60
 
 _running: dict[int, RealNode] = {}
+"""The running nodes, by process id."""
 
 
 class NodeFailedError(Exception):
@@ -85,7 +88,11 @@ def reserve_port() -> int:
 
 
 class RealNode:
-    """One process of a real Kafka node, formatted by the real storage tool. A context manager, for one use."""
+    """One process of a real Kafka node, formatted by the real storage tool. It is a single-use context manager.
+
+    ``folder`` is the directory for its config, data and log, or ``None`` for a temporary one. ``port`` 0 picks a free
+    port. A subclass sets ``role``, and implements `properties`, `format_options` and `readiness`.
+    """
 
     role: Literal["controller", "broker"]
     heap_mb = 256
@@ -105,7 +112,7 @@ class RealNode:
         self._process: subprocess.Popen[bytes] | None = None
         self._launch_time = 0.0
         self.ready_after_s = 0.0
-        """How long the last start took, from the process to the moment at which the node was ready."""
+        """How long the last start took, from launching the process until the node was ready."""
 
     @property
     def bootstrap(self) -> str:

@@ -3,8 +3,8 @@
     with JoiningNode("4.4.0", "broker", find_quorum("127.0.0.1:9093")) as broker:
         broker.bootstrap
 
-Only the address of a controller has to be known. It reports how nodes find the quorum: those of a static one need the
-list of its voters. All calls block, so trio code makes them in a worker thread.
+Only the address of one controller has to be known. `find_quorum` asks that controller for the other settings, such as
+the voter list of a static quorum. All calls block, so trio code makes them in a worker thread.
 """
 
 from __future__ import annotations
@@ -44,6 +44,7 @@ _MIN_RESPONSE_BYTES = LENGTH_BYTES + 4
 
 _DEFAULT_REPLICATION_FACTOR = 3
 _HEARTBEATS_PER_SESSION = 4
+"""Several heartbeats fit into a session, so that a late one does not fence the broker."""
 _FIRST_RELEASE_WITH_DYNAMIC_QUORUM = (3, 9)
 _FIRST_VERSION_WITH_ENDPOINT_TYPE = 1
 """The version of DescribeCluster from which it can list controllers."""
@@ -79,7 +80,8 @@ MANAGED_PROPERTIES = re.compile(
 class Quorum(NamedTuple):
     """The settings that a node needs to join a quorum.
 
-    ``active`` is the leader's address. ``found_by`` is the name and value of the property that locates the quorum.
+    ``active`` is the leader's address, and ``listener`` the name of the controller listener. ``found_by`` is the name
+    and value of the property that locates the quorum.
     """
 
     cluster_id: str
@@ -98,7 +100,8 @@ class Quorum(NamedTuple):
 def find_quorum(bootstrap_controller: str, *, expect_cluster_id: str | None = None) -> Quorum:
     """Read the quorum's settings from a controller, given as a comma-separated list of ``HOST:PORT``.
 
-    Raises ``NodeFailedError`` without a response, a leader or permission, and for another cluster.
+    Raises ``NodeFailedError`` if no controller responds, there is no leader, permission is denied, or the cluster id
+    differs from ``expect_cluster_id``.
     """
     # Imported only here, because the client takes time to import.
     from kafkaproto.client import ClientConfig, ClientError, NodeUnreachableError
@@ -129,14 +132,13 @@ def find_quorum(bootstrap_controller: str, *, expect_cluster_id: str | None = No
     addresses = {node.id: node.address for node in cluster.nodes}
     addresses |= {node_id: Address(endpoint.host, endpoint.port) for node_id, endpoint in endpoints.items()}
     addresses[leader.id] = leader.address
-    for node_id, address in addresses.items():
-        if address.is_wildcard:
-            addresses[node_id] = Address(leader.host, address.port)
+    addresses = _replace_wildcards(addresses, host=leader.host)
 
     voter_ids = [voter.replica_id for voter in quorum.voters if voter.replica_id in addresses]
     listener = next((endpoint.listener for endpoint in endpoints.values()), "CONTROLLER")
     # Only dynamic voters have directory ids. A static 3.9 quorum may report kraft.version 1.
-    if quorum.voters[0].directory_id.int:
+    is_dynamic = quorum.voters[0].directory_id.int != 0
+    if is_dynamic:
         found_by = ("controller.quorum.bootstrap.servers", bootstrap_controller)
     else:
         found_by = ("controller.quorum.voters", ",".join(f"{node_id}@{addresses[node_id]}" for node_id in voter_ids))
@@ -149,8 +151,20 @@ def find_quorum(bootstrap_controller: str, *, expect_cluster_id: str | None = No
     )
 
 
+def _replace_wildcards(addresses: Mapping[int, Address], host: str) -> dict[int, Address]:
+    """Return the addresses with ``host`` in place of each wildcard host, to which no node could connect."""
+    resolved = dict(addresses)
+    for node_id, address in addresses.items():
+        if address.is_wildcard:
+            resolved[node_id] = Address(host, address.port)
+    return resolved
+
+
 def send_request(address: Address, request: Message, version: int, answer: type[M]) -> M:
-    """Send one request on a connection of its own. Raises ``OSError`` or ``EOFError`` if no response comes."""
+    """Send one request on a new connection, and return the response, whose type is ``answer``.
+
+    Raises ``OSError`` or ``EOFError`` if no response arrives.
+    """
     api_key = request.schema().api_key
     assert api_key is not None
     with socket.create_connection((address.host, address.port), timeout=ANSWER_TIMEOUT_S) as connection:
@@ -166,6 +180,8 @@ def send_request(address: Address, request: Message, version: int, answer: type[
 
 
 class _Mock(Protocol):
+    """The properties of a running mock that `join_mock` reads."""
+
     @property
     def bootstrap(self) -> str: ...
     @property
@@ -201,8 +217,9 @@ class JoiningNode(RealNode):
     ``properties`` extend server.properties, except for identity, listeners, quorum and directories. Existing data in
     ``data_dirs`` is reused and kept.
 
-    Metadata gets its own directory: with a copied log from ``data_dirs``, the node would join the original cluster in
-    the real node's place. A broker refetches it each time, and a controller keeps its own.
+    The metadata log has a separate directory, because ``data_dirs`` may be a copy of a production node's. The log in
+    such a copy would make this node join the original cluster. A broker's metadata directory is temporary, and a
+    controller's is inside its first data directory.
     """
 
     def __init__(
@@ -259,16 +276,22 @@ class JoiningNode(RealNode):
     def format(self) -> None:
         """Write server.properties, and format the directories that are not formatted yet."""
         self.configure()
+        self._reject_copied_metadata_log()
+        if self.role != "controller":
+            self._format_broker_directories()
+        elif not (self._metadata_directory / META_PROPERTIES_FILE).exists():
+            self.format_data()
+
+    def _reject_copied_metadata_log(self) -> None:
         for directory in self._data_directories:
             if (directory / METADATA_PARTITION).exists():
                 raise NodeFailedError(
                     f"{directory / METADATA_PARTITION} names the controllers of its original cluster, and the "
                     f"{self.role} would join them. If this is a copy, remove that directory from it"
                 )
-        if self.role == "controller":
-            if not (self._metadata_directory / META_PROPERTIES_FILE).exists():
-                self.format_data()
-            return
+
+    def _format_broker_directories(self) -> None:
+        """Write each missing meta.properties. A broker needs no other file, so the storage tool is not run."""
         for directory in (*self._data_directories, self._metadata_directory):
             if not (directory / META_PROPERTIES_FILE).exists():
                 directory.mkdir(parents=True, exist_ok=True)
@@ -281,7 +304,8 @@ class JoiningNode(RealNode):
             address = own_address
             request = DescribeClusterRequest(endpoint_type=BROKER_ENDPOINTS)
         else:
-            # Until it has read the log, it would respond to DescribeCluster with an error, and log that as its own.
+            # A controller that has not read the log rejects DescribeCluster, and logs an error. So ApiVersions checks
+            # that the new controller listens, and the leader is asked whether it has registered.
             send_request(own_address, ApiVersionsRequest(), version=0, answer=ApiVersionsResponse)
             address = self.quorum.active
             request = DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS)

@@ -27,13 +27,13 @@ class Follower:
         self.replica_id = replica_id
         self.directory_id = directory_id
         self.end_offset = -1
-        """The follower's log end offset."""
+        """The follower's log end offset, or -1 before its first fetch."""
         self.fetch_ms = -1
-        """The time of the follower's last fetch."""
+        """The time of the follower's last fetch, or -1 before the first."""
         self.caught_up_ms = -1
         """The latest time at which the leader had no record that the follower lacks, or -1 if there is none."""
         self.leader_end = 0
-        """The leader's log end offset at the follower's last fetch."""
+        """The leader's log end offset at the follower's last fetch, or 0 before the first."""
 
 
 class Followers:
@@ -49,7 +49,7 @@ class Followers:
     def record_fetch(
         self, replica_id: int, directory_id: uuid.UUID, end_offset: int, leader_end: int, now_ms: int
     ) -> None:
-        """Record a fetch from ``end_offset``, which must be an offset of the leader's log."""
+        """Record a fetch from ``end_offset``, which must be in the leader's log. That log ends at ``leader_end``."""
         key = (replica_id, directory_id)
         # Removing the follower and adding it again moves it to the end.
         follower = self._by_replica.pop(key, None)
@@ -59,8 +59,8 @@ class Followers:
 
         if end_offset >= leader_end:
             follower.caught_up_ms = now_ms
-        elif end_offset >= follower.leader_end > 0:
-            # The follower has everything that the leader had at the previous fetch.
+        elif follower.leader_end > 0 and end_offset >= follower.leader_end:
+            # The follower has fetched before, and now has everything that the leader had at that time.
             follower.caught_up_ms = max(follower.caught_up_ms, follower.fetch_ms)
         follower.end_offset = end_offset
         follower.fetch_ms = now_ms

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from mockcontroller.metadata.image import Image
 
 _MAX_OPEN_FILES = 4
+"""Followers do not report when they have finished a snapshot, so beyond this limit the oldest file is closed."""
 
 
 class InitialImage(NamedTuple):
@@ -47,7 +48,7 @@ class Snapshots:
         self._open_files: dict[SnapshotId, BinaryIO] = {}
 
     def newest(self) -> SnapshotId | None:
-        """Return the id of the latest snapshot, or ``None`` if there is none. This returns quickly."""
+        """Return the id of the latest snapshot, or ``None`` if there is none. No snapshot is read or written."""
         from kafkaproto.records.snapshot import SnapshotId, snapshot_id, snapshots
 
         if isinstance(self._source, InitialImage):
@@ -98,8 +99,11 @@ class Snapshots:
                 file.close()
 
     def _open_snapshot(self, snapshot: SnapshotId, codec: SchemaSet) -> BinaryIO | None:
+        """Open the snapshot that a follower requests, or return ``None`` if it is not available."""
         source = self._source
-        if snapshot.end_offset <= 0 or snapshot.epoch < 0 or source is None:
+        # As in `newest`, a snapshot at offset 0 is not served.
+        is_valid_id = snapshot.end_offset > 0 and snapshot.epoch >= 0
+        if not is_valid_id or source is None:
             return None
         if isinstance(source, InitialImage):
             if snapshot != self.newest():

@@ -45,6 +45,7 @@ _FAILURE_DELAY_MS_SETTING = "connection.failed.authentication.delay.ms"
 # Kafka's defaults.
 _DEFAULT_MAX_RECEIVE_SIZE = 524_288
 _DEFAULT_FAILURE_DELAY_MS = 100
+_DEFAULT_ENABLED_MECHANISMS = "GSSAPI"
 
 _SUPPORTED_SETTINGS = re.compile(
     r"""
@@ -76,6 +77,8 @@ _MECHANISM_SETTING = re.compile(r"(?:plain|scram-sha-256|scram-sha-512|oauthbear
 
 
 class _EnabledMechanism(NamedTuple):
+    """A SASL mechanism of the listener. ``session_ms`` is its maximum session lifetime, or 0 for no limit."""
+
     create_exchange: _ExchangeFactory
     session_ms: int
 
@@ -128,7 +131,7 @@ class ListenerSecurity:
 
     def _configure_mechanisms(self) -> Mapping[str, _EnabledMechanism]:
         mechanisms = {}
-        for entry in self.settings.get(ENABLED_MECHANISMS, "GSSAPI").split(","):
+        for entry in self.settings.get(ENABLED_MECHANISMS, _DEFAULT_ENABLED_MECHANISMS).split(","):
             name = entry.strip()
             if not name:
                 continue
@@ -172,12 +175,17 @@ class ListenerSecurity:
         return create_scram_exchange
 
     def _read_jaas_passwords(self, mechanism: str, settings: Mapping[str, str]) -> Mapping[str, str]:
-        """Return the passwords of the ``user_NAME`` options in the mechanism's JAAS config, by user."""
+        """Return the passwords of the ``user_NAME`` options in the mechanism's JAAS config, by user.
+
+        ``settings`` include the mechanism's own settings without their prefix, unlike ``self.settings``.
+        """
         if JAAS in self.settings:
             raise ConfigError(JAAS, f"must name listener and mechanism, as {self._build_jaas_setting_name(mechanism)}")
 
         jaas_text = settings.get(JAAS)
-        if not jaas_text and mechanism == PLAIN and not self._users:
+        needs_jaas_users = mechanism == PLAIN and not self._users
+        if needs_jaas_users and not jaas_text:
+            # As in Kafka, the fallback is the JAAS file that KAFKA_OPTS names.
             section_names = [f"{self._listener_name.lower()}.KafkaServer", "KafkaServer"]
             jaas_text = jaas_from_environment(section_names, mechanism)
         if not jaas_text:

@@ -84,8 +84,10 @@ class SaslServer:
         self._previous_session = before
         self._mechanism_name = ""
         self._exchange: Exchange | None = None
-        self._uses_authenticate_requests = True
-        """Whether the client's tokens arrive in SaslAuthenticate requests, and not as raw frames."""
+        self._uses_raw_tokens = False
+        """Whether the handshake had version 0, after which tokens arrive without SaslAuthenticate."""
+        self._changes_mechanism = False
+        """Whether a client that re-authenticates has selected another mechanism than before."""
         self._has_sent_api_versions = False
 
     @property
@@ -94,9 +96,13 @@ class SaslServer:
         return self._exchange is not None
 
     @property
+    def _accepts_authenticate_requests(self) -> bool:
+        return not self._uses_raw_tokens and not self._changes_mechanism
+
+    @property
     def expects_raw_token(self) -> bool:
         """Whether the next frame is a raw token, which goes to `answer_token`."""
-        return self._exchange is not None and not self._uses_authenticate_requests
+        return self._exchange is not None and not self._accepts_authenticate_requests
 
     def check(self, api_key: int) -> None:
         """Raise `NotAuthenticatedError` if a request of this API is not allowed at this point.
@@ -124,7 +130,7 @@ class SaslServer:
             assert isinstance(body, SaslHandshakeRequest)
             return self._handle_handshake(body.mechanism, request.api_version)
 
-        if not self._uses_authenticate_requests:
+        if not self._accepts_authenticate_requests:
             raise AuthenticationFailedError("it tried to re-authenticate with another mechanism")
         if not isinstance(body, SaslAuthenticateRequest):
             reason = f"{format_api(request.api_key)} arrived during authentication"
@@ -165,8 +171,8 @@ class SaslServer:
         self._exchange = mechanism.start()
         self._mechanism_name = name
         # A client can't change its mechanism. Its handshake succeeds, and `answer` rejects its next request.
-        changes_mechanism = self._previous_session is not None and self._previous_session.mechanism != name
-        self._uses_authenticate_requests = version > 0 and not changes_mechanism
+        self._changes_mechanism = self._previous_session is not None and self._previous_session.mechanism != name
+        self._uses_raw_tokens = version <= 0
         return response
 
     def _process_token(self, exchange: Exchange, token: bytes) -> bytes:

@@ -82,12 +82,12 @@ class NodeState:
         self.ask = ask
         """Sends requests to remote voters."""
         self.voter_change_epoch = -1
-        """The epoch in which a voter change is waiting for the new voter to respond."""
+        """The epoch in which a voter change is waiting for the new voter to respond, or -1 if none is waiting."""
         self.data_plane_missed = False
         """Whether a client has sent a request that needs a real broker."""
         self.listeners: tuple[ListenerConfig, ...] = ()
         self.registered_by: dict[int, str] = {}
-        """The client that last registered each controller here, by controller id, under the client's name in logs."""
+        """For each controller id, the client that last registered it at this node, as log messages name that client."""
         self.committed = Image()
         """The image at the high watermark."""
         self.pending = Image()
@@ -96,6 +96,7 @@ class NodeState:
         """Whether this node is the active controller: it leads, and has committed the start of its epoch."""
         self.leader_id = NO_LEADER
         self.epoch = 0
+        """The latest leader epoch that this node knows."""
         self.configured_voters: tuple[Voter, ...] = ()
         """The voters of a static quorum."""
 
@@ -115,7 +116,10 @@ class NodeState:
         return broker.broker_id in self.raft.broker_state.endpoints and self.is_own(broker)
 
     def _is_absent(self, broker: BrokerRegistration) -> bool:
-        """Return whether the broker is not expected to send heartbeats."""
+        """Return whether the broker is not expected to send heartbeats, and so is not fenced for sending none.
+
+        That applies to brokers copied from another cluster, and to all external ones while background changes are off.
+        """
         if self.is_own(broker):
             return False
         return broker.is_copied or not self.raft.background_changes
@@ -200,8 +204,8 @@ class NodeState:
     def address_of(self, node_id: int, listener: str, host: str, port: int) -> tuple[str, int]:
         """Return the address to advertise for a node that has this host and port in the log.
 
-        An address that was copied from another cluster is redacted. Until such a node registers, its address in this
-        quorum is used, or else the leader's address, or else this node's.
+        An address that was copied from another cluster has the placeholder host `LEFT_OUT_HOST`. Until such a node
+        registers, its address in this quorum is used, or else the leader's address, or else this node's.
         """
         if host != LEFT_OUT_HOST:
             return host, port

@@ -125,7 +125,7 @@ class Raft:
 
     ``high_watermark`` is the offset after the last committed record, and ``epoch`` the last epoch that began.
     ``image`` is each member's initial image. ``snapshots`` is the snapshot directory, or the image from which a
-    snapshot is written on demand.
+    snapshot is written on demand. ``directories`` has the id of each node's metadata directory, by node id.
     """
 
     def __init__(
@@ -372,9 +372,9 @@ class Raft:
                 member.miss_leader()
         else:
             # If the leader is not a local member, the killed node supplies the voter set.
-            reference = self.leader or killed
-            if not self.has_majority(reference.voter_ids):
-                self.elect_next(reference, reference.node_id)
+            leader_or_killed = self.leader or killed
+            if not self.has_majority(leader_or_killed.voter_ids):
+                self.elect_next(leader_or_killed, former=leader_or_killed.node_id)
 
         broker_endpoints = self.broker_state.endpoints.pop(node_id, None)
         if broker_endpoints is not None and self.leader is not None:
@@ -439,7 +439,9 @@ class Raft:
         self.on_change()
 
     def elect_next(self, asked: Member, former: int) -> None:
-        """Make the leader step down, and elect the voter that follows the id ``former`` in the voter set of ``asked``.
+        """Make the leader step down, and elect the next voter.
+
+        ``asked`` is the member whose voter set is used. The search starts after ``former``, the last leader's id.
 
         If no other voter runs locally, a voter that never started becomes the leader, as it could in a real quorum. A
         sole voter leads again. Without a majority there is no leader. Real voters that form a majority hold their own
@@ -451,11 +453,9 @@ class Raft:
         if not self.has_majority(voter_ids):
             return
 
-        start = voter_ids.index(former) + 1 if former in voter_ids else 0
-        rotated_ids = (*voter_ids[start:], *voter_ids[:start])
-        candidates = [voter_id for voter_id in rotated_ids if self.acknowledges(voter_id) and voter_id not in self.real]
-        is_former_the_only_candidate = candidates == [former]
-        if not candidates or (is_former_the_only_candidate and self.remote_voters_have_majority(voter_ids)):
+        candidates = self._list_candidates(voter_ids, after_id=former)
+        yields_to_real_voters = candidates == [former] and self.remote_voters_have_majority(voter_ids)
+        if not candidates or yields_to_real_voters:
             asked.look_for_leader()
             return
 
@@ -465,6 +465,12 @@ class Raft:
             self._members[elected].start_election()
         else:
             self.begin_epoch(elected)
+
+    def _list_candidates(self, voter_ids: Sequence[int], after_id: int) -> list[int]:
+        """Return the local and simulated voters that may lead, in round-robin order after ``after_id``."""
+        start = voter_ids.index(after_id) + 1 if after_id in voter_ids else 0
+        rotated_ids = (*voter_ids[start:], *voter_ids[:start])
+        return [voter_id for voter_id in rotated_ids if self.acknowledges(voter_id) and voter_id not in self.real]
 
     def record_commit(self, high_watermark: int) -> None:
         """Advance the high watermark, and let the followers replay the newly committed records."""
