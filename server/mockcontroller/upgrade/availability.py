@@ -1,4 +1,8 @@
-"""Finds the partitions that are offline or below min.insync.replicas, now or while one more broker is stopped."""
+"""Finds the partitions that are offline or below min.insync.replicas, now or while one more broker is stopped.
+
+Partitions with the same replicas, ISR and min.insync.replicas are evaluated together, as one `Layout`. An unplaced
+replica is a replica that a planned reassignment adds on a broker that the operator has yet to choose.
+"""
 
 from __future__ import annotations
 
@@ -60,6 +64,7 @@ class Availability:
         self._default_min_isrs: dict[int, int] = {}
         """The default min.insync.replicas of each broker that may be running."""
         self._unknown_defaults: dict[int, Unknown] = {}
+        """The reason why a broker's default min.insync.replicas is unknown, by broker id."""
         self.doubtful_brokers: dict[int, Unknown] = {}
         """The brokers that may or may not be running, each with the reason for the doubt."""
         for member in situation.broker_members:
@@ -91,19 +96,26 @@ class Availability:
     @cached_property
     def affected_layouts(self) -> Sequence[Layout]:
         """The layouts that may have an outage."""
-        return self._list_affected(self._partitions, self._down_ids.union(self.doubtful_brokers))
+        if self._stopped_id is None:
+            return self._list_degraded()
+        absent_ids = self._down_ids.union(self.doubtful_brokers)
+        return self._list_affected_by_stop(self._partitions, self._stopped_id, absent_ids)
 
-    def _list_affected(self, partitions: Partitions, absent_ids: frozenset[int]) -> Sequence[Layout]:
-        """Return the layouts that may have an outage now or, if a broker is being stopped, because of that stop."""
-        stopped_id = self._stopped_id
-        if stopped_id is None:
-            on_absent_brokers = partitions.find_layouts_on([*self._down_ids, *self.doubtful_brokers])
-            return [*partitions.unsettled, *on_absent_brokers]
-        if stopped_id not in self._default_min_isrs:
-            # The broker is down already, so stopping it changes nothing.
+    def _list_degraded(self) -> Sequence[Layout]:
+        """Return the layouts that are not known to be fully in sync, or have a replica on a broker that may be down."""
+        on_absent_brokers = self._partitions.find_layouts_on([*self._down_ids, *self.doubtful_brokers])
+        return [*self._partitions.unsettled, *on_absent_brokers]
+
+    def _list_affected_by_stop(
+        self, partitions: Partitions, stopped_id: int, absent_ids: frozenset[int]
+    ) -> Sequence[Layout]:
+        """Return the layouts that may depend on the broker to stop while the brokers ``absent_ids`` are unavailable."""
+        is_already_down = stopped_id not in self._default_min_isrs
+        if is_already_down:
             return []
 
         hosted = partitions.find_layouts_on([stopped_id])
+        # If every layout is settled, each replica is in its ISR, so the filter would remove nothing.
         if partitions.unsettled:
             hosted = [layout for layout in hosted if _may_depend_on(layout, stopped_id, absent_ids)]
         possibly_hosted = [layout for layout in partitions.with_unplaced if stopped_id not in layout.replicas]
@@ -135,13 +147,15 @@ class Availability:
 
         This is a cheap first pass that leaves few layouts for `_predict_outage`.
         """
-        candidates = self._partitions
-        if self._stopped_id is not None:
+        if self._stopped_id is None:
+            candidates = self._list_degraded()
+        else:
             # Most partitions have replicas to spare even if all absent brokers are among their replicas.
-            candidates = candidates.select_vulnerable(len(absent_ids), self._highest_default)
+            vulnerable = self._partitions.select_vulnerable(len(absent_ids), self._highest_default)
+            candidates = self._list_affected_by_stop(vulnerable, self._stopped_id, absent_ids)
         return [
             layout
-            for layout in self._list_affected(candidates, absent_ids)
+            for layout in candidates
             if not layout.is_served_by(len(layout.isr - absent_ids), self._highest_default)
         ]
 

@@ -1,6 +1,7 @@
 """Finds everything that blocks a feature update: each node with its role, range and remedy, and each invalid config.
 
 An UpdateFeatures response names only the first blocker. The mock's log, a dry run and ``explain-upgrade`` name all.
+Reports and their JSON call a `Blocker` an obstacle.
 """
 
 from __future__ import annotations
@@ -36,9 +37,11 @@ class Role(StrEnum):
     GONE_VOTER = "voter that is gone"
     OBSERVER = "observer"
     STALE = "stale registration"
+    """A registered controller that is neither a voter nor running."""
     NO_VOTER = "registration without a voter"
     """An observer, or a stale registration. The log alone does not show whether the process runs."""
     STATIC = "static-list id"
+    """An id in ``controller.quorum.voters`` whose registration is missing or decommissioned."""
     BROKER = "broker"
     FENCED_BROKER = "fenced broker"
 
@@ -48,7 +51,7 @@ class UpgradeContext:
     """The inputs of `find_blockers` that the metadata image does not contain.
 
     * ``voters`` are the ids of the current voters.
-    * ``behaviour`` selects how API key 94 is handled.
+    * ``behaviour`` says whether the leader deletes a controller's registration, or marks it as decommissioned.
     * ``is_connected`` returns whether a controller is running. It is ``None`` if that is unknown.
     * ``rules`` are the config validation rules. They are ``None`` if a metadata.version change does not audit configs.
     * ``connection`` has the options for the suggested command lines.
@@ -426,15 +429,22 @@ def _advise_on_config(image: Image, finding: Finding, connection: remedies.Conne
 
     resource = finding.resource
     config_name = finding.violation.config
-    has_eligible_replicas = image.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION)
-    is_pinned = not resource.name and config_name == MIN_INSYNC_REPLICAS and has_eligible_replicas
-    if is_pinned or config_name not in image.configs.get(resource, {}):
-        # A default cannot be deleted, nor can the cluster-wide min.insync.replicas while that feature is enabled.
+    is_cluster_wide_min_isr = not resource.name and config_name == MIN_INSYNC_REPLICAS
+    is_elr_enabled = bool(image.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION))
+    is_required_by_elr = is_cluster_wide_min_isr and is_elr_enabled
+    is_default = config_name not in image.configs.get(resource, {})
+    if is_required_by_elr or is_default:
+        # The config cannot be deleted, so the operator has to choose another value.
         return Advice.of("", remedies.alter_configs(resource, {config_name: "VALUE"}, connection))
 
     delete_command = remedies.alter_configs(resource, {config_name: None}, connection)
-    if broker_id is not None and broker_id not in image.brokers and broker_id not in image.registrations:
+    if broker_id is not None and not _is_registered(image, broker_id):
         # Configs outlive a registration, but can be altered only while the node is registered.
         text = f"start a broker with the id {broker_id}, as no such node is registered, then"
         return Advice.of(text, delete_command)
     return Advice.of("give it another value, or", delete_command)
+
+
+def _is_registered(image: Image, node_id: int) -> bool:
+    """Return whether a broker or a controller is registered with this id."""
+    return node_id in image.brokers or node_id in image.registrations

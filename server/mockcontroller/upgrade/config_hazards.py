@@ -1,6 +1,9 @@
 """Finds the configs that a Kafka release rejects or ignores.
 
 The sources are the config rules that were measured on each release, and the tables in ``release_changes``.
+
+The ``owner`` of a config is the resource that sets it: a topic, one node, or all brokers. The successors of a removed
+config are the configs that replace it.
 """
 
 from __future__ import annotations
@@ -70,6 +73,7 @@ def _find_rejected_settings(
     """Return a hazard for each setting that keeps the node from starting with the release.
 
     An invalid value hides the rules that read it, so the corrected file is validated again until no new fix appears.
+    ``before_start`` is the node as it was before it starts with these properties.
     """
     hazards: dict[str, Hazard] = {}
     while True:
@@ -104,12 +108,14 @@ def _rejects_setting(values: Mapping[str, str | None], name: str, release: str) 
     if name in rejected_names:
         return True
     text = values.get(name)
-    if text is None or split_list(text):
+    is_empty_list = text is not None and not split_list(text)
+    if not is_empty_list:
         return False
 
     # Before lists were validated, an empty list failed the rule of another config that needs its entries.
     other_values = {key: value for key, value in values.items() if key != name}
-    return not rejected_names <= _list_rejected_names(other_values, release)
+    rejected_only_with_setting = rejected_names - _list_rejected_names(other_values, release)
+    return bool(rejected_only_with_setting)
 
 
 def _list_rejected_names(values: Mapping[str, str | None], release: str) -> set[str]:
@@ -117,6 +123,7 @@ def _list_rejected_names(values: Mapping[str, str | None], release: str) -> set[
 
 
 def _build_dynamic_hazard(situation: Situation, owner: Resource, violation: Violation, release: str) -> Hazard:
+    """Build the hazard for an invalid dynamic config. Only a topic config is fatal: a broker config is ignored."""
     is_topic = owner.type == ConfigResourceType.TOPIC
     config_type = "topic" if is_topic else "broker"
     effect = "fails to start" if is_topic else "ignores it"
@@ -328,38 +335,55 @@ def _build_removal_hazard(
 
     ``may_be_shadowed`` says whether an inherited config may take precedence over the removed config.
     """
-    raw_value = configs[name]
-    # Some of the removed configs hold secrets.
-    if isinstance(raw_value, Unknown) or name.endswith(".key"):
-        value = HIDDEN
-    else:
-        value = raw_value.strip(TRIMMED)
-
-    text = f"Kafka {removal.release} removed it"
-    fix: dict[str, str | None] = {}
+    value = _redact_value(name, configs[name])
+    unset_successors = [successor for successor in removal.successors if successor not in configs]
     is_topic = owner.type == ConfigResourceType.TOPIC
-    if is_topic and not is_since(situation.final_release, changes.ALWAYS_IGNORES_REMOVED_CONFIGS):
-        text += ", and 4.0 to 4.2.0 reject other changes to the topic's configs while it is set"
+    blocks_changes = is_topic and not is_since(situation.final_release, changes.ALWAYS_IGNORES_REMOVED_CONFIGS)
+
+    fix: dict[str, str | None] = {}
+    must_preserve_value = bool(unset_successors) and _may_be_in_effect(situation, owner, removal.release)
+    if must_preserve_value:
+        # A value that cannot move is not deleted either, since it would be lost.
+        if _can_move_value(situation, owner, value, removal, static=static, may_be_shadowed=may_be_shadowed):
+            fix = {**dict.fromkeys(unset_successors, value), name: None}
+    elif blocks_changes:
         fix = {name: None}
 
-    unset_successors = [successor for successor in removal.successors if successor not in configs]
+    text = _describe_removal(removal, unset_successors, blocks_changes=blocks_changes, may_be_shadowed=may_be_shadowed)
+    finding = Finding(owner, static, Violation(name, value, rules=(text,)))
+    return Hazard(finding, fatal=False, fix=fix)
+
+
+def _redact_value(name: str, value: str | Unknown) -> str:
+    """Return the trimmed value of a removed config, or a placeholder if the value is unknown or secret."""
+    is_secret = name.endswith(".key")  # such as delegation.token.master.key
+    if isinstance(value, Unknown) or is_secret:
+        return HIDDEN
+    return value.strip(TRIMMED)
+
+
+def _can_move_value(
+    situation: Situation, owner: Resource, value: str, removal: changes.Removal, *, static: bool, may_be_shadowed: bool
+) -> bool:
+    """Return whether the successors can take the value of a removed config without a change in behaviour."""
+    # Dynamic configs are changed before the restarts, when the old binaries must know the successors.
+    knows_successors = static or not situation.crosses(changes.TIMESTAMP_BOUNDS)
+    is_applied = _is_in_effect(situation, owner, removal.release) and not may_be_shadowed
+    return knows_successors and is_applied and is_valid_for_successors(owner, value, removal)
+
+
+def _describe_removal(
+    removal: changes.Removal, unset_successors: list[str], *, blocks_changes: bool, may_be_shadowed: bool
+) -> str:
+    """Describe which release removed a config, and what to use instead."""
+    text = f"Kafka {removal.release} removed it"
+    if blocks_changes:
+        text += ", and 4.0 to 4.2.0 reject other changes to the topic's configs while it is set"
     if unset_successors:
         text += f"; use {' and '.join(unset_successors)}"
         if may_be_shadowed:
             text += ", unless the inherited values are to apply"
-
-    if unset_successors and _may_be_in_effect(situation, owner, removal.release):
-        # Dynamic configs are changed before the restarts, when the old binaries must know the successors.
-        knows_successors = static or not situation.crosses(changes.TIMESTAMP_BOUNDS)
-        is_applied = _is_in_effect(situation, owner, removal.release) and not may_be_shadowed
-        if knows_successors and is_applied and is_valid_for_successors(owner, value, removal):
-            fix = {**dict.fromkeys(unset_successors, value), name: None}
-        else:
-            # A value that cannot move is not deleted either, since it would be lost.
-            fix = {}
-
-    finding = Finding(owner, static, Violation(name, value, rules=(text,)))
-    return Hazard(finding, fatal=False, fix=fix)
+    return text
 
 
 def _check_requirements(owner: Resource, configs: Properties, release: str) -> Iterator[Hazard]:
@@ -380,6 +404,7 @@ def _check_requirements(owner: Resource, configs: Properties, release: str) -> I
 
 
 def _prefixes_overlap(first: str, second: str) -> bool:
+    """Return whether one listener prefix includes the other, as the empty prefix includes every listener."""
     return first.startswith(second) or second.startswith(first)
 
 

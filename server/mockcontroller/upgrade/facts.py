@@ -45,6 +45,7 @@ class Controller:
     """Whether it fetches from the leader, and has reached the high watermark."""
     endpoints: tuple[Endpoint, ...] = ()
     decommissioned: bool = False
+    """Whether its registration is marked as belonging to a controller that has been retired."""
     patched: bool = False
     """Whether it skips decommissioned registrations when it leads."""
     new_directory_id: uuid.UUID | None = None
@@ -61,6 +62,7 @@ class Broker:
 
     node_id: int
     ranges: Ranges | Unknown
+    """The feature ranges in its registration."""
     fenced: bool
     running: bool | Unknown
     """Whether it serves its replicas. A killed broker stays unfenced and in each ISR until its session expires."""
@@ -151,6 +153,7 @@ class Gap(NamedTuple):
     """A failure to read something that has no field of its own in `ClusterFacts`."""
 
     subject: str
+    """The phrase by which a report names what could not be read."""
     unknown: Unknown
     concerns_stops: bool = False
     """Whether the gap casts doubt on the state of the voters or partitions."""
@@ -191,13 +194,15 @@ class DynamicConfigs(Mapping[Resource, Mapping[str, str]]):
     def _validate_topic_values(self, release: str) -> list[tuple[Resource, Violation]]:
         topic_definitions = definitions("topic", release)
         invalid_values = []
-        for name in sorted(self._owners.keys() & topic_definitions.keys.keys()):
+        defined_names = set(topic_definitions.keys)
+        for name in sorted(defined_names.intersection(self._owners)):
             topics = [owner for owner in self._owners[name] if owner.type == ConfigResourceType.TOPIC]
 
             # Many topics share a value, so each distinct value is validated only once.
             distinct_values = {self._values[topic][name] for topic in topics}
             violations_by_value = {}
             for value in distinct_values:
+                # A value has at most one violation, which names every violated rule.
                 for violation in topic_definitions.violations(name, value, metadata_version=None):
                     violations_by_value[value] = violation
             if not violations_by_value:
@@ -251,13 +256,18 @@ class ClusterFacts:
     topic_names: tuple[str, ...] = field(default=(), repr=False)
     """The names of all topics that the source shows, including topics without a replica."""
     static_configs: Mapping[int, StaticConfig] = field(default_factory=dict)
+    """The static configs that were read, by node id."""
     identities: tuple[StoredIdentity, ...] = ()
+    """The node ids and cluster ids that were found in the nodes' files."""
     dry_run: DryRun | Unknown | None = None
+    """Kafka's own validation of the target, or ``None`` if it was not requested."""
     verdicts: BinaryVerdicts | None = None
     """The verdicts of the target's own binaries, or ``None`` if those were not run."""
     gaps: tuple[Gap, ...] = ()
     assumptions: tuple[str, ...] = ()
+    """Sentences for the report that state what the inspection assumed."""
     connection: Connection = field(default_factory=Connection)
+    """The options by which the suggested commands reach the cluster."""
 
     def __post_init__(self) -> None:
         # Store read-only copies in key order, so that the facts stay immutable and reports list nodes by id.

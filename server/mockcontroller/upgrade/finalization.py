@@ -86,7 +86,11 @@ def validate_under_leader(situation: Situation, updates: Sequence[Update], leade
 
 
 def build_contexts(situation: Situation, leader_id: int | None) -> tuple[FeatureContext, UpgradeContext]:
-    """Convert the situation to the inputs of `find_blockers`, assuming that this controller leads."""
+    """Convert the situation to the inputs of `find_blockers`, assuming that this controller leads.
+
+    A patched leader has the decommission patch, and so skips the registrations that are marked as decommissioned. An
+    unknown leader is assumed to follow the rules of the latest release, and to be patched if any controller is.
+    """
     facts = situation.facts
     leader = None if leader_id is None else facts.controllers.get(leader_id)
     if leader is None:
@@ -96,6 +100,7 @@ def build_contexts(situation: Situation, leader_id: int | None) -> tuple[Feature
         patched = leader.patched
         release = _find_known_release(leader.ranges)
 
+    # For an id that no node has, the situation falls back to its best guess at the leader's voter list.
     list_owner_id = _NO_NODE if leader_id is None else leader_id
     features = FeatureContext(
         image=_build_image(situation),
@@ -105,9 +110,10 @@ def build_contexts(situation: Situation, leader_id: int | None) -> tuple[Feature
         patched=patched,
         silent_voters=_find_silent_voters(situation, leader_id),
         release=release,
-        advertised=_find_unregistered_ranges(situation, leader_id),
+        advertised=_find_overriding_ranges(situation, leader_id),
     )
 
+    # With escalate, the advice is to delete a registration rather than mark it, once metadata.version allows that.
     behaviour = Behaviour(escalate=True) if patched else VANILLA
     context = UpgradeContext(
         voters=situation.voter_ids,
@@ -172,13 +178,14 @@ def _find_silent_voters(situation: Situation, leader_id: int | None) -> frozense
     silent_ids = set()
     for voter_id in situation.voter_ids & situation.facts.controllers.keys():
         controller = situation.facts.controllers[voter_id]
-        release = _find_known_release(controller.ranges) or RELEASES[-1]
-        if not controller.has_reported or not is_since(release, KRAFT_VERSION_UPGRADE):
+        release = _find_known_release(controller.ranges)
+        is_too_old_to_report = release is not None and not is_since(release, KRAFT_VERSION_UPGRADE)
+        if not controller.has_reported or is_too_old_to_report:
             silent_ids.add(voter_id)
     return frozenset(silent_ids - {leader_id})
 
 
-def _find_unregistered_ranges(situation: Situation, leader_id: int | None) -> dict[int, Ranges]:
+def _find_overriding_ranges(situation: Situation, leader_id: int | None) -> dict[int, Ranges]:
     """Return the ranges of the binaries for each controller that must not be judged by its registration.
 
     A leader checks the ranges of its own binaries. Kafka does not check a controller that is unregistered or

@@ -37,8 +37,11 @@ from mockcontroller.upgrade.wording import capitalize, format_names
 _MAX_SEPARATE_TOPICS = 3
 """The number of topics above which one command line fixes the configs of all of them."""
 _SMALLEST_REDUNDANT_QUORUM = 3
+"""The lowest number of voters that keeps a majority while one voter restarts."""
 _CHOSEN_BY_OPERATOR = "VALUE"
 """The placeholder that the simulation uses for a config value that the operator has yet to choose."""
+_NO_MIGRATION = 0
+"""The migration state of a cluster that is not migrating from ZooKeeper."""
 
 
 def plan_steps(situation: Situation, present_findings: Sequence[Finding], *, commands_only: bool = False) -> list[Step]:
@@ -221,7 +224,8 @@ class _Planner:
         """Ask the operator to set each config that a node needs to start, and that has no automatic fix."""
         for hazard in find_all_hazards(self._situation):
             node_id = hazard.finding.broker_id
-            if not hazard.fatal or hazard.fix or node_id is None:
+            needs_choice = hazard.fatal and not hazard.fix
+            if not needs_choice or node_id is None:
                 continue
             name = hazard.finding.violation.config
             step = Step(command="", about=f"Set {name} in server.properties of node {node_id}.")
@@ -261,7 +265,8 @@ class _Planner:
             f"to {format_names('broker', target_ids)}, with Kafka's kafka-reassign-partitions. Wait until its --verify "
             "reports completion."
         )
-        if any(len(layout.replicas - layout.removing) > len(target_ids) for layout in layouts):
+        has_too_few_brokers = any(len(layout.replicas - layout.removing) > len(target_ids) for layout in layouts)
+        if has_too_few_brokers:
             about += " Where too few brokers remain, add one first. A lower replication factor may cause outages."
         elif self._situation.outdated:
             about += " The outages listed below assume that any of those brokers may receive a replica."
@@ -278,6 +283,7 @@ class _Planner:
         must_write_snapshots = needs_floor(self._situation)
 
         if must_finalize_migration or must_write_snapshots:
+            # Both need the present binaries, so the nodes that are down start without being upgraded.
             yield from self._restart(restart_steps.plan_starts(self._situation))
         elif self._list_movable_layouts():
             # A reassignment needs its leaders and its targets to be running.
@@ -285,20 +291,29 @@ class _Planner:
         yield from self._reassign()
 
         if must_finalize_migration:
-            yield from self._restart(restart_steps.plan_migration_restarts(self._situation))
-            self._simulation.assume(transitions.change_log(self._situation.facts, migration_state=0))
+            yield from self._finalize_migration()
 
         edits: restart_steps.Edits = {}
         if must_write_snapshots:
             # The rolling restart restores the setting that forces the snapshots.
             edits = restart_steps.list_snapshot_settings(self._situation)
-            yield from self._restart(restart_steps.plan_snapshot_restarts(self._situation))
-            outcome = transitions.change_log(self._situation.facts, has_legacy_level=False, begins_with_snapshot=False)
-            self._simulation.assume(outcome)
+            yield from self._force_snapshots()
 
         yield from self._restart(restart_steps.plan_rolling_restart(self._situation, edits))
         self._forget_dropped_voters()
         yield from self._restart(restart_steps.plan_second_restart(self._situation))
+
+    def _finalize_migration(self) -> Iterator[Step]:
+        """End the ZooKeeper migration by restarting the controllers without the migration configs."""
+        yield from self._restart(restart_steps.plan_migration_restarts(self._situation))
+        outcome = transitions.change_log(self._situation.facts, migration_state=_NO_MIGRATION)
+        self._simulation.assume(outcome)
+
+    def _force_snapshots(self) -> Iterator[Step]:
+        """Make the nodes write snapshots, so that none replays a metadata.version that the target cannot read."""
+        yield from self._restart(restart_steps.plan_snapshot_restarts(self._situation))
+        outcome = transitions.change_log(self._situation.facts, has_legacy_level=False, begins_with_snapshot=False)
+        self._simulation.assume(outcome)
 
     def _restart(self, step: Step | None) -> Iterator[Step]:
         """Simulate a restart step and yield it with its findings, unless the step is ``None``."""
@@ -335,8 +350,10 @@ class _Planner:
         steps_by_id = {}
         for node_id, controller in situation.facts.controllers.items():
             is_retired = situation.is_gone(controller) or situation.is_stale(controller)
-            # A leader rejects every update while an id in its list has no registration that counts.
-            if not is_retired or node_id in situation.listed_ids or controller.registered is None:
+            if not is_retired or controller.registered is None:
+                continue
+            if node_id in situation.listed_ids:
+                # A leader rejects every update while its controller.quorum.voters lists a decommissioned controller.
                 continue
             if self._needs_decommissioning(controller):
                 steps_by_id[node_id] = self._plan_decommissioning(node_id)

@@ -1,4 +1,7 @@
-"""Applies a release's config rules to the file that a node starts with."""
+"""Applies a release's config rules to the server.properties that a node starts with.
+
+The rules were measured on real Kafka, from the release `OLDEST_MEASURED` on.
+"""
 
 from __future__ import annotations
 
@@ -17,6 +20,8 @@ from mockcontroller.upgrade.unknown import Unknown
 
 _EXCERPT = Unknown("its file is only an excerpt; pass the whole file")
 _UNMEASURED = Unknown(f"Kafka {OLDEST_MEASURED} rejects its value, and earlier releases were not measured")
+_CROSS_CONFIG_RULES = "rules across settings"
+"""Takes the place of a config name when the rules that relate several configs could not be checked."""
 
 
 _Setting = tuple[str, str | Unknown | None]
@@ -51,18 +56,29 @@ def validate_start(properties: Properties, release: str, before_start: Member) -
         name: value for name, value in properties.items() if isinstance(value, Unknown) and name in result.undecided
     }
     if before_start.config.is_from_file and not is_complete:
-        unknowns["rules across settings"] = _EXCERPT
+        unknowns[_CROSS_CONFIG_RULES] = _EXCERPT
     if not is_since(release, OLDEST_MEASURED):
         unknowns |= dict.fromkeys(_list_doubtful_names(properties, before_start), _UNMEASURED)
 
+    validation = StaticValidation(result.violations, unknowns)
+    return _drop_false_alarms(validation, properties, before_start)
+
+
+def _drop_false_alarms(validation: StaticValidation, properties: Properties, before_start: Member) -> StaticValidation:
+    """Return the validation without the violations that the node's previous start contradicts.
+
+    A violation that the node already runs with is dropped. A missing config that the previous release required too is
+    reported as unknown instead.
+    """
     previous_release = before_start.release
-    if not result.violations or isinstance(previous_release, Unknown):
-        return StaticValidation(result.violations, unknowns)
+    if not validation.violations or isinstance(previous_release, Unknown):
+        return validation
 
     tolerated = _list_tolerated_settings(before_start, previous_release)
     rejected_by_previous_release = _list_rejected_settings(properties, previous_release)
+    unknowns = dict(validation.unknowns)
     violations = []
-    for violation in result.violations:
+    for violation in validation.violations:
         name = violation.config
         setting = (name, properties.get(name))
         if setting in tolerated:

@@ -110,10 +110,13 @@ class Step:
     updates: tuple[Update, ...] = ()
     """The feature levels that the step finalizes."""
     restarts: tuple[Restart, ...] = ()
+    """The nodes to start or restart, in order."""
     effects: tuple[str, ...] = ()
     """One line for each of ``updates``, which says what the update changes."""
     repair: VoterRepair | None = None
+    """The voter to add again with its new directory, if the step repairs a voter."""
     reassignment: Reassignment | None = None
+    """The replicas to move, if the step is a reassignment."""
     instructions: tuple[str, ...] = ()
     """Command lines that help with manual work, and that a script should not run unattended."""
     findings: tuple[Finding, ...] = ()
@@ -153,7 +156,8 @@ class Step:
         return [finding.outage for finding in self.findings if finding.outage is not None]
 
     def as_json(self) -> dict[str, object]:
-        """Return the step as a JSON object."""
+        """Return the step as a JSON object, in which ``done`` says whether it can succeed after the earlier steps."""
+        can_succeed = not self.obstacles and not self.needs_decision
         feature = None if self.update is None else self.update.feature
         target_level = None if self.update is None else self.update.level
         repair = None if self.repair is None else self.repair.as_json()
@@ -173,7 +177,7 @@ class Step:
             "reassignment": reassignment,
             "instructions": list(self.instructions),
             "pauseSeconds": self.pause_s,
-            "done": not self.obstacles and not self.needs_decision,
+            "done": can_succeed,
             "safe": self.is_safe,
             "outages": [outage.as_json() for outage in self.outages],
             "effects": list(self.effects),

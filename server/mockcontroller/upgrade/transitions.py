@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
-from typing import Any
+from typing import TypedDict, Unpack
 
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, is_since
@@ -21,6 +21,7 @@ from mockcontroller.upgrade.facts import (
     Properties,
     Ranges,
     StaticConfig,
+    UnreplayableRecord,
 )
 from mockcontroller.upgrade.members import Member, find_release_ranges
 from mockcontroller.upgrade.node_settings import read_advertised_address, read_listener_name, read_voter_list
@@ -50,7 +51,9 @@ def start_node(situation: Situation, restart: Restart) -> ClusterFacts:
 def list_next_voters(situation: Situation, member: Member) -> frozenset[int]:
     """Return the ids in the ``controller.quorum.voters`` that a node starts with."""
     voter_list = read_voter_list(member.config.next)
-    if isinstance(voter_list, Unknown) or member.config.next == member.config.current:
+    is_file_unchanged = member.config.next == member.config.current
+    if isinstance(voter_list, Unknown) or is_file_unchanged:
+        # No edit is known, so the node keeps the list that it runs with.
         return situation.list_configured_voters(member.node_id)
     if not voter_list and situation.facts.quorum.is_dynamic is False:
         # A static quorum needs a list, so the file shows only part of the node's configs.
@@ -228,7 +231,17 @@ def alter_configs(facts: ClusterFacts, changes: Mapping[Resource, Mapping[str, s
     return replace(facts, dynamic_configs=DynamicConfigs(configs))
 
 
-def change_log(facts: ClusterFacts, **changes: Any) -> ClusterFacts:
+class _LogChanges(TypedDict, total=False):
+    """New values for the fields of `LogFacts`."""
+
+    has_legacy_level: bool
+    highest_level: int
+    begins_with_snapshot: bool
+    migration_state: int
+    unreplayable: tuple[UnreplayableRecord, ...]
+
+
+def change_log(facts: ClusterFacts, **changes: Unpack[_LogChanges]) -> ClusterFacts:
     """Return the facts with these fields of `LogFacts` replaced. An unknown log stays unknown."""
     if isinstance(facts.log, Unknown):
         return facts

@@ -74,7 +74,7 @@ def voter_addresses_match_configs(situation: Situation) -> Iterator[Finding]:
         if mismatch is None:
             continue
 
-        if _has_run_with(situation, member, advertised):
+        if _has_run_with_same_addresses(situation, member, advertised):
             yield _report_possible_port_mapping(situation, member, mismatch)
         else:
             mismatches[member.node_id] = mismatch
@@ -120,7 +120,7 @@ def _is_leader_forwarded(situation: Situation) -> bool:
         return False
     leader = situation.members[quorum.leader_id]
     advertised = read_advertised_address(leader.config.next)
-    if isinstance(advertised, Unknown) or not _has_run_with(situation, leader, advertised):
+    if isinstance(advertised, Unknown) or not _has_run_with_same_addresses(situation, leader, advertised):
         return False
 
     leader_ports = _list_ports(leader, advertised)
@@ -138,7 +138,7 @@ def _is_leader_forwarded(situation: Situation) -> bool:
     return False
 
 
-def _has_run_with(situation: Situation, member: Member, advertised: Address) -> bool:
+def _has_run_with_same_addresses(situation: Situation, member: Member, advertised: Address) -> bool:
     """Return whether a static voter has already been in the cluster with the same advertised and listed addresses.
 
     A mismatch between those addresses may then be due to a port mapping.
@@ -147,17 +147,25 @@ def _has_run_with(situation: Situation, member: Member, advertised: Address) -> 
     if situation.is_dynamic or read_advertised_address(member.config.current) != advertised:
         return False
 
-    for list_owner in situation.members.values():
-        current_list = read_voter_list(list_owner.config.current)
-        next_list = read_voter_list(list_owner.config.next)
-        if isinstance(current_list, Unknown) or isinstance(next_list, Unknown):
-            continue
-        if current_list.get(member.node_id) != next_list.get(member.node_id):
-            return False
+    if _is_listed_address_edited(situation, member.node_id):
+        return False
 
+    # A registration shows the port that the voter ran with. Without one, keeping up is the only evidence that it ran.
     if member.controller.endpoints:
         return any(endpoint.port == advertised.port for endpoint in member.controller.endpoints)
     return member.controller.caught_up is True
+
+
+def _is_listed_address_edited(situation: Situation, voter_id: int) -> bool:
+    """Return whether some node's file is known to list the voter differently than the node's running config."""
+    for member in situation.members.values():
+        current_list = read_voter_list(member.config.current)
+        next_list = read_voter_list(member.config.next)
+        if isinstance(current_list, Unknown) or isinstance(next_list, Unknown):
+            continue
+        if current_list.get(voter_id) != next_list.get(voter_id):
+            return True
+    return False
 
 
 def _find_recorded_address(situation: Situation, member: Member) -> Address | None:
@@ -265,9 +273,12 @@ def next_leader_is_reachable(situation: Situation) -> Iterator[Finding]:
     for finding in _check_addresses(situation):
         if finding.is_violation:
             yield Finding(Severity.WARNING, finding.text, node_ids=finding.node_ids)
-    if situation.stopped_id != situation.facts.quorum.leader_id:
-        return
+    if situation.stopped_id == situation.facts.quorum.leader_id:
+        yield from _check_next_election(situation)
 
+
+def _check_next_election(situation: Situation) -> Iterator[Finding]:
+    """Yield a finding if replacing the stopped leader depends on voters that may be unreachable."""
     survivor_ids = situation.voter_ids - {situation.stopped_id}
     voting_states = {node_id: is_voting(situation.facts.controllers.get(node_id)) for node_id in survivor_ids}
     possible_ids = {node_id for node_id, state in voting_states.items() if state is not False}
@@ -276,7 +287,8 @@ def next_leader_is_reachable(situation: Situation) -> Iterator[Finding]:
 
     # If even the possible voters are too few, majority_is_caught_up reports that.
     majority = count_majority(situation.voter_ids)
-    if doubted_ids and len(reliable_ids) < majority <= len(possible_ids):
+    is_majority_uncertain = len(reliable_ids) < majority <= len(possible_ids)
+    if doubted_ids and is_majority_uncertain:
         unknown = Unknown(
             f"{format_names('voter', sorted(doubted_ids))} may be unreachable at the address that the others have. "
             "kafka-upgrade check names it; if you can connect to it from another voter's machine, stop the node anyway"

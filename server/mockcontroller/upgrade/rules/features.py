@@ -195,7 +195,9 @@ def _may_be_gone(situation: Situation, node_id: int | None) -> bool:
     if member.has_down_role:
         return True
     is_known_to_run = any(role.running is True for role in member.roles)
-    return len(situation.voter_ids) > 1 and not is_known_to_run
+    # A cluster cannot do without its only voter.
+    has_several_voters = len(situation.voter_ids) > 1
+    return has_several_voters and not is_known_to_run
 
 
 def _report_group(situation: Situation, group: Sequence[Blocker]) -> Finding:
@@ -242,7 +244,7 @@ def _advise_on_nodes(situation: Situation, blocker: Blocker, node_ids: Sequence[
     assert blocker.advice is not None
     assert isinstance(blocker.found, Rejection)
     action = blocker.advice.action
-    release = f"Kafka {situation.goal.release or situation.final_release}"
+    release_label = f"Kafka {situation.goal.release or situation.final_release}"
 
     # The nodes of a group are in the same state, so the first node represents them all.
     first_id = node_ids[0]
@@ -250,27 +252,34 @@ def _advise_on_nodes(situation: Situation, blocker: Blocker, node_ids: Sequence[
     is_controller_leaving = member is None or member.controller is None
     is_broker = blocker.found.cause is Cause.BROKER
 
-    if action in (Action.DECOMMISSION, Action.DECOMMISSION_IF_GONE) and is_controller_leaving:
-        return _advise_on_decommissioning(situation, node_ids, action, release)
+    is_retired_controller = is_controller_leaving and not is_broker
+    is_unregistered_non_voter = action is Action.START_OR_UNLIST and is_controller_leaving
+    # A broker that registers at an old controller omits every feature but metadata.version (KAFKA-17492).
+    may_have_omitted_feature = is_broker and blocker.update.feature != METADATA_VERSION
 
-    if action is Action.START_OR_UNLIST and is_controller_leaving and first_id not in situation.goal.gone:
+    if action in (Action.DECOMMISSION, Action.DECOMMISSION_IF_GONE) and is_controller_leaving:
+        return _advise_on_decommissioning(situation, node_ids, action, release_label)
+
+    if is_unregistered_non_voter and first_id not in situation.goal.gone:
         text = "it is not a voter: remove it from that setting on every node"
-    elif member is None or (is_controller_leaving and not is_broker):
+    elif member is None or is_retired_controller:
         text = "declared gone: see the plan for its removal"
     elif _may_be_gone(situation, member.node_id):
         # The option would be rejected for all of these nodes together if the quorum cannot do without them.
         gone_ids = "ID" if are_indispensable(situation, node_ids) else ",".join(map(str, node_ids))
-        text = f"start with {release} or, if permanently gone, pass --gone {gone_ids}"
-    elif is_broker and blocker.update.feature != METADATA_VERSION:
+        text = f"start with {release_label} or, if permanently gone, pass --gone {gone_ids}"
+    elif may_have_omitted_feature:
         text = "a broker registers it only at a controller of 3.9 or later: restart after the controllers"
     else:
-        text = f"restart with {release}"
+        text = f"restart with {release_label}"
     return Advice.of(text, action=action)
 
 
-def _advise_on_decommissioning(situation: Situation, node_ids: Sequence[int], action: Action, release: str) -> Advice:
+def _advise_on_decommissioning(
+    situation: Situation, node_ids: Sequence[int], action: Action, release_label: str
+) -> Advice:
     if action is Action.DECOMMISSION_IF_GONE:
-        text = f"not a voter. If running, restart with {release}; if not, decommission"
+        text = f"not a voter. If running, restart with {release_label}; if not, decommission"
     else:
         text = "stale registration: not a voter, and not fetching. Decommission"
     if not situation.listed_ids.isdisjoint(node_ids):

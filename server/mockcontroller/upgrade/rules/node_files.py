@@ -87,14 +87,24 @@ def _list_omitted_settings(member: Member, running_config: Properties, file_conf
             omitted.append(f"the {name}")
     if _has_voter_addresses(running_config) and not _has_voter_addresses(file_config):
         omitted.append("the addresses of the voters")
-    if member.controller is None or omitted or isinstance(read_bound_address(running_config), Unknown):
+    if omitted:
+        # An omitted listener setting would otherwise be reported again, as a missing controller listener.
         return omitted
+    if member.controller is not None and _omits_controller_listener(running_config, file_config):
+        return ["the controller listener"]
+    return []
 
+
+def _omits_controller_listener(running_config: Properties, file_config: Properties) -> bool:
+    """Return whether the node is known to run with a controller listener, but its file defines none."""
+    if isinstance(read_bound_address(running_config), Unknown):
+        return False
     bound_address = read_bound_address(file_config)
-    # If a placeholder in the file hides the listener, that placeholder is reported instead.
-    if isinstance(bound_address, Unknown) and bound_address not in file_config.values():
-        omitted.append("the controller listener")
-    return omitted
+    if not isinstance(bound_address, Unknown):
+        return False
+    # A placeholder such as ${env:NAME} is an Unknown among the file's values, and is reported separately.
+    is_hidden_by_placeholder = bound_address in file_config.values()
+    return not is_hidden_by_placeholder
 
 
 def _is_set(properties: Properties, name: str) -> bool:
@@ -170,11 +180,14 @@ def _check_voter_list(
 
 def _report_missing_voter_list(situation: Situation, member: Member) -> Finding:
     """Report a node of a static quorum whose file has no voter list."""
-    if read_bootstrap_servers(member.config.next) != ():
+    bootstrap_servers = read_bootstrap_servers(member.config.next)
+    sets_bootstrap_servers = isinstance(bootstrap_servers, Unknown) or bool(bootstrap_servers)
+    if sets_bootstrap_servers:
         problem = f"has {QUORUM_BOOTSTRAP_SERVERS}, but a static quorum needs {STATIC_VOTERS}"
         return _report_edit(situation, member, problem)
     if member.config.current != member.config.next:
         return report_unknown(f"the {STATIC_VOTERS}", _OMITTED, member.node_id)
+    # No node runs in a static quorum without a list, so the file shows only part of the node's configs.
     unset = Unknown("it is not in the file", inherent=True)
     return report_unknown(f"the {STATIC_VOTERS}", unset, member.node_id, hazard_depends=False)
 

@@ -172,8 +172,9 @@ def majority_is_caught_up(situation: Situation) -> Iterator[Finding]:
         for node_id, unknown in doubts_per_election[0].items():
             yield report_unknown("the state", unknown, node_id, hazard_depends=False)
     else:
-        # No candidate can win. Report the first avoidable shortfall or, if there is none, the first unavoidable one.
-        yield max(shortfalls, key=lambda finding: finding.is_violation)
+        # No candidate can win. Prefer to report a shortfall that the operator can avoid.
+        avoidable_shortfalls = [finding for finding in shortfalls if finding.is_violation]
+        yield avoidable_shortfalls[0] if avoidable_shortfalls else shortfalls[0]
 
 
 def _will_vote(situation: Situation, node_id: int, candidate_id: int | None) -> bool | Unknown:
@@ -183,9 +184,12 @@ def _will_vote(situation: Situation, node_id: int, candidate_id: int | None) -> 
     if controller is not None and situation.is_gone(controller):
         return False
 
-    state = is_voting(controller)
-    if state is not True or candidate_id is None or node_id in situation.voters:
-        return state
+    can_vote = is_voting(controller)
+    if can_vote is not True:
+        return can_vote
+    # An election without a particular candidate is held among the present leader's voters.
+    if candidate_id is None or node_id in situation.voters:
+        return True
 
     # The present leader does not count this node as a voter, so both the candidate and the node itself must do so.
     is_listed_by_candidate = _runs_with_voter(situation, owner_id=candidate_id, voter_id=node_id)
@@ -297,13 +301,15 @@ def _is_lagging(controller: Controller | None) -> bool:
 @rule(source="KIP-919")
 def voter_lists_are_known(situation: Situation) -> Iterator[Finding]:
     """A leader rejects feature updates while an id in its own controller.quorum.voters has no registration."""
-    # A copy never has the lists, so they are assumed. In a running cluster, an unread list may be the one that differs.
+    # A copy of a metadata directory never has the voter lists, so they are assumed to be in order. In a running
+    # cluster, an unread list may be the one that differs.
     is_live_update = not situation.is_copy and bool(situation.goal.updates)
     hazard_depends = is_live_update and situation.level >= CONTROLLER_REGISTRATION_LEVEL
 
     quorum = situation.facts.quorum
     for member in situation.voting_members:
-        if member.node_id == quorum.leader_id and quorum.declared_voter_ids is not None:
+        is_supplied_by_operator = member.node_id == quorum.leader_id and quorum.declared_voter_ids is not None
+        if is_supplied_by_operator:
             continue
         for properties in (member.config.current, member.config.next):
             voter_list = read_voter_list(properties)
