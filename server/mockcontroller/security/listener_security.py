@@ -47,6 +47,8 @@ _DEFAULT_MAX_RECEIVE_SIZE = 524_288
 _DEFAULT_FAILURE_DELAY_MS = 100
 _DEFAULT_ENABLED_MECHANISMS = "GSSAPI"
 
+_MECHANISMS_RULE = f"must have {PLAIN}, {', '.join(MECHANISMS)} or {OAUTHBEARER}"
+
 _SUPPORTED_SETTINGS = re.compile(
     r"""
     ssl\.(client\.auth|cipher\.suites|enabled\.protocols|key\.password|principal\.mapping\.rules
@@ -140,6 +142,9 @@ class ListenerSecurity:
                 create_exchange=self._build_exchange_factory(name, settings),
                 session_ms=_parse_int_setting(settings, _MAX_REAUTH_MS_SETTING, default=0),
             )
+        if not mechanisms:
+            # Otherwise the listener would serve every client without authentication.
+            raise ConfigError(ENABLED_MECHANISMS, _MECHANISMS_RULE)
         return mechanisms
 
     def _merge_mechanism_settings(self, mechanism: str) -> Mapping[str, str]:
@@ -154,7 +159,7 @@ class ListenerSecurity:
             token_rules = TokenRules.of(settings)
             return lambda _: BearerExchange(token_rules.verify)
         if mechanism != PLAIN and mechanism not in MECHANISMS:
-            raise ConfigError(ENABLED_MECHANISMS, f"must have {PLAIN}, {', '.join(MECHANISMS)} or {OAUTHBEARER}")
+            raise ConfigError(ENABLED_MECHANISMS, _MECHANISMS_RULE)
         if settings.get(HANDLER):
             raise ConfigError(HANDLER, "names a Java class, which cannot be used here")
 
