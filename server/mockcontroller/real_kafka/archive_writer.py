@@ -80,7 +80,7 @@ class ArchiveWriter:
         # Not a TemporaryDirectory, which would be removed at exit while a JVM still writes into it.
         scratch = Path(tempfile.mkdtemp(prefix=_SCRATCH_PREFIX, dir=archive.directory))
         try:
-            new_archive = self._create_archive(scratch)
+            new_archive = self._train(scratch)
             self._verify(scratch, new_archive)
             archive.install(new_archive)
             archive.failure_file.unlink(missing_ok=True)
@@ -91,7 +91,7 @@ class ArchiveWriter:
         finally:
             shutil.rmtree(scratch, ignore_errors=True)
 
-    def _create_archive(self, scratch: Path) -> Path:
+    def _train(self, scratch: Path) -> Path:
         """Format, start and stop a node, and return the archive that its JVM writes at exit."""
         version = self._tools.version
         config = scratch / "server.properties"
