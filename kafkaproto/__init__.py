@@ -13,7 +13,7 @@ work with every function that takes a class or an object.
     >>> kafkaproto.decode(UnregisterControllerRequest, 0, bytes.fromhex("0000270600"))
     UnregisterControllerRequest(controller_id=9990)
 
-Importing this module loads only its alias table. Each exported name is imported when it is first used.
+Importing this module loads only the support for old names. Each exported name is imported when it is first used.
 """
 
 from __future__ import annotations

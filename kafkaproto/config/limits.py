@@ -9,6 +9,8 @@ The limits of a config are a mapping with the following keys. A missing key mean
 * ``empty``: false if the empty value is rejected
 * ``empty_entry`` and ``duplicates``: false if a list with an empty or a repeated entry is rejected
 * ``distinct``: true if Kafka removes repeated entries from a list
+
+`build_validator` does not read ``empty_entry``: a list that it validates may never have an empty entry.
 """
 
 from __future__ import annotations

@@ -88,7 +88,7 @@ class PartialInspection:
         self._bootstrap_role = client.discovery.book.role
 
     async def run(self, no_leader_reason: Unknown | None) -> ClusterFacts | None:
-        """Inspect the cluster, or return ``None`` if no node responds.
+        """Inspect the cluster, or return ``None`` if no bootstrap controller responds.
 
         ``no_leader_reason`` is set if the caller has already failed to find a leader, so that the wait is not repeated.
         """

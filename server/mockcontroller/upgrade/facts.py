@@ -1,6 +1,7 @@
 """The facts about a cluster, as the inspect stage returns them and as each planned step changes them.
 
 Facts are immutable. A fact that could not be read is an `Unknown` with the reason, never a default value.
+The exception is ``patched``, which ``planner.patch_detection`` infers where it cannot be observed.
 """
 
 from __future__ import annotations

@@ -19,7 +19,6 @@ from kafkaproto.messages import (
     RegisterControllerRecord,
     TopicRecord,
 )
-from kafkaproto.messages.base import Message
 from kafkaproto.records import Record, encode_batch
 from kafkaproto.records.log import LogWriter, log_segments
 from kafkaproto.records.segment import segment_name
@@ -71,7 +70,7 @@ def test_newest_snapshot_is_loaded_with_the_log_after_it(tmp_path: Path, keeps_o
     assert result.snapshot == (END_OFFSET, LOG_EPOCH)
     assert result.end_offset == END_OFFSET + 1
     assert result.epoch == 4
-    # The snapshot has eight of those records, a header and a footer. One more record follows it.
+    # The snapshot has a header, a footer and the sample's nine records but the leader change. One record follows it.
     assert result.progress.records == 11
     assert list(result.image.registrations) == [1, 2, 3, 7, 9990, 9991]
     assert result.image.registrations[9991] == before.image.registrations[9991]
@@ -79,24 +78,30 @@ def test_newest_snapshot_is_loaded_with_the_log_after_it(tmp_path: Path, keeps_o
     assert result.image.features.epoch == END_OFFSET - 1
 
 
-def test_d13_snapshot_of_an_image_is_that_image_again(tmp_path: Path) -> None:
-    """It is equal byte for byte, even with repeated feature names."""
+def write_snapshot_directory(root: Path, image) -> Path:
+    """Create a metadata directory that holds only a snapshot of the image, and return the snapshot's path."""
+    partition = root / PARTITION
+    partition.mkdir(parents=True)
+    return write_snapshot(partition, image, epoch=LOG_EPOCH, timestamp=NOW_MS)
+
+
+def test_d13_marked_registration_with_repeated_features_survives_a_snapshot_round_trip(tmp_path: Path) -> None:
     registration = build_registration(5, marked=True)
     registration.features *= 2
-    image = load_directory(write_cluster_directory(tmp_path / "a", extra_records=[registration])).image
-    first = tmp_path / "b" / PARTITION
-    first.mkdir(parents=True)
-    path = write_snapshot(first, image, epoch=LOG_EPOCH, timestamp=NOW_MS)
-    reloaded = load_directory(tmp_path / "b").image
+    source = write_cluster_directory(tmp_path / "source", extra_records=[registration])
+    original = load_directory(source).image
+
+    first_snapshot = write_snapshot_directory(tmp_path / "first", original)
+    reloaded = load_directory(tmp_path / "first").image
+    second_snapshot = write_snapshot_directory(tmp_path / "second", reloaded)
+
+    assert second_snapshot.read_bytes() == first_snapshot.read_bytes()
     # A snapshot does not record the leader.
-    reloaded.quorum.leader_id = image.quorum.leader_id
-    assert reloaded.same_content(image)
-    second = tmp_path / "c" / PARTITION
-    second.mkdir(parents=True)
-    assert write_snapshot(second, reloaded, epoch=LOG_EPOCH, timestamp=NOW_MS).read_bytes() == path.read_bytes()
+    reloaded.quorum.leader_id = original.quorum.leader_id
+    assert reloaded.same_content(original)
 
 
-def test_static_quorums_voters_are_those_that_leaders_name(tmp_path: Path) -> None:
+def test_static_voters_come_from_the_leader_change_record(tmp_path: Path) -> None:
     result = load_directory(write_cluster_directory(tmp_path, dynamic=False, voters=(4, 5)))
     assert result.image.quorum.kraft_version == 0
     assert result.announced_voters == (4, 5)
@@ -130,20 +135,22 @@ def test_unfinished_transaction_stays_open(tmp_path: Path) -> None:
 def test_memory_use_depends_on_the_image_and_not_the_log(tmp_path: Path) -> None:
     """A log of many times the size of its image is loaded in the memory of a few batches."""
     partition = write_cluster_directory(tmp_path) / PARTITION
+    batch_count = 120
+    # Five controllers register again and again, so the image stays small.
+    batch = [build_registration(controller_id) for controller_id in range(5)] * 10
     with LogWriter(partition) as log:
-        for _ in range(120):
-            messages: list[Message] = [build_registration(number % 5) for number in range(50)]
-            write_batch(log, *messages)
+        for _ in range(batch_count):
+            write_batch(log, *batch)
     size = sum(path.stat().st_size for path in log_segments(partition))
     # A first load keeps imports and codec compilation out of the measurement.
     load_directory(tmp_path)
     tracemalloc.start()
     try:
-        assert load_directory(tmp_path).end_offset == END_OFFSET + 120 * 50
+        assert load_directory(tmp_path).end_offset == END_OFFSET + batch_count * len(batch)
         _, peak = tracemalloc.get_traced_memory()
     finally:
         tracemalloc.stop()
-    assert size > 500_000
+    assert size > 500_000, "the log must be large compared with the fixed cost of a load"
     assert peak < size / 2
 
 
