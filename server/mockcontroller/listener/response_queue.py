@@ -103,7 +103,8 @@ class ResponseQueue:
                 idle_turns = 0
                 queued_count = len(self.gathered)
 
-        if self.gathered:
+        # A response that is queued during a send starts no task of its own, so this task sends it too.
+        while self.gathered:
             await self.send()
         self._waiting_for_next = False
 
