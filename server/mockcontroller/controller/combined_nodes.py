@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 import trio
 
 from mockcontroller.broker_role.registration import build_next_batch, list_real_brokers
-from mockcontroller.controller.event_queue import EventQueue
+from mockcontroller.controller.event_queue import CommitWatcher, EventQueue
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NotLeaderError, Raft
@@ -33,22 +33,23 @@ class CombinedNodes:
 
     def __init__(self, state: NodeState, task: EventQueue) -> None:
         self._state = state
-        self._queue = task
-        self._is_reconciling = False
         self._is_broker = False
         self.hang_up: Callable[[], None] = lambda: None
         """Closes client connections when the node stops being a broker, so that clients find another one."""
-        task.on_commit(self._on_commit)
+        task.on_commit(self._track_broker_role)
+        self._watcher = CommitWatcher(task, is_needed=self._has_records_to_write, work=self._reconcile)
 
     async def settle(self) -> None:
         """Return once the registrations are reconciled, or at once without a local leader."""
-        self._is_reconciling = True
-        try:
-            await reconcile(self._state.raft)
-        finally:
-            self._is_reconciling = False
+        await self._watcher.run_now(self._reconcile)
 
-    def _on_commit(self) -> None:
+    def _has_records_to_write(self) -> bool:
+        return self._state.is_active and bool(build_next_batch(self._state))
+
+    async def _reconcile(self) -> None:
+        await reconcile(self._state.raft)
+
+    def _track_broker_role(self) -> None:
         node = self._state
         was_broker = self._is_broker
         registration = node.committed.brokers.get(node.node_id)
@@ -56,10 +57,6 @@ class CombinedNodes:
         if was_broker and not self._is_broker:
             self.hang_up()
             self._discard_offsets_if_replaced()
-
-        if not self._is_reconciling and node.is_active and build_next_batch(node):
-            self._is_reconciling = True
-            self._queue.start_soon(self.settle)
 
     def _discard_offsets_if_replaced(self) -> None:
         """Discard the committed group offsets if a real broker has taken over from the mock's brokers."""

@@ -132,6 +132,46 @@ class EventQueue:
     committed = notify_commit
 
 
+class CommitWatcher:
+    """Runs ``work`` in the background after each commit that leaves ``is_needed`` true.
+
+    A commit that arrives during the work is checked when the work ends. The work may already have made its last
+    decision by then, and an idle mock has no further commit that would start it again.
+    """
+
+    def __init__(self, queue: EventQueue, is_needed: Callable[[], bool], work: Work) -> None:
+        self._queue = queue
+        self._is_needed = is_needed
+        self._work = work
+        self._running_count = 0
+        self._has_unchecked_commit = False
+        queue.on_commit(self._check_commit)
+
+    async def run_now(self, work: Work) -> None:
+        """Run ``work`` in the caller's task, and start no background work until it ends."""
+        self._running_count += 1
+        await self._run_and_recheck(work)
+
+    def _check_commit(self) -> None:
+        if self._running_count > 0:
+            self._has_unchecked_commit = True
+            return
+
+        self._has_unchecked_commit = False
+        if self._is_needed():
+            # Counted before the task starts, since another commit may come first.
+            self._running_count += 1
+            self._queue.start_soon(partial(self._run_and_recheck, self._work))
+
+    async def _run_and_recheck(self, work: Work) -> None:
+        try:
+            await work()
+        finally:
+            self._running_count -= 1
+        if self._has_unchecked_commit:
+            self._check_commit()
+
+
 class Timer:
     """Queues ``act`` as an event whenever a deadline has passed.
 

@@ -13,7 +13,7 @@ from functools import partial
 import trio
 
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
-from mockcontroller.controller.event_queue import EventQueue
+from mockcontroller.controller.event_queue import CommitWatcher, EventQueue
 from mockcontroller.controller.leadership import Leadership
 from mockcontroller.metadata import bootstrap
 from mockcontroller.metadata.log import PendingBatch
@@ -38,8 +38,7 @@ class SelfRegistration:
         self._queue = task
         self._leadership = leadership
         self._endpoints: tuple[Endpoint, ...] = ()
-        self._is_registering = False
-        task.on_commit(self._register_if_missing)
+        self._watcher = CommitWatcher(task, is_needed=self._is_registration_missing, work=self._register_after_delay)
 
     async def register(self, endpoints: tuple[Endpoint, ...]) -> None:
         """Commit a registration with these endpoints. Below metadata.version 15 there is no registration.
@@ -48,29 +47,21 @@ class SelfRegistration:
         """
         self._endpoints = endpoints
         self._state.raft.addresses[self._state.node_id] = (endpoints[0].host, endpoints[0].port)
-        self._is_registering = True
-        try:
-            await self._register()
-        finally:
-            self._is_registering = False
+        await self._watcher.run_now(self._register)
 
-    def _register_if_missing(self) -> None:
-        """Register again in the background if the committed image lacks this incarnation's registration."""
+    def _is_registration_missing(self) -> bool:
+        """Return whether the node can register, and the committed image lacks this incarnation's registration."""
+        if not self._endpoints or not self._is_registration_supported:
+            return False
         node = self._state
-        if self._is_registering or not self._endpoints or not self._is_registration_supported:
-            return
         registration = node.committed.registrations.get(node.node_id)
-        if registration is not None and registration.incarnation_id == node.incarnation_id:
-            return
+        return registration is None or registration.incarnation_id != node.incarnation_id
 
-        self._is_registering = True
-
-        async def register_after_delay() -> None:
-            await trio.sleep(REGISTRATION_DELAY_S)
+    async def _register_after_delay(self) -> None:
+        await trio.sleep(REGISTRATION_DELAY_S)
+        # A follower may have caught up with its previous registration during the delay.
+        if self._is_registration_missing():
             await self._register()
-            self._is_registering = False
-
-        self._queue.start_soon(register_after_delay)
 
     @property
     def _is_registration_supported(self) -> bool:
