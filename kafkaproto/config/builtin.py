@@ -320,4 +320,4 @@ def _choose_validator(part: str, name: str, release: str, facts: _Facts) -> Vali
                 limits["duplicates"] = allows_duplicates
             else:
                 limits["distinct"] = not allows_duplicates
-    return build_validator(config_type, limits, null=_may_be_null(facts))
+    return build_validator(config_type, limits, allows_null_list=_may_be_null(facts))

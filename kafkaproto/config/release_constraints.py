@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from functools import cache, partial
-from typing import Any
 
 from kafkaproto.config import validators
 from kafkaproto.config.builtin import broker_synonym, definitions
@@ -60,7 +59,7 @@ def _list_constraints(part: Resource, name: str) -> list[Constraint]:
         # The oldest limits also apply to all earlier levels.
         is_oldest = not constraints
         level = min(known_metadata_versions()) if is_oldest else _find_first_level(release)
-        validator = build_validator(config_type, limits, null=True) or validators.anything()
+        validator = build_validator(config_type, limits, allows_null_list=True) or validators.anything()
         source = f"Kafka {get_measured_version(release)}"
         constraints.append(Constraint(name, level, validator, resource=part, source=source))
     return constraints
@@ -68,11 +67,14 @@ def _list_constraints(part: Resource, name: str) -> list[Constraint]:
 
 def _merge_limits(limits_per_release: Sequence[Limits]) -> Limits:
     """Return limits that allow every value that at least one of the releases allows."""
-    merged: dict[str, Any] = {}
-    # For the two flags, max() selects True, which allows the empty value or entry.
-    for key, pick_loosest in (("min", min), ("max", max), ("empty", max), ("empty_entry", max)):
-        if all(key in limits for limits in limits_per_release):
-            merged[key] = pick_loosest(limits[key] for limits in limits_per_release)
+    merged: Limits = {}
+    if all("min" in limits for limits in limits_per_release):
+        merged["min"] = min(limits["min"] for limits in limits_per_release)
+    if all("max" in limits for limits in limits_per_release):
+        merged["max"] = max(limits["max"] for limits in limits_per_release)
+    for flag in ("empty", "empty_entry"):
+        if all(flag in limits for limits in limits_per_release):
+            merged[flag] = any(limits[flag] for limits in limits_per_release)
 
     if all("choices" in limits for limits in limits_per_release):
         choices: set[str] = set()

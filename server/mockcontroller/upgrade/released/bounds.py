@@ -32,7 +32,7 @@ def _read_bound(name: str) -> Bound:
         # An invalid thread pool size is replaced by the default size rather than by the minimum.
         default_text = definitions(config_type).keys[name].default_text
         replacement = int(default_text or 0)
-    return Bound(release, limits["min"], replacement)
+    return Bound(release, int(limits["min"]), replacement)
 
 
 _CONFIG_NAMES = (
