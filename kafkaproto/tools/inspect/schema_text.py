@@ -77,7 +77,8 @@ def definition_lines(schema: MessageSchema) -> Iterator[Line]:
     yield [("title", schema.name), ("note", about)]
     for key, value in facts(schema).items():
         is_in_title = key == "name"
-        is_unset = value in (None, "", [], False)
+        # False is compared by identity, since it equals 0, which is the API key of Produce.
+        is_unset = value is False or value in (None, "", [])
         if not is_in_title and not is_unset:
             yield [("type", f"{_INDENT}{key}: "), ("value", _format_fact(value))]
     if schema.valid_versions:

@@ -60,6 +60,13 @@ def test_show_prints_a_definition(capsys: Capture) -> None:
     assert "ClientId           string  1+        nullable 1+" in output
 
 
+def test_show_prints_api_key_0_but_no_unset_flag(capsys: Capture) -> None:
+    assert main(["schemas", "show", "ProduceRequest"]) == 0
+    output = capsys.readouterr().out
+    assert "apiKey: 0" in output
+    assert "latestVersionUnstable" not in output
+
+
 def test_show_prints_the_layout_of_a_version(capsys: Capture) -> None:
     assert main(["schemas", "show", "RegisterBrokerRecord", "0"]) == 0
     rows = {}
