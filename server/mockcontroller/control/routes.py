@@ -131,6 +131,9 @@ class ForkBody(TypedDict, total=False):
 async def fork_cluster(clusters: Clusters, number: int, body: ForkBody) -> ClusterShape:
     """Start an independent copy of the cluster, with the same nodes and state."""
     _require_mock(clusters, number)
+    for name in body:
+        if name not in ForkBody.__annotations__:
+            raise OptionError(f"{name}: unknown option; expected {', '.join(ForkBody.__annotations__)}")
     forked = await clusters.fork(number, **body)
     return cluster_shape(forked, clusters[forked].cluster)
 

@@ -74,6 +74,12 @@ def test_fork_can_have_a_new_cluster_id(port: ControlPortClient) -> None:
     assert other["cluster_id"] != cluster["cluster_id"]
 
 
+def test_fork_rejects_an_unknown_option(port: ControlPortClient) -> None:
+    cluster = port.start_cluster()
+    response = port.request("POST", f"/clusters/{cluster['id']}/fork", {"new_id": True})
+    assert response == (400, {"error": "new_id: unknown option; expected new_cluster_id"})
+
+
 def test_description_names_the_leader_and_every_node(port: ControlPortClient) -> None:
     cluster = port.start_cluster(nodes=NODES)
     assert cluster["node_id"] == 3000, "the first node leads"
