@@ -111,3 +111,12 @@ async def test_follower_returns_not_controller_in_the_envelope_itself():
 
     assert response.error_code == ErrorCode.NOT_CONTROLLER
     assert response.response_data is None
+
+
+async def test_api_that_the_release_lacks_is_rejected_in_the_envelope_itself():
+    """Apache Kafka has UnregisterController from 4.4 on."""
+    async with running_controller(release="4.2", behaviour="vanilla") as peer:
+        response = await peer.send(EnvelopeResponse, UNREGISTER_STALE)
+
+    assert response.error_code == ErrorCode.UNSUPPORTED_VERSION
+    assert response.response_data is None
