@@ -111,6 +111,21 @@ def test_unregistered_id_in_the_only_followers_list_is_a_hazard():
     assert finding.advice.text == "it is not a voter: remove it from that setting on every node"
 
 
+def test_each_unregistered_id_in_a_followers_list_is_reported():
+    facts = build_cluster(TARGET, level="4.1", voters=(1, 2))
+    facts = configure(facts, node_id=2, values={VOTERS: format_voter_list([1, 2, 7, 8])})
+    findings = apply_rule(features.every_voter_accepts_target, facts, TARGET)
+    assert [finding.node_ids for finding in findings] == [(7,), (8,)]
+
+
+def test_id_that_blocks_under_the_leader_does_not_hide_another_in_a_followers_list():
+    facts = build_cluster(TARGET, level="4.1", voters=(1, 2))
+    facts = configure(facts, node_id=1, values={VOTERS: format_voter_list([1, 2, 7])})
+    facts = configure(facts, node_id=2, values={VOTERS: format_voter_list([1, 2, 7, 8])})
+    [finding] = apply_rule(features.every_voter_accepts_target, facts, TARGET)
+    assert finding.node_ids == (8,)
+
+
 def test_listed_leader_without_a_registration_blocks_under_the_other_voters():
     facts = change_controller(build_cluster(TARGET, level="4.1", dynamic=False), node_id=1, registered=None)
     [finding] = apply_rule(features.every_voter_accepts_target, facts, TARGET)

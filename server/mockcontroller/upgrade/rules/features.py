@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from itertools import chain
 
 from kafkaproto.protocol.releases import METADATA_VERSION, format_level
 from mockcontroller.decisions.features.validation import LACKS_IT, Cause, Rejection
@@ -85,8 +86,8 @@ def every_voter_accepts_target(situation: Situation) -> Iterator[Finding]:
     leaders_by_reason: dict[str, list[int]] = {}
     blockers_by_reason = {}
     for leader_id, report in validate_under_each_voter(situation, updates).items():
-        for group in report.groups():
-            blocker = group[0]
+        # The groups have one blocker for each node, however many features that node blocks.
+        for blocker in chain.from_iterable(report.groups()):
             if blocker.node_id is not None and blocker.node_id not in reported_ids:
                 leaders_by_reason.setdefault(blocker.found.reason, []).append(leader_id)
                 blockers_by_reason[blocker.found.reason] = blocker
