@@ -135,7 +135,7 @@ class EventQueue:
 class CommitWatcher:
     """Runs ``work`` in the background after each commit that leaves ``is_needed`` true.
 
-    A commit that arrives during the work is checked when the work ends. The work may already have made its last
+    A commit that arrives during the work is checked when the work returns. The work may already have made its last
     decision by then, and an idle mock has no further commit that would start it again.
     """
 

@@ -38,6 +38,8 @@ class SelfRegistration:
         self._queue = task
         self._leadership = leadership
         self._endpoints: tuple[Endpoint, ...] = ()
+        self._registration_offset = -1
+        """The offset of the last registration that this node wrote, or -1."""
         self._watcher = CommitWatcher(task, is_needed=self._is_registration_missing, work=self._register_after_delay)
 
     async def register(self, endpoints: tuple[Endpoint, ...]) -> None:
@@ -54,14 +56,15 @@ class SelfRegistration:
         if not self._endpoints or not self._is_registration_supported:
             return False
         node = self._state
+        if node.committed.end_offset <= self._registration_offset:
+            # This follower has yet to read the registration that it wrote.
+            return False
         registration = node.committed.registrations.get(node.node_id)
         return registration is None or registration.incarnation_id != node.incarnation_id
 
     async def _register_after_delay(self) -> None:
         await trio.sleep(REGISTRATION_DELAY_S)
-        # A follower may have caught up with its previous registration during the delay.
-        if self._is_registration_missing():
-            await self._register()
+        await self._register()
 
     @property
     def _is_registration_supported(self) -> bool:
@@ -82,7 +85,7 @@ class SelfRegistration:
             # The leader may resign or stop before the commit. The write is then retried with the next leader.
             batch = self._build_batch()
             with contextlib.suppress(NotLeaderError, trio.ClosedResourceError):
-                await leader.write(partial(_decide_on_batch, batch))
+                self._registration_offset = await leader.write(partial(_decide_on_batch, batch))
                 return
             if not node.leads:
                 await trio.sleep(REGISTRATION_RETRY_S)
