@@ -92,6 +92,15 @@ class ResponseQueue:
             nursery.start_soon(self._wait_for_next_then_send)
 
     async def _wait_for_next_then_send(self) -> None:
+        # A response that is queued during a send starts no task of its own, so this task sends it too.
+        while self.gathered:
+            await self._wait_until_next_is_late()
+            if self.gathered:
+                await self.send()
+        self._waiting_for_next = False
+
+    async def _wait_until_next_is_late(self) -> None:
+        """Return once the queue is empty, or has not changed for `_MAX_WAIT_TURNS` turns."""
         queued_count = len(self.gathered)
         idle_turns = 0
         while self.gathered and idle_turns < _MAX_WAIT_TURNS:
@@ -102,11 +111,6 @@ class ResponseQueue:
                 # The queue changed, so the wait starts again.
                 idle_turns = 0
                 queued_count = len(self.gathered)
-
-        # A response that is queued during a send starts no task of its own, so this task sends it too.
-        while self.gathered:
-            await self.send()
-        self._waiting_for_next = False
 
     def write(self, descriptor: int) -> bool:
         """Write the queued responses to the stream's socket without waiting.

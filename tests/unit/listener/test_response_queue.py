@@ -1,4 +1,4 @@
-"""Tests that ready responses do not wait for a later response of the same connection."""
+"""Tests how responses are sent when they become ready during a send to a slow client."""
 
 import trio
 import trio.testing
@@ -19,3 +19,20 @@ async def test_response_that_is_queued_during_a_blocked_send_is_sent_after_it(nu
     with trio.fail_after(1):
         assert await client_stream.receive_some() == b"first"
         assert await client_stream.receive_some() == b"second"
+
+
+async def test_burst_that_begins_during_a_blocked_send_goes_out_in_one_send(nursery):
+    server_stream, client_stream = trio.testing.lockstep_stream_pair()
+    queue = ResponseQueue(server_stream)
+    for response in (b"first", b"a"):
+        queue.gathered.append(response)
+        queue.send_if_next_is_late(nursery)
+        await trio.testing.wait_all_tasks_blocked()
+    assert await client_stream.receive_some() == b"first"
+
+    for response in (b"b", b"c", b"d", b"e"):
+        await trio.lowlevel.checkpoint()
+        queue.gathered.append(response)
+        queue.send_if_next_is_late(nursery)
+
+    assert await client_stream.receive_some() == b"abcde"
