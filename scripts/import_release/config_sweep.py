@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from kafkaproto.config.limits import SWEPT_PARTS, parse_limits
+from kafkaproto.config.limits import SWEPT_PARTS, Limits, parse_limits
 from kafkaproto.protocol.releases import get_measured_version
 from mockcontroller.real_kafka.tools import KafkaTools
 from scripts.import_release.errors import ImportReleaseError
@@ -30,9 +30,6 @@ ConfigFacts = dict[str, Any]
 
 ReleaseConfigs = dict[str, dict[str, ConfigFacts]]
 """The config definitions of one release, by part (such as broker or topic) and name."""
-
-Limits = dict[str, Any]
-"""The limits of one config, in the form of `kafkaproto.config.limits`."""
 
 Results = Mapping[str, str | None]
 """The text that Kafka keeps for each probe, or ``None`` if it rejects the probe."""
@@ -174,7 +171,7 @@ def _derive_bounds(is_accepted: Mapping[float, bool], *, step: float) -> Limits:
     """
     accepted = [number for number, verdict in is_accepted.items() if verdict]
     rejected = [number for number, verdict in is_accepted.items() if not verdict]
-    limits = {}
+    limits: Limits = {}
     # A config may accept one special value below its range, such as -1.
     if min(accepted) + step in rejected:
         limits["also"] = min(accepted)
