@@ -222,7 +222,7 @@ class Report:
     def groups(self) -> list[list[Blocker]]:
         """Group the blockers by remedy.
 
-        Each node appears only once. If a node blocks several features, its metadata.version blocker is kept.
+        A node appears once for each role. If it blocks several features, its metadata.version blocker is kept.
         """
         unique_blockers: dict[object, Blocker] = {}
         for blocker in sorted(self.obstacles, key=_rank_blocker):

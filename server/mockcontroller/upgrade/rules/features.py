@@ -86,7 +86,7 @@ def every_voter_accepts_target(situation: Situation) -> Iterator[Finding]:
     leaders_by_reason: dict[str, list[int]] = {}
     blockers_by_reason = {}
     for leader_id, report in validate_under_each_voter(situation, updates).items():
-        # The groups have one blocker for each node, however many features that node blocks.
+        # The groups have one blocker for each role of a node, however many features it blocks.
         for blocker in chain.from_iterable(report.groups()):
             if blocker.node_id is not None and blocker.node_id not in reported_ids:
                 leaders_by_reason.setdefault(blocker.found.reason, []).append(leader_id)
