@@ -127,13 +127,20 @@ class ForkBody(TypedDict, total=False):
     new_cluster_id: bool
 
 
+def _validate_fork_body(body: ForkBody) -> None:
+    """Raise `OptionError` for an unknown option, or for a value such as "false", which would count as true."""
+    for name, value in body.items():
+        if name not in ForkBody.__annotations__:
+            raise OptionError(f"{name}: unknown option; expected {', '.join(ForkBody.__annotations__)}")
+        if value not in (True, False, None):
+            raise OptionError(f"{name}: expected a JSON boolean")
+
+
 @_route("POST", "/clusters/{number}/fork", status=201)
 async def fork_cluster(clusters: Clusters, number: int, body: ForkBody) -> ClusterShape:
     """Start an independent copy of the cluster, with the same nodes and state."""
     _require_mock(clusters, number)
-    for name in body:
-        if name not in ForkBody.__annotations__:
-            raise OptionError(f"{name}: unknown option; expected {', '.join(ForkBody.__annotations__)}")
+    _validate_fork_body(body)
     forked = await clusters.fork(number, **body)
     return cluster_shape(forked, clusters[forked].cluster)
 

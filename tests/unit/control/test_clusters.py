@@ -80,6 +80,12 @@ def test_fork_rejects_an_unknown_option(port: ControlPortClient) -> None:
     assert response == (400, {"error": "new_id: unknown option; expected new_cluster_id"})
 
 
+def test_fork_rejects_text_as_a_flag(port: ControlPortClient) -> None:
+    cluster = port.start_cluster()
+    response = port.request("POST", f"/clusters/{cluster['id']}/fork", {"new_cluster_id": "false"})
+    assert response == (400, {"error": "new_cluster_id: expected a JSON boolean"})
+
+
 def test_description_names_the_leader_and_every_node(port: ControlPortClient) -> None:
     cluster = port.start_cluster(nodes=NODES)
     assert cluster["node_id"] == 3000, "the first node leads"
