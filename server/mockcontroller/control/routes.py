@@ -132,7 +132,8 @@ def _validate_fork_body(body: ForkBody) -> None:
     for name, value in body.items():
         if name not in ForkBody.__annotations__:
             raise OptionError(f"{name}: unknown option; expected {', '.join(ForkBody.__annotations__)}")
-        if value not in (True, False, None):
+        # Earlier releases also gave the intended result for 0, 1, null and the text "true".
+        if value not in (True, False, None) and str(value).lower() != "true":
             raise OptionError(f"{name}: expected a JSON boolean")
 
 

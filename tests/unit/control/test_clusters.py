@@ -80,7 +80,13 @@ def test_fork_rejects_an_unknown_option(port: ControlPortClient) -> None:
     assert response == (400, {"error": "new_id: unknown option; expected new_cluster_id"})
 
 
-def test_fork_rejects_text_as_a_flag(port: ControlPortClient) -> None:
+def test_fork_accepts_the_text_true(port: ControlPortClient) -> None:
+    cluster = port.start_cluster()
+    other = port.request("POST", f"/clusters/{cluster['id']}/fork", {"new_cluster_id": "true"}).body
+    assert other["cluster_id"] != cluster["cluster_id"]
+
+
+def test_fork_rejects_the_text_false(port: ControlPortClient) -> None:
     cluster = port.start_cluster()
     response = port.request("POST", f"/clusters/{cluster['id']}/fork", {"new_cluster_id": "false"})
     assert response == (400, {"error": "new_cluster_id: expected a JSON boolean"})
