@@ -63,7 +63,7 @@ def list_limit_changes(resource_type: str) -> Mapping[str, Sequence[tuple[str, L
 def get_limits(resource_type: str, name: str, release: str) -> Limits:
     """Return the limits of a ``broker`` or ``topic`` config in a release.
 
-    Releases before 3.7 were not measured, so they have no limits.
+    Releases before 3.7 were not measured, so they have no limits. The result is cached, and must not be modified.
     """
     changes = list_limit_changes(resource_type).get(name, ())
     for first_release, limits in reversed(changes):
