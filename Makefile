@@ -40,7 +40,7 @@ LONG_TESTS := test-extended sanitize lowest-test fuzz differential histories pla
 	nodes-test follow-test clients-test suites-test failure-points wireshark-test capture-test handshake-test kill-test \
 	power-test disk-test bench
 RELEASING  := wheel dist workflows pictures schemas lock
-.PHONY: force $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
+.PHONY: force bytecode $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
 
 # $(call list_targets,TITLE,TARGETS)
 list_targets = echo "$(1):"; for target in $(2); do \
@@ -89,11 +89,15 @@ install_once = [ -d $(1) ] || { echo "make: installing what this needs into $(1)
 serve: setup ## run the mock controller on 127.0.0.1:9093 with one stale registration (SERVE="options", LISTEN=host:port)
 	@exec $(BIN)/mock-controller $(SERVE)
 
+# The tests start hundreds of processes. Where PYTHONDONTWRITEBYTECODE is set, each would compile the source again.
+bytecode: setup
+	@$(BIN)/python -m compileall -q kafkaproto server/mockcontroller
+
 # Test files are distributed among processes. With TESTS a single process runs, as -s and --pdb need.
-test: setup ## run the quick tests, with a fixed seed (TESTS="paths or options" selects any tests)
+test: bytecode ## run the quick tests, with a fixed seed (TESTS="paths or options" selects any tests)
 	$(BIN)/pytest $(or $(TESTS),$(SHARED) -m "not extended")
 
-test-extended: setup ## run all other tests: real nodes, other languages, docs, and the codec without its C extension
+test-extended: bytecode ## run all other tests: real nodes, other languages, docs, and the codec without its C extension
 	$(BIN)/pytest $(SHARED) -m extended
 	KAFKAPROTO_PURE=1 $(BIN)/pytest $(SHARED) $(CODEC)
 

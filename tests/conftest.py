@@ -1,5 +1,6 @@
 """Shared fixtures, and the division into quick and extended tests."""
 
+import gc
 import logging
 import os
 from collections.abc import Iterator
@@ -66,6 +67,16 @@ def pytester(pytester, monkeypatch):
     """Disable pytest-asyncio, which warns unless it is configured. `WITH_ASYNCIO` in ``pages.py`` loads it."""
     monkeypatch.setenv("PYTEST_ADDOPTS", "-p no:asyncio")
     return pytester
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _freeze_long_lived_objects():
+    """Keep the collected tests and the cached codecs out of garbage collections, which they make slow.
+
+    This is repeated for each module, because the control port unfreezes all objects when it deletes a cluster.
+    """
+    gc.collect()
+    gc.freeze()
 
 
 @pytest.fixture(autouse=True)
