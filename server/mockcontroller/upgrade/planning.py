@@ -25,7 +25,12 @@ from mockcontroller.upgrade.findings import Finding, Severity, report_needed_fac
 from mockcontroller.upgrade.members import supports
 from mockcontroller.upgrade.partitions import Layout
 from mockcontroller.upgrade.rules.min_isr import compare_min_isr
-from mockcontroller.upgrade.rules.partitions import find_departed_brokers, find_only_copies, no_only_copy_is_given_up
+from mockcontroller.upgrade.rules.partitions import (
+    find_departed_brokers,
+    find_only_copies,
+    list_copy_holders,
+    no_only_copy_is_given_up,
+)
 from mockcontroller.upgrade.rules.quorum import list_displaced_voters
 from mockcontroller.upgrade.rules.startup import needs_floor, needs_migration
 from mockcontroller.upgrade.simulation import Simulation
@@ -329,13 +334,14 @@ class _Planner:
             self._simulation.assume(transitions.remove_voters(self._situation, dropped_ids))
 
     def _unregister_brokers(self) -> Iterator[Step]:
-        """Unregister the brokers that are gone, except those that hold the only complete copy of a partition."""
+        """Unregister the brokers that are gone, except those that may hold the only complete copy of a partition.
+
+        Raises ``UnknownFactError`` if a broker is gone and the partitions are unknown.
+        """
         facts = self._situation.facts
         gone_ids = [node_id for node_id, broker in facts.brokers.items() if self._situation.is_gone(broker)]
-        if gone_ids and not isinstance(facts.partitions, Unknown):
-            holder_ids: set[int] = set()
-            for layout in find_only_copies(self._situation):
-                holder_ids.update(layout.complete_copies)
+        if gone_ids:
+            holder_ids = list_copy_holders(self._situation)
             gone_ids = [node_id for node_id in gone_ids if node_id not in holder_ids]
 
         steps = []

@@ -32,6 +32,7 @@ from tests.unit.upgrade.clusters import (
     summarize,
     with_topics,
 )
+from tests.unit.upgrade.situations import UNREADABLE, with_layout
 
 MIN_ISR = "min.insync.replicas"
 JSON_TOPICS_MAX = 100
@@ -70,6 +71,21 @@ def test_broker_without_an_only_copy_is_unregistered_after_the_reassignment():
     assessment = plan(facts, version="4.2", gone={100})
     assert summarize(assessment) == ["reassign", "restart 2, 3, 1", "unregister", "upgrade"]
     assert all(step.is_safe and not step.obstacles for step in assessment.steps)
+
+
+def test_gone_broker_stays_registered_if_no_replica_is_known_to_be_complete():
+    """The ISR is empty if the last replica became eligible (KIP-966), which a broker's Metadata does not show."""
+    facts = with_layout(stop(COMBINED, 100), replicas=(1, 100), isr=(), has_leader=False)
+    assessment = plan(facts, version="4.2", gone={100})
+    assert "no_only_copy_is_given_up" in list_failed_rules(assessment)
+    assert "unregister" not in summarize(assessment)
+
+
+def test_plan_ends_before_unregistering_a_broker_if_the_partitions_are_unknown():
+    facts = replace(stop(COMBINED, 100), partitions=UNREADABLE)
+    assessment = plan(facts, version="4.2", gone={100})
+    assert "unregister" not in summarize(assessment)
+    assert assessment.steps[-1].about.startswith("The plan ends here, since it needs the partitions.")
 
 
 def test_last_in_sync_replica_is_an_only_copy_although_others_exist():

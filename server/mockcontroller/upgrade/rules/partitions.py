@@ -138,7 +138,7 @@ def no_only_copy_is_given_up(situation: Situation) -> Iterator[Finding]:
     if not layouts:
         return
 
-    holder_ids = _list_copy_holders(layouts, find_departed_brokers(situation))
+    holder_ids = list_copy_holders(situation)
     topics = _format_topics(situation, layouts)
     text = f"Data loss: the only complete copy of partitions of {topics} is on {format_names('broker', holder_ids)}."
     advice = Advice.of(
@@ -149,10 +149,11 @@ def no_only_copy_is_given_up(situation: Situation) -> Iterator[Finding]:
     yield Finding(Severity.HAZARD, text, advice, node_ids=holder_ids, needs_operator=is_declared_gone)
 
 
-def _list_copy_holders(layouts: Iterable[Layout], departed_ids: frozenset[int]) -> tuple[int, ...]:
-    """Return the sorted ids of the departed brokers that hold the only complete copies of these layouts."""
+def list_copy_holders(situation: Situation) -> tuple[int, ...]:
+    """Return the sorted ids of the departed brokers that may hold the only complete copy of a partition."""
+    departed_ids = find_departed_brokers(situation)
     holder_ids: set[int] = set()
-    for layout in layouts:
+    for layout in find_only_copies(situation):
         if layout.complete_copies:
             holder_ids |= layout.complete_copies
         else:
