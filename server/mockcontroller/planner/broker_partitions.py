@@ -100,12 +100,13 @@ async def add_partitions(facts: ClusterFacts, discovery: Discovery, probes: Mapp
     for node_id, broker in facts.brokers.items():
         view = views.get(node_id, Unknown("the broker did not respond"))
         brokers.append(_apply_view(broker, view, topic_names))
-    grouped_partitions = _group_partitions(partitions, topic_configs, views)
+    running_ids = {broker.node_id for broker in brokers if broker.running is not False}
+    grouped_partitions = _group_partitions(partitions, topic_configs, views, running_ids)
     unlisted_ids = grouped_partitions.broker_ids - facts.brokers.keys()
     brokers += [Broker(node_id=node_id, ranges=_NOT_LISTED, fenced=True, running=False) for node_id in unlisted_ids]
 
     gaps = _list_topic_gaps(metadata, topic_configs)
-    silent_ids = [broker.node_id for broker in brokers if broker.running is not False and broker.node_id not in views]
+    silent_ids = sorted(running_ids - views.keys())
     if silent_ids:
         # A gap, rather than unknown configs, so that those of the topics and the other brokers are still checked.
         names = format_names("broker", silent_ids)
@@ -285,9 +286,15 @@ def _apply_view(broker: Broker, view: _BrokerView | Unknown, visible_topics: Col
 
 
 def _group_partitions(
-    partitions: _PartitionIndex, topic_configs: _TopicConfigs, views: Mapping[int, _BrokerView | Unknown]
+    partitions: _PartitionIndex,
+    topic_configs: _TopicConfigs,
+    views: Mapping[int, _BrokerView | Unknown],
+    running_ids: set[int],
 ) -> Partitions:
-    """Group the partitions by layout. A leader's description of a partition replaces the bootstrap broker's."""
+    """Group the partitions by layout. A leader's description of a partition replaces the bootstrap broker's.
+
+    ``running_ids`` has every broker that may run, whether or not it can be reached from here.
+    """
     confirmed: dict[tuple[str, int], MetadataResponsePartition] = {}
     for view in views.values():
         if not isinstance(view, Unknown):
@@ -300,7 +307,7 @@ def _group_partitions(
         configs = topic_configs.get(topic_name, {})
         min_isr = configs if isinstance(configs, Unknown) else parse_min_isr(configs.get(MIN_INSYNC_REPLICAS, ""))
         # A partition stays leaderless while none of its in-sync replicas runs, so it needs no confirmation.
-        is_offline = partition.leader_id < 0 and views.keys().isdisjoint(partition.isr_nodes)
+        is_offline = partition.leader_id < 0 and running_ids.isdisjoint(partition.isr_nodes)
         layout = Layout(
             replicas=frozenset(partition.replica_nodes),
             isr=frozenset(partition.isr_nodes),

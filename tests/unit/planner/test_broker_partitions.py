@@ -94,6 +94,13 @@ async def test_leaderless_partition_is_confirmed_only_if_no_in_sync_replica_runs
     assert layout.is_confirmed is is_confirmed
 
 
+async def test_leaderless_partition_is_unconfirmed_if_its_in_sync_replica_is_only_unreachable(cluster):
+    cluster.script(BROKER_ADDRESS, ApiKey.METADATA, build_metadata(leader_id=NO_LEADER, isr=[OTHER_BROKER_ID]))
+    facts = await read_partitions(cluster, broker_ids=REPLICAS)
+    (layout,) = facts.partitions.layouts
+    assert not layout.is_confirmed
+
+
 async def test_unlisted_broker_with_replicas_counts_as_fenced_and_stopped(cluster):
     cluster.script(BROKER_ADDRESS, ApiKey.METADATA, build_metadata())
     facts = await read_partitions(cluster)
