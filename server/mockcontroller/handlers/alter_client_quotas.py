@@ -150,6 +150,8 @@ def _build_records(node: NodeState, entry: EntryData) -> Iterator[ClientQuotaRec
         record = ClientQuotaRecord(entity=entity, key=op.key, value=value, remove=op.remove)
 
         current_record = node.pending.quotas.get(node.pending.quotas.key(record))
-        target_record = None if op.remove else record
-        if current_record != target_record:
+        # Only the values are compared, since a request may list the entity's components in any order.
+        current_value = current_record.value if isinstance(current_record, ClientQuotaRecord) else None
+        target_value = None if op.remove else value
+        if current_value != target_value:
             yield record

@@ -25,7 +25,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
 from mockcontroller.decisions.broker_records import current_broker, data_batch
 from mockcontroller.decisions.partitions.change_builder import PartitionChange
-from mockcontroller.decisions.partitions.events import PartitionChanges, TopicPartitionState
+from mockcontroller.decisions.partitions.events import PartitionChanges, TopicPartitionState, is_directory_online
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
@@ -61,7 +61,7 @@ def assign_replicas_to_dirs(node: NodeState, context: RequestContext) -> Control
         record = changes.change(state, PartitionChange(directories={broker.broker_id: directory_id}))
         if record is not None:
             records.append(record)
-        if directory_id not in broker.log_dirs:
+        if not is_directory_online(directory_id, broker.log_dirs):
             offline_partitions.append(state)
         return ErrorCode.NONE
 

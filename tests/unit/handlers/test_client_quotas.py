@@ -44,6 +44,16 @@ async def test_only_quota_operations_that_change_something_write_a_record():
     assert len(peer.controller.state.committed.quotas) == 1
 
 
+async def test_unchanged_quota_writes_no_record_whatever_the_order_of_its_entity():
+    async with running_controller() as peer:
+        await alter_quotas(peer, ALICE, DEFAULT_CLIENT, request_percentage=0.5)
+        record_count = len(peer.records)
+
+        assert await alter_quotas(peer, DEFAULT_CLIENT, ALICE, request_percentage=0.5) == ErrorCode.NONE
+
+        assert len(peer.records) == record_count
+
+
 @pytest.mark.parametrize(
     ("entity", "quotas"),
     [

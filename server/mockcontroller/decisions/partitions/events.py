@@ -147,9 +147,12 @@ def has_online_directory(partition: PartitionRecord, broker_id: int, online: Col
     # The partition has no directories before JBOD support, so the lists may differ in length.
     directories = dict(zip(partition.replicas, partition.directories, strict=False))
     directory = directories.get(broker_id)
-    if directory in online or directory is None:
-        return True
-    if directory in (_MIGRATING_DIRECTORY, UNASSIGNED_DIRECTORY):
+    return directory is None or is_directory_online(directory, online)
+
+
+def is_directory_online(directory: uuid.UUID, online: Collection[uuid.UUID]) -> bool:
+    """Return whether a directory or placeholder counts as readable at a broker with these online directories."""
+    if directory in online or directory in (_MIGRATING_DIRECTORY, UNASSIGNED_DIRECTORY):
         return True
     # A broker that registered without directories can read every replica that is not marked as lost.
     return not online and directory != LOST_DIRECTORY
@@ -304,6 +307,7 @@ def choose_directory(node: NodeState, broker_id: int) -> uuid.UUID:
 
 
 def _find_default_election(node: NodeState, topic_id: uuid.UUID) -> Election:
+    # Kafka accepts a value with surrounding spaces, but does not trim it here, so it means false.
     allows_unclean = _find_dynamic_config(node, topic_id, UNCLEAN_LEADER_ELECTION).lower() == "true"
     return Election.UNCLEAN if allows_unclean else Election.ONLINE
 
