@@ -37,7 +37,10 @@ def _parse_host(config: NodeConfig, address: str) -> str | None:
 def _parse_voter(config: NodeConfig, entry: str) -> _Voter | None:
     """Parse ``ID@HOST:PORT``, or return ``None`` if the node's release rejects the entry."""
     # Java's String.split drops trailing empty parts, so trailing @ signs are ignored.
-    id_text, _, address = entry.rstrip("@").partition("@")
+    parts = entry.rstrip("@").split("@")
+    if len(parts) != 2:
+        return None
+    id_text, address = parts
     node_id = whole_number(id_text, bits=32)
     host = _parse_host(config, address)
     if node_id is None or host is None:

@@ -70,6 +70,7 @@ def test_invalid_value_is_rejected_with_a_repair(name, value, first_release, rep
     ("name", "value", "first_release"),
     [
         pytest.param("group.streams.session.timeout.ms", "1000", "4.1", id="below the minimum session timeout"),
+        pytest.param("controller.quorum.voters", "1@x@a:9093", "3.7", id="voter with two @ signs"),
         pytest.param("controller.quorum.voters", "1@0.0.0.0:9093", "3.8", id="unroutable voter"),
         pytest.param("advertised.listeners", "PLAINTEXT://0.0.0.0:9092", "3.7", id="unroutable advertised listener"),
     ],
