@@ -49,8 +49,13 @@ class Injection(NamedTuple):
         error = self.words.get("error")
         is_fatal_error = error is not None and not ErrorCode[error].retriable
         repeats_forever = self.words.get("times", 1) is None
-        holds_forever = "hold" in self.words or self.words.get("commit") == "hold"
+        holds_forever = self.words.get("hold", False) or self.words.get("commit") == "hold"
         return is_fatal_error or repeats_forever or holds_forever
+
+    @property
+    def is_follower_error(self) -> bool:
+        """Whether the user asked for NOT_CONTROLLER, which stands for a follower's error for this API."""
+        return "error" in self.words and parse_fault(self.fault).get("error") == "NOT_CONTROLLER"
 
     @property
     def kills(self) -> bool:
@@ -193,7 +198,9 @@ def sample_pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[
 
 
 def _fits_retry(first: Injection, other: Injection) -> bool:
-    """Whether ``other`` can hit the retry of ``first``. A broker's error fits only the APIs that return it."""
+    """Whether ``other`` can hit the retry of ``first``. An error fits only the APIs that return it."""
+    if other.is_follower_error:
+        return other.point.api == first.point.api
     return other.fault not in _BROKER_FAULTS.values() or other.fault == _BROKER_FAULTS.get(first.point.api)
 
 
