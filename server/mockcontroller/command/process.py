@@ -100,6 +100,9 @@ class Process:
         except ValueError as error:
             raise OptionError(f"--control: {error}") from None
         self._options["control"] = address
+        if self._options["control_token"] == "":
+            # An unset shell variable gives an empty token, which no client can send.
+            raise OptionError("--control-token must not be empty")
         if not self._options["control_token"] and not is_loopback(address.host):
             raise OptionError(f"--control {address}: a non-loopback address requires --control-token")
 

@@ -31,3 +31,9 @@ def test_control_port_for_other_machines_needs_a_token() -> None:
     assert result.returncode == 2
     assert result.stdout == ""
     assert "--control 0.0.0.0:0: a non-loopback address requires --control-token" in result.stderr
+
+
+def test_empty_token_is_rejected() -> None:
+    result = run_mock_controller("serve", "--control-token", "")
+    assert result.returncode == 2
+    assert "--control-token must not be empty" in result.stderr
