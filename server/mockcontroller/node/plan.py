@@ -120,14 +120,15 @@ class Plan(NamedTuple):
         faults = _parse_faults(options["fault"]) if "fault" in options else ()
         security = _build_security(options, listeners)
         properties = _read_applied_properties(options, listeners)
+        killed = ids_of(options.get("killed", ()), "--killed")
 
+        # Options are parsed before this point, since a store locks its directory until it is closed.
         store = None
         if STORED & options.keys():
             nodes, store = _load_nodes(options, listeners[0].name)
         else:
             nodes = _build_nodes(options, listeners[0].name)
         nodes = tuple(node._replace(configs=node.configs._replace(properties=properties)) for node in nodes)
-        killed = ids_of(options.get("killed", ()), "--killed")
 
         # A stored log may know the controller listener by another name.
         if nodes[0].listener_name not in {listener.name for listener in listeners}:
@@ -145,8 +146,8 @@ class Plan(NamedTuple):
             faults=faults,
             killed=killed,
         )
-        plan = _add_real_brokers(plan, options)
         try:
+            plan = _add_real_brokers(plan, options)
             _check_against_nodes(plan)
         except OptionError:
             if store is not None:

@@ -1,0 +1,25 @@
+"""Tests that building a mock's plan from invalid options leaves its data directory usable."""
+
+import pytest
+
+from mockcontroller import running
+from mockcontroller.node.plan import Plan
+from mockcontroller.options.table import OptionError
+
+
+@pytest.mark.parametrize(
+    "invalid_options",
+    [
+        pytest.param({"fault": ["Metadata node=7 drop=before"]}, id="fault at an unknown node"),
+        pytest.param({"killed": "x"}, id="malformed node id"),
+    ],
+)
+def test_rejected_options_release_the_lock_of_the_data_directory(tmp_path, invalid_options):
+    with running(data_dir=tmp_path) as first:
+        cluster_id = first.cluster_id
+
+    with pytest.raises(OptionError):
+        Plan.of({"data_dir": tmp_path, **invalid_options})
+
+    with running(data_dir=tmp_path) as second:
+        assert second.cluster_id == cluster_id
