@@ -212,6 +212,11 @@ def _parse_error(entry: Mapping[str, Any]) -> ErrorFacts:
     return ErrorFacts(code=entry["code"], name=entry["name"], retriable=entry["retriable"])
 
 
+def release_number(release: str) -> tuple[int, ...]:
+    """Convert a release such as ``4.2`` to a tuple of numbers that sorts chronologically."""
+    return tuple(map(int, release.split(".")))
+
+
 def _drop_patch_number(version: str) -> str:
     return ".".join(version.split(".")[:2])
 
@@ -226,7 +231,7 @@ def _find_fact_files() -> Mapping[str, Path]:
     return MappingProxyType(files)
 
 
-RELEASES: tuple[str, ...] = tuple(_find_fact_files())
+RELEASES: tuple[str, ...] = tuple(sorted(_find_fact_files(), key=release_number))
 """The releases that have facts, from the oldest to the newest, written as ``4.0``."""
 
 
@@ -246,11 +251,6 @@ REGISTERING_RELEASES = (*_OLDER_REGISTRATIONS, *RELEASES)
 def is_since(release: str, first: str) -> bool:
     """Return whether ``release`` is ``first`` or a later release."""
     return release_number(release) >= release_number(first)
-
-
-def release_number(release: str) -> tuple[int, ...]:
-    """Convert a release such as ``4.2`` to a tuple of numbers that sorts chronologically."""
-    return tuple(map(int, release.split(".")))
 
 
 def release_of(version: str) -> str:
