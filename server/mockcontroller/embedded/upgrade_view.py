@@ -93,7 +93,7 @@ class UpgradeView:
             controller,
             running=is_running,
             caught_up=is_running and node_id not in self._lagging_ids,
-            has_reported=node_id not in self._unreported_voter_ids,
+            has_reported_kraft_version=node_id not in self._unreported_voter_ids,
             patched=self._patched,
         )
         if node_id not in self._release_and_patch_by_node:

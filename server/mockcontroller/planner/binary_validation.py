@@ -19,7 +19,8 @@ from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.input_validator import InputValidator, Rejection
 from mockcontroller.storage.record_copy import RecordCopy
 from mockcontroller.storage.replay import Progress
-from mockcontroller.upgrade.facts import ClusterFacts, DynamicConfigs, Properties
+from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
+from mockcontroller.upgrade.facts import ClusterFacts, Properties
 from mockcontroller.upgrade.goal import Goal
 from mockcontroller.upgrade.static_validation import hide_unknowns, is_whole_file
 from mockcontroller.upgrade.unknown import Unknown

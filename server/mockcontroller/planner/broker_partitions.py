@@ -37,7 +37,8 @@ from mockcontroller.decisions.release_changes import REMOVED_TOPIC_CONFIGS
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.options.configs import MIN_INSYNC_REPLICAS
 from mockcontroller.planner.probing import explain_failure
-from mockcontroller.upgrade.facts import Broker, ClusterFacts, DynamicConfigs, Gap
+from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
+from mockcontroller.upgrade.facts import Broker, ClusterFacts, Gap
 from mockcontroller.upgrade.node_settings import parse_min_isr
 from mockcontroller.upgrade.partitions import Layout, Partitions
 from mockcontroller.upgrade.unknown import Unknown
@@ -343,7 +344,7 @@ def _list_topic_gaps(metadata: MetadataResponse, topic_configs: _TopicConfigs) -
     if failed_topics:
         names = format_names("topic", (topic.name for topic in failed_topics))
         reason = Unknown(f"Metadata returned {error_name(failed_topics[0].error_code)}")
-        gaps.append(Gap(f"the partitions of {names}", reason, concerns_stops=True))
+        gaps.append(Gap(f"the partitions of {names}", reason, affects_stop_safety=True))
 
     reasons_by_topic = {name: configs for name, configs in topic_configs.items() if isinstance(configs, Unknown)}
     if reasons_by_topic:

@@ -76,7 +76,7 @@ class LogInspection:
         )
         log = await consumer.catch_up(observer)
         quorum = await describe_quorum_if_permitted(observer)
-        controllers, brokers = await self._ask_nodes(log.image, quorum)
+        controller_responses, broker_responses = await self._ask_nodes(log.image, quorum)
 
         activity: FetchActivity | Unknown = NEEDS_DESCRIBE
         voter_ids = log.announced_voters
@@ -92,34 +92,38 @@ class LogInspection:
         if quorum is not None:
             facts = compare_declared_voters(facts, voter_ids)
         if log.image.features.metadata_version is None:
-            facts = supply_levels(facts, self._get_leader_levels(controllers), source="the active controller")
+            facts = supply_levels(facts, self._get_leader_levels(controller_responses), source="the active controller")
 
-        facts, needed_files = self._add_node_facts(facts, activity, controllers, brokers)
+        facts, needed_files = self._add_node_facts(facts, activity, controller_responses, broker_responses)
         if isinstance(facts.cluster_id, Unknown):
             # Without a cluster id, a command cannot verify a discovered address, so the operator must choose one.
             return add_connection(facts, inputs, controllers=(), brokers=(), needed_files=needed_files)
         return add_connection(
             facts,
             inputs,
-            controllers=[probe.address for probe in controllers.probes.values()],
-            brokers=self._list_broker_addresses(log.image, brokers),
+            controllers=[probe.address for probe in controller_responses.probes.values()],
+            brokers=self._list_broker_addresses(log.image, broker_responses),
             needed_files=needed_files,
         )
 
     def _add_node_facts(
-        self, facts: ClusterFacts, activity: FetchActivity | Unknown, controllers: Responses, brokers: Responses
+        self,
+        facts: ClusterFacts,
+        activity: FetchActivity | Unknown,
+        controller_responses: Responses,
+        broker_responses: Responses,
     ) -> tuple[ClusterFacts, list[NodeFile]]:
         """Add each node's configs and state. Returns the new facts, and the files that replace a node's response."""
         if isinstance(activity, Unknown):
             # Without a description of the quorum, only the leader was probed.
-            facts = add_static_configs(facts, controllers, otherwise=NEEDS_DESCRIBE)
+            facts = add_static_configs(facts, controller_responses, otherwise=NEEDS_DESCRIBE)
         else:
-            facts = add_static_configs(facts, controllers, brokers)
+            facts = add_static_configs(facts, controller_responses, broker_responses)
         facts, needed_files = file_facts.add_files_of_live_nodes(facts, self._files)
         facts = file_facts.add_listed_controllers(facts, running=False)
-        facts = add_node_states(facts, activity, controllers, brokers)
+        facts = add_node_states(facts, activity, controller_responses, broker_responses)
         facts = file_facts.report_unused_files(facts, self._files)
-        facts = add_patch_state(facts, self._inputs.patched, controllers.probes)
+        facts = add_patch_state(facts, self._inputs.patched, controller_responses.probes)
         return facts, needed_files
 
     async def _ask_nodes(self, image: Image, quorum: QuorumInfo | None) -> tuple[Responses, Responses]:
@@ -130,23 +134,23 @@ class LogInspection:
         discovery = self._observer.discovery
         leader_address = await find_leader_address(self._observer)
         leader_id = self._observer.leader_id
-        controllers = await self._prober.ask(discovery, CONTROLLER, {leader_id: [leader_address]})
+        controller_responses = await self._prober.ask(discovery, CONTROLLER, {leader_id: [leader_address]})
 
-        brokers = Responses()
+        broker_responses = Responses()
         if quorum is not None:
-            brokers = await self._ask_brokers(image, quorum)
-            addresses = self._list_controller_addresses(image, quorum, controllers, brokers)
+            broker_responses = await self._ask_brokers(image, quorum)
+            addresses = self._list_controller_addresses(image, quorum, controller_responses, broker_responses)
             addresses.pop(leader_id, None)
             followers = await self._prober.ask(discovery, CONTROLLER, addresses)
-            controllers = Responses(
-                probes={**controllers.probes, **followers.probes},
-                failures={**controllers.failures, **followers.failures},
+            controller_responses = Responses(
+                probes={**controller_responses.probes, **followers.probes},
+                failures={**controller_responses.failures, **followers.failures},
             )
 
         if leader_address in discovery.identity.unverified:
             await self._recheck_leader(leader_address)
         self._unverified_addresses |= discovery.identity.unverified
-        return controllers, brokers
+        return controller_responses, broker_responses
 
     async def _ask_brokers(self, image: Image, quorum: QuorumInfo) -> Responses:
         """Probe the unfenced brokers that have fetched from the leader."""
@@ -183,7 +187,7 @@ class LogInspection:
         return addresses
 
     def _list_controller_addresses(
-        self, image: Image, quorum: QuorumInfo, controllers: Responses, brokers: Responses
+        self, image: Image, quorum: QuorumInfo, controller_responses: Responses, broker_responses: Responses
     ) -> dict[int, Sequence[Address]]:
         """Return the addresses to try for each controller that fetches from the leader.
 
@@ -191,7 +195,7 @@ class LogInspection:
         set and the nodes' ``controller.quorum.voters`` are the fallback, and name only the first listener.
         """
         addresses: dict[int, Sequence[Address]] = {}
-        for probe in (*brokers.probes.values(), *controllers.probes.values()):
+        for probe in (*broker_responses.probes.values(), *controller_responses.probes.values()):
             for node_id, address in parse_voters(probe.static).items():
                 addresses[node_id] = [address]
         addresses.update(quorum.list_addresses())
@@ -202,7 +206,8 @@ class LogInspection:
         return {
             node_id: candidates
             for node_id, candidates in addresses.items()
-            if quorum.is_fetching(node_id) and (node_id in voter_ids or _may_be_controller(node_id, image, brokers))
+            if quorum.is_fetching(node_id)
+            and (node_id in voter_ids or _may_be_controller(node_id, image, broker_responses))
         }
 
     async def _recheck_leader(self, address: Address) -> None:
@@ -232,12 +237,12 @@ class LogInspection:
 
         addresses = ", ".join(map(str, sorted(self._unverified_addresses)))
         subject = f"whether the nodes at {addresses} belong to this cluster"
-        gap = Gap(subject, Unknown(f"pass {EXPECT_CLUSTER_ID}"), concerns_stops=True)
+        gap = Gap(subject, Unknown(f"pass {EXPECT_CLUSTER_ID}"), affects_stop_safety=True)
         return replace(facts, gaps=(*facts.gaps, gap))
 
-    def _get_leader_levels(self, controllers: Responses) -> Mapping[str, int]:
+    def _get_leader_levels(self, controller_responses: Responses) -> Mapping[str, int]:
         """Return the finalized levels that the leader reports. Raises ``DirectoryError`` without a metadata.version."""
-        leader = controllers.probes.get(self._observer.leader_id)
+        leader = controller_responses.probes.get(self._observer.leader_id)
         if leader is None or not leader.versions.finalized_features.get(METADATA_VERSION):
             reason = (
                 "neither the log nor the active controller has a metadata.version, so the upgrade cannot be checked"
@@ -245,20 +250,20 @@ class LogInspection:
             raise DirectoryError(self._source, reason)
         return leader.versions.finalized_features
 
-    def _list_broker_addresses(self, image: Image, brokers: Responses) -> list[Address]:
+    def _list_broker_addresses(self, image: Image, broker_responses: Responses) -> list[Address]:
         """Return the addresses at which brokers responded, or their registered addresses if none did."""
-        if brokers.probes:
-            return [probe.address for probe in brokers.probes.values()]
+        if broker_responses.probes:
+            return [probe.address for probe in broker_responses.probes.values()]
         registered = (broker.endpoints for broker in image.brokers.values())
         return choose_registered_addresses(registered, self._inputs.for_brokers)
 
 
-def _may_be_controller(node_id: int, image: Image, brokers: Responses) -> bool:
+def _may_be_controller(node_id: int, image: Image, broker_responses: Responses) -> bool:
     """Return whether the node that fetches with this id may be a controller, rather than only a broker.
 
     Credentials must not go to the address of a stale controller whose id a broker has taken over.
     """
     if node_id not in image.brokers:
         return True
-    probe = brokers.probes.get(node_id)
+    probe = broker_responses.probes.get(node_id)
     return probe is not None and has_controller_role(convert_static(probe)) is True

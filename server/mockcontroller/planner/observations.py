@@ -76,12 +76,12 @@ def compare_declared_voters(facts: ClusterFacts, reported_ids: Iterable[int]) ->
         return facts
 
     reason = Unknown(f"the leader reports {format_names('voter', sorted(reported))}, unlike --static-voters")
-    gap = Gap("which controllers are voters", reason, concerns_stops=True)
+    gap = Gap("which controllers are voters", reason, affects_stop_safety=True)
     return replace(facts, gaps=(*facts.gaps, gap))
 
 
 def add_node_states(
-    facts: ClusterFacts, activity: FetchActivity | Unknown, controllers: Responses, brokers: Responses
+    facts: ClusterFacts, activity: FetchActivity | Unknown, controller_responses: Responses, broker_responses: Responses
 ) -> ClusterFacts:
     """Add whether each node runs, and the feature ranges that each controller reports.
 
@@ -90,9 +90,10 @@ def add_node_states(
     if isinstance(activity, FetchActivity):
         facts = _add_unregistered_observers(facts, activity)
     observed_controllers = [
-        _observe_controller(facts, controller, activity, controllers) for controller in facts.controllers.values()
+        _observe_controller(facts, controller, activity, controller_responses)
+        for controller in facts.controllers.values()
     ]
-    observed_brokers = [_observe_broker(broker, activity, brokers) for broker in facts.brokers.values()]
+    observed_brokers = [_observe_broker(broker, activity, broker_responses) for broker in facts.brokers.values()]
     return facts.with_controllers(*observed_controllers).with_brokers(*observed_brokers)
 
 
@@ -139,7 +140,7 @@ def _observe_follower(
     voter_entries = [voter for voter in activity.after.voters if voter.replica_id == node_id]
     controller = replace(
         controller,
-        has_reported=all(voter.last_fetch_timestamp >= 0 for voter in voter_entries),
+        has_reported_kraft_version=all(voter.last_fetch_timestamp >= 0 for voter in voter_entries),
         last_fetch_age_ms=activity.find_silence_ms(node_id),
     )
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 from contextlib import aclosing, suppress
 from dataclasses import replace
+from typing import NamedTuple
 
 import trio
 
@@ -43,8 +44,22 @@ from mockcontroller.upgrade.goal import Goal
 from mockcontroller.upgrade.node_settings import read_bootstrap_servers
 from mockcontroller.upgrade.unknown import Unknown
 
-_NOT_PROBED = Unknown("only the node itself shows them; pass --server-properties", inherent=True)
+_UNREAD_STATIC_CONFIGS = Unknown("only the node itself shows them; pass --server-properties", inherent=True)
 _FENCED = Unknown("a fenced broker is not asked", inherent=True)
+
+
+class _QuorumLookup(NamedTuple):
+    """The outcome of DescribeQuorum: a description, a rejection, or no leader.
+
+    A rejection says nothing about the leader, so it has an unknown description but no ``no_leader_reason``.
+    """
+
+    description: QuorumInfo | Unknown
+    no_leader_reason: Unknown | None = None
+
+    @classmethod
+    def without_leader(cls, reason: Unknown) -> _QuorumLookup:
+        return cls(description=reason, no_leader_reason=reason)
 
 
 class PartialClient(ControllerLookup, FeaturesAdmin):
@@ -92,58 +107,74 @@ class PartialInspection:
 
         ``no_leader_reason`` is set if the caller has already failed to find a leader, so that the wait is not repeated.
         """
-        quorum: QuorumInfo | Unknown
         if no_leader_reason is None:
-            quorum = await self._describe_quorum()
+            lookup = await self._describe_quorum()
         else:
-            quorum = no_leader_reason
-        facts = self._build_initial_facts(quorum)
-        # A denied DescribeQuorum says nothing about the leader. Any other failure means that none was reached.
-        may_have_leader = isinstance(quorum, QuorumInfo) or quorum is NEEDS_DESCRIBE
+            lookup = _QuorumLookup.without_leader(no_leader_reason)
+        facts = self._build_initial_facts(lookup.description)
 
-        brokers = Responses()
-        if self._bootstrap_role == BROKER:
-            facts, brokers = await self._add_brokers(facts)
+        is_through_brokers = self._bootstrap_role == BROKER
+        broker_responses = Responses()
+        if is_through_brokers:
+            facts, broker_responses = await self._add_brokers(facts)
 
-        controllers = Responses()
-        if isinstance(quorum, QuorumInfo):
-            controllers = await self._ask_voters(quorum)
-        elif not may_have_leader:
-            survey = await self._survey_voters(brokers, quorum)
-            if survey is not None:
-                facts = self._add_survey(facts, survey)
-                controllers = survey.responses
-            elif self._bootstrap_role == CONTROLLER:
-                return None
+        facts, controller_responses = await self._add_controllers(facts, lookup, broker_responses)
+        if controller_responses is None and not is_through_brokers:
+            return None
 
+        # Where the caller found no leader, only a surveyed controller supplies the levels: a broker's may be stale.
         if isinstance(facts.levels, Unknown) and no_leader_reason is None:
             facts = await self._add_bootstrap_levels(facts)
-        if self._bootstrap_role == BROKER:
-            facts = await self._add_partitions(facts, brokers)
-        activity = await self._watch_fetches(quorum)
-        if may_have_leader:
+        if is_through_brokers:
+            facts = await self._add_partitions(facts, broker_responses)
+        activity = await self._watch_fetches(lookup.description)
+        if lookup.no_leader_reason is None:
             facts = replace(facts, dry_run=await self._request_dry_run(facts))
 
-        facts = self._add_final_quorum(facts, activity)
-        return self._add_node_facts(facts, activity, controllers, brokers)
+        facts = self._add_cluster_id_and_quorum(facts, activity)
+        return self._add_node_facts(facts, activity, controller_responses or Responses(), broker_responses)
 
-    async def _describe_quorum(self) -> QuorumInfo | Unknown:
-        """Describe the quorum. Returns `NEEDS_DESCRIBE` if that is denied, and another ``Unknown`` without a leader."""
+    async def _describe_quorum(self) -> _QuorumLookup:
+        """Describe the quorum, and wait for a leader only as long as the inputs allow."""
         # Without a leader, a broker holds the request until it times out.
         with trio.move_on_after(self._inputs.leader_wait_s):
             try:
-                return await self._client.describe_quorum_anywhere()
+                return _QuorumLookup(await self._client.describe_quorum_anywhere())
             except ClientError as error:
-                if isinstance(error, AdminError | UnsupportedByServerError) and not is_transient(error):
-                    return NEEDS_DESCRIBE
-                return explain_failure(self._bootstrap_role, error)
-        return Unknown(f"no leader described the quorum within {self._inputs.leader_wait_s:g} s")
+                return self._interpret_quorum_error(error)
+        timeout = Unknown(f"no leader described the quorum within {self._inputs.leader_wait_s:g} s")
+        return _QuorumLookup.without_leader(timeout)
 
-    async def _watch_fetches(self, quorum: QuorumInfo | Unknown) -> FetchActivity | Unknown:
-        if isinstance(quorum, Unknown):
-            return quorum
+    def _interpret_quorum_error(self, error: ClientError) -> _QuorumLookup:
+        if isinstance(error, AdminError) and error.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
+            return _QuorumLookup(NEEDS_DESCRIBE)
+        reason = explain_failure(self._bootstrap_role, error)
+        is_rejected = isinstance(error, AdminError | UnsupportedByServerError) and not is_transient(error)
+        return _QuorumLookup(reason) if is_rejected else _QuorumLookup.without_leader(reason)
+
+    async def _add_controllers(
+        self, facts: ClusterFacts, lookup: _QuorumLookup, broker_responses: Responses
+    ) -> tuple[ClusterFacts, Responses | None]:
+        """Probe the described voters, or survey the controllers if no leader was reached.
+
+        Returns the facts and the controllers' responses, which are ``None`` if the survey found no controller.
+        """
+        if isinstance(lookup.description, QuorumInfo):
+            return facts, await self._ask_voters(lookup.description)
+        if lookup.no_leader_reason is None:
+            # DescribeQuorum was rejected, so no voter is known.
+            return facts, Responses()
+
+        survey = await self._survey_voters(broker_responses, lookup.no_leader_reason)
+        if survey is None:
+            return facts, None
+        return self._add_survey(facts, survey), survey.responses
+
+    async def _watch_fetches(self, description: QuorumInfo | Unknown) -> FetchActivity | Unknown:
+        if isinstance(description, Unknown):
+            return description
         try:
-            return await watch_fetches(quorum, self._client.describe_quorum_anywhere)
+            return await watch_fetches(description, self._client.describe_quorum_anywhere)
         except ClientError as error:
             return explain_failure(self._bootstrap_role, error)
 
@@ -174,22 +205,22 @@ class PartialInspection:
         controllers = [self._build_unknown_controller(node_id) for node_id in node_ids]
         return facts.with_controllers(*controllers)
 
-    async def _ask_voters(self, quorum: QuorumInfo) -> Responses:
+    async def _ask_voters(self, description: QuorumInfo) -> Responses:
         """Probe the voters that fetch from the leader."""
         if self._bootstrap_role == BROKER:
             # The controllers have already failed to respond, or have rejected these credentials.
             return Responses()
 
         discovery = self._client.discovery
-        quorum_addresses = quorum.list_addresses()
+        quorum_addresses = description.list_addresses()
         addresses = {}
-        for voter in quorum.voters:
+        for voter in description.voters:
             node_id = voter.replica_id
-            if quorum.is_fetching(node_id):
+            if description.is_fetching(node_id):
                 addresses[node_id] = discovery.book.find_addresses(node_id) or quorum_addresses.get(node_id, [])
         return await self._prober.ask(discovery, CONTROLLER, addresses)
 
-    async def _survey_voters(self, brokers: Responses, no_leader_reason: Unknown) -> Survey | None:
+    async def _survey_voters(self, broker_responses: Responses, no_leader_reason: Unknown) -> Survey | None:
         """Survey the bootstrap controllers, or else the controllers that the brokers' configs name."""
         possible_ids = set(self._inputs.static_voters or ())
         possible_ids.update(file.node_id for file in self._files)
@@ -197,7 +228,7 @@ class PartialInspection:
             return await survey_voters(self._client.discovery, self._inputs, possible_ids, no_leader_reason)
 
         addresses: list[Address] = []
-        for probe in brokers.probes.values():
+        for probe in broker_responses.probes.values():
             voter_addresses = parse_voters(probe.static)
             possible_ids.update(voter_addresses)
             addresses += voter_addresses.values()
@@ -206,8 +237,8 @@ class PartialInspection:
                 addresses += bootstrap_servers
 
         config = replace(self._inputs.for_controllers, expect_cluster_id=self._client.known_cluster_id)
-        reachable = [address for address in addresses if not address.is_wildcard]
-        async with aclosing(Discovery(reachable, CONTROLLER, config, self._inputs.connect)) as discovery:
+        seeds = [address for address in addresses if not address.is_wildcard]
+        async with aclosing(Discovery(seeds, CONTROLLER, config, self._inputs.connect)) as discovery:
             return await survey_voters(discovery, self._inputs, possible_ids, no_leader_reason)
 
     def _add_survey(self, facts: ClusterFacts, survey: Survey) -> ClusterFacts:
@@ -244,9 +275,9 @@ class PartialInspection:
             cluster = await self._client.describe_cluster()
         return cluster.nodes
 
-    async def _add_partitions(self, facts: ClusterFacts, brokers: Responses) -> ClusterFacts:
+    async def _add_partitions(self, facts: ClusterFacts, broker_responses: Responses) -> ClusterFacts:
         try:
-            return await add_partitions(facts, self._client.discovery, brokers.probes)
+            return await add_partitions(facts, self._client.discovery, broker_responses.probes)
         except ClientError as error:
             return replace(facts, partitions=explain_failure(BROKER, error))
 
@@ -271,7 +302,7 @@ class PartialInspection:
             return _interpret_dry_run(level, errors[METADATA_VERSION])
         return Unknown("the dry run got no response")
 
-    def _add_final_quorum(self, facts: ClusterFacts, activity: FetchActivity | Unknown) -> ClusterFacts:
+    def _add_cluster_id_and_quorum(self, facts: ClusterFacts, activity: FetchActivity | Unknown) -> ClusterFacts:
         """Add the cluster id, the latest description of the quorum, and the voters that the operator declared."""
         if self._client.known_cluster_id is not None:
             facts = replace(facts, cluster_id=self._client.known_cluster_id)
@@ -285,10 +316,14 @@ class PartialInspection:
         return facts
 
     def _add_node_facts(
-        self, facts: ClusterFacts, activity: FetchActivity | Unknown, controllers: Responses, brokers: Responses
+        self,
+        facts: ClusterFacts,
+        activity: FetchActivity | Unknown,
+        controller_responses: Responses,
+        broker_responses: Responses,
     ) -> ClusterFacts:
         """Add each node's configs and state, and the options by which commands reach the nodes."""
-        facts = add_static_configs(facts, controllers, brokers, otherwise=_NOT_PROBED)
+        facts = add_static_configs(facts, controller_responses, broker_responses, otherwise=_UNREAD_STATIC_CONFIGS)
         facts, needed_files = file_facts.add_files_of_live_nodes(facts, self._files)
         if isinstance(activity, FetchActivity):
             facts = compare_declared_voters(facts, (voter.replica_id for voter in activity.after.voters))
@@ -298,15 +333,16 @@ class PartialInspection:
         facts = file_facts.add_listed_controllers(facts, running=False)
         facts = self._add_unknown_controllers(facts, facts.controllers.keys() - previous_ids)
 
-        facts = add_node_states(facts, activity, controllers, brokers)
+        facts = add_node_states(facts, activity, controller_responses, broker_responses)
         if facts.quorum.has_leader is False:
             # No leader reports fetches, so a controller that did not respond counts as stopped.
-            stopped = [replace(facts.controllers[node_id], running=False) for node_id in controllers.failures]
+            stopped = [replace(facts.controllers[node_id], running=False) for node_id in controller_responses.failures]
             facts = facts.with_controllers(*stopped)
         facts = file_facts.report_unused_files(facts, self._files)
-        facts = add_patch_state(facts, self._inputs.patched, controllers.probes)
+        facts = add_patch_state(facts, self._inputs.patched, controller_responses.probes)
 
-        addresses = [probe.address for probe in controllers.probes.values()]
+        addresses = [probe.address for probe in controller_responses.probes.values()]
+        # Brokers are discovered here only if the operator gave their addresses, which the commands then use.
         return add_connection(facts, self._inputs, controllers=addresses, brokers=(), needed_files=needed_files)
 
 
@@ -315,15 +351,15 @@ def is_transient(error: ClientError) -> bool:
     return isinstance(error, DeadlineError) or is_retriable(error)
 
 
-def _convert_quorum(quorum: QuorumInfo) -> Quorum:
+def _convert_quorum(description: QuorumInfo) -> Quorum:
     voters = []
-    for voter in quorum.voters:
-        endpoints = quorum.endpoints.get(voter.replica_id, ())
+    for voter in description.voters:
+        endpoints = description.endpoints.get(voter.replica_id, ())
         listeners = tuple((endpoint.listener, endpoint.host, endpoint.port) for endpoint in endpoints)
         voters.append(Voter(voter.replica_id, voter.directory_id, listeners))
     # Kafka 3.9 reports kraft.version=1 for a static quorum too, but only a dynamic one knows its voters' directories.
     is_dynamic = any(voter.directory_id.int != 0 for voter in voters)
-    return Quorum(voters=tuple(voters), is_dynamic=is_dynamic, has_leader=True, leader_id=quorum.leader_id)
+    return Quorum(voters=tuple(voters), is_dynamic=is_dynamic, has_leader=True, leader_id=description.leader_id)
 
 
 def _add_levels(facts: ClusterFacts, versions: NodeApiVersions) -> ClusterFacts:

@@ -24,7 +24,8 @@ from kafkaproto.secrets import HIDDEN
 from mockcontroller.decisions import release_changes as changes
 from mockcontroller.decisions.configs.findings import Finding
 from mockcontroller.metadata.configs import Resource
-from mockcontroller.upgrade.facts import DynamicConfigs, Properties
+from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
+from mockcontroller.upgrade.facts import Properties
 from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.static_validation import hide_unknowns, validate_start

@@ -1,26 +1,25 @@
 """The facts about a cluster, as the inspect stage returns them and as each planned step changes them.
 
-Facts are immutable. A fact that could not be read is an `Unknown` with the reason, never a default value.
-The exception is ``patched``, which ``planner.patch_detection`` infers where it cannot be observed.
+Facts are never changed in place. A fact that could not be read is an `Unknown` with the reason. Some details keep their
+defaults instead, so a rule must check the fact that they belong to:
+
+* A controller's ``endpoints`` and ``decommissioned`` belong to ``registered``.
+* A broker's ``registered_configs`` belong to ``log``, and ``topic_names`` belong to ``partitions``.
+* ``has_reported_kraft_version`` is assumed unless the leader shows otherwise.
+* ``patched`` is inferred by ``planner.patch_detection`` where it cannot be observed.
 """
 
 from __future__ import annotations
 
 import uuid
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from functools import cached_property
 from types import MappingProxyType
 from typing import NamedTuple
 
-from kafkaproto.config.builtin import definitions
-from kafkaproto.config.definitions import Violation
-from kafkaproto.constants import ConfigResourceType
-from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
-from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import Endpoint
-from mockcontroller.upgrade.node_settings import parse_min_isr
+from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.partitions import Partitions
 from mockcontroller.upgrade.remedies import Connection
 from mockcontroller.upgrade.unknown import Unknown
@@ -30,6 +29,8 @@ Ranges = Mapping[str, tuple[int, int]]
 """The lowest and highest supported level of each feature."""
 Properties = Mapping[str, str | Unknown]
 """The configs that a node's server.properties sets."""
+
+_NOT_READ = Unknown("pass --server-properties", inherent=True)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -51,7 +52,7 @@ class Controller:
     """Whether it skips decommissioned registrations when it leads."""
     new_directory_id: uuid.UUID | None = None
     """The id of its directory, if that differs from the id in the voter set. Such a controller does not vote."""
-    has_reported: bool = True
+    has_reported_kraft_version: bool = True
     """Whether it has reported its kraft.version range to the current leader."""
     last_fetch_age_ms: int | None = None
     """The time since its last fetch, if it has stopped fetching and the leader remembers that fetch."""
@@ -104,7 +105,7 @@ class Quorum:
     """The id of the leader or, in a copy of a metadata directory, of the last leader."""
     declared_voter_ids: frozenset[int] | None = None
     """The ids in the leader's ``controller.quorum.voters``, if the operator supplied them."""
-    planned_lists: Mapping[int, frozenset[int]] = field(default_factory=dict)
+    planned_voter_ids: Mapping[int, frozenset[int]] = field(default_factory=dict)
     """The ids in ``controller.quorum.voters`` of each node that a plan has restarted, by node id."""
 
 
@@ -156,85 +157,8 @@ class Gap(NamedTuple):
     subject: str
     """The phrase by which a report names what could not be read."""
     unknown: Unknown
-    concerns_stops: bool = False
-    """Whether the gap casts doubt on the state of the voters or partitions."""
-
-
-class DynamicConfigs(Mapping[Resource, Mapping[str, str]]):
-    """The configs in the metadata log, by resource."""
-
-    def __init__(self, values: Mapping[Resource, Mapping[str, str]]) -> None:
-        self._values = {resource: MappingProxyType(dict(configs)) for resource, configs in values.items()}
-        self._invalid_by_release: dict[str, list[tuple[Resource, Violation]]] = {}
-
-    def __getitem__(self, resource: Resource) -> Mapping[str, str]:
-        return self._values[resource]
-
-    def __iter__(self) -> Iterator[Resource]:
-        return iter(self._values)
-
-    def __len__(self) -> int:
-        return len(self._values)
-
-    def find_owners(self, name: str) -> tuple[Resource, ...]:
-        """Return the resources that set this config.
-
-        Rules call this at each planned restart, so it uses an index instead of scanning all topics.
-        """
-        return self._owners.get(name, ())
-
-    def find_invalid_topic_values(self, release: str) -> Sequence[tuple[Resource, Violation]]:
-        """Return each topic and value that the release rejects. The release must be 3.7 or later.
-
-        The result is cached, so that all restarts of a plan share it.
-        """
-        if release not in self._invalid_by_release:
-            self._invalid_by_release[release] = self._validate_topic_values(release)
-        return self._invalid_by_release[release]
-
-    def _validate_topic_values(self, release: str) -> list[tuple[Resource, Violation]]:
-        topic_definitions = definitions("topic", release)
-        invalid_values = []
-        defined_names = set(topic_definitions.keys)
-        for name in sorted(defined_names.intersection(self._owners)):
-            topics = [owner for owner in self._owners[name] if owner.type == ConfigResourceType.TOPIC]
-
-            # Many topics share a value, so each distinct value is validated only once.
-            distinct_values = {self._values[topic][name] for topic in topics}
-            violations_by_value = {}
-            for value in distinct_values:
-                # A value has at most one violation, which names every violated rule.
-                for violation in topic_definitions.violations(name, value, metadata_version=None):
-                    violations_by_value[value] = violation
-            if not violations_by_value:
-                continue
-
-            for topic in topics:
-                value = self._values[topic][name]
-                if value in violations_by_value:
-                    invalid_values.append((topic, violations_by_value[value]))
-        return invalid_values
-
-    @cached_property
-    def broker_min_isrs(self) -> Mapping[str, int | None]:
-        """The dynamic min.insync.replicas by broker id, where the empty id holds the cluster-wide value.
-
-        An invalid value is ``None``. The mapping is cached, because each planned restart looks up every broker.
-        """
-        owners = (owner for owner in self.find_owners(MIN_INSYNC_REPLICAS) if owner.type == ConfigResourceType.BROKER)
-        return {owner.name: parse_min_isr(self._values[owner][MIN_INSYNC_REPLICAS]) for owner in owners}
-
-    @cached_property
-    def _owners(self) -> Mapping[str, tuple[Resource, ...]]:
-        """The resources that set each config, by config name."""
-        owners: dict[str, list[Resource]] = {}
-        for resource, configs in self._values.items():
-            for name in configs:
-                owners.setdefault(name, []).append(resource)
-        return {name: tuple(resources) for name, resources in owners.items()}
-
-
-_NOT_READ = Unknown("pass --server-properties", inherent=True)
+    affects_stop_safety: bool = False
+    """Whether the gap casts doubt on the voters or partitions, and so on whether a node can be stopped safely."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

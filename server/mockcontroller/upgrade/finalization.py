@@ -180,7 +180,7 @@ def _find_silent_voters(situation: Situation, leader_id: int | None) -> frozense
         controller = situation.facts.controllers[voter_id]
         release = _find_known_release(controller.ranges)
         is_too_old_to_report = release is not None and not is_since(release, KRAFT_VERSION_UPGRADE)
-        if not controller.has_reported or is_too_old_to_report:
+        if not controller.has_reported_kraft_version or is_too_old_to_report:
             silent_ids.add(voter_id)
     return frozenset(silent_ids - {leader_id})
 

@@ -17,7 +17,8 @@ from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import ControllerRegistration
-from mockcontroller.upgrade.facts import Broker, ClusterFacts, Controller, DynamicConfigs, LogFacts, Quorum, Ranges
+from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
+from mockcontroller.upgrade.facts import Broker, ClusterFacts, Controller, LogFacts, Quorum, Ranges
 from mockcontroller.upgrade.node_settings import parse_min_isr
 from mockcontroller.upgrade.partitions import Layout, Partitions
 from mockcontroller.upgrade.unknown import Unknown

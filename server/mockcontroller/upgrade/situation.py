@@ -90,8 +90,8 @@ class Situation:
         An unknown list is assumed to equal the leader's list. The rule ``voter_lists_are_known`` reports that.
         """
         quorum = self.facts.quorum
-        if node_id in quorum.planned_lists:
-            return quorum.planned_lists[node_id]
+        if node_id in quorum.planned_voter_ids:
+            return quorum.planned_voter_ids[node_id]
         if node_id == quorum.leader_id:
             return self._leader_voter_list
         voter_ids = self._read_running_voter_list(node_id)

@@ -9,7 +9,8 @@ from kafkaproto.config.values import whole_number
 from kafkaproto.constants import ConfigResourceType
 from mockcontroller.decisions.release_changes import Removal
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
-from mockcontroller.upgrade.facts import DynamicConfigs, Properties
+from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
+from mockcontroller.upgrade.facts import Properties
 from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.static_validation import is_whole_file
 from mockcontroller.upgrade.unknown import Unknown

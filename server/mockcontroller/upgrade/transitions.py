@@ -13,11 +13,11 @@ from mockcontroller.decisions.release_changes import FULL_BROKER_REGISTRATION
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import Endpoint
+from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts import (
     Broker,
     ClusterFacts,
     Controller,
-    DynamicConfigs,
     Properties,
     Ranges,
     StaticConfig,
@@ -44,8 +44,8 @@ def start_node(situation: Situation, restart: Restart) -> ClusterFacts:
         facts = facts.with_brokers(_start_broker(situation, member.broker, release))
 
     listed_ids = list_next_voters(situation, member).difference(restart.drop_voters)
-    planned_lists = {**facts.quorum.planned_lists, member.node_id: listed_ids}
-    return replace(facts, quorum=replace(facts.quorum, planned_lists=planned_lists))
+    planned_voter_ids = {**facts.quorum.planned_voter_ids, member.node_id: listed_ids}
+    return replace(facts, quorum=replace(facts.quorum, planned_voter_ids=planned_voter_ids))
 
 
 def list_next_voters(situation: Situation, member: Member) -> frozenset[int]:
@@ -99,7 +99,7 @@ def _start_controller(
         decommissioned=False,
         running=True,
         caught_up=True,
-        has_reported=True,
+        has_reported_kraft_version=True,
         last_fetch_age_ms=None,
     )
 

@@ -18,7 +18,8 @@ from mockcontroller.planner.binary_validation import BinaryValidation
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.input_validator import InputValidator, Rejection
-from mockcontroller.upgrade.facts import DynamicConfigs, StaticConfig
+from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
+from mockcontroller.upgrade.facts import StaticConfig
 from mockcontroller.upgrade.verdicts import Objection
 from tests.unit.upgrade.clusters import build_cluster
 

@@ -1,9 +1,8 @@
 """Tests reading the partitions and configs from brokers, whose views may be stale or partial.
 
 The ``cluster`` fixture is an in-memory cluster whose only broker is BROKER_ID at BROKER_ADDRESS. ``cluster.script``
-sets its successive responses to an API. A `Gap` is something that the planner could not read. It has
-``concerns_stops`` if it affects whether a node can be stopped safely. A topic is hidden if a broker stores it, but
-Metadata omits it.
+sets its successive responses to an API. A `Gap` is something that the planner could not read.
+A topic is hidden if a broker stores it, but Metadata omits it.
 """
 
 from dataclasses import replace
@@ -130,7 +129,7 @@ async def test_topic_with_an_error_is_a_gap_that_affects_stopping_nodes(cluster)
     cluster.script(BROKER_ADDRESS, ApiKey.METADATA, MetadataResponse(topics=[topic]))
     facts = await read_partitions(cluster)
     reason = Unknown("Metadata returned LEADER_NOT_AVAILABLE")
-    assert facts.gaps == (Gap("the partitions of topic orders", reason, concerns_stops=True),)
+    assert facts.gaps == (Gap("the partitions of topic orders", reason, affects_stop_safety=True),)
 
 
 async def test_denied_topic_configs_are_a_gap(cluster):

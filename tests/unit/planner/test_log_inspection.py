@@ -160,7 +160,7 @@ async def test_unverified_cluster_id_is_a_gap_that_affects_stopping_nodes(cluste
     cluster.deny(ApiKey.DESCRIBE_CLUSTER)
     facts = await cluster.inspect(LEADER, broker_config=ClientConfig())
     subject = f"whether the nodes at {BROKER_ADDRESS}, {FOLLOWER}, {THIRD} belong to this cluster"
-    assert facts.gaps == (Gap(subject, Unknown("pass --expect-cluster-id"), concerns_stops=True),)
+    assert facts.gaps == (Gap(subject, Unknown("pass --expect-cluster-id"), affects_stop_safety=True),)
 
 
 def hide_cluster_id_at_controllers(cluster):

@@ -30,13 +30,16 @@ FOLLOWER_AS_OBSERVER = build_activity(observers=[build_replica(FOLLOWER_ID)])
 
 def observe_follower(facts, activity, probe=None):
     responses = NO_RESPONSES if probe is None else Responses({FOLLOWER_ID: probe})
-    return add_node_states(facts, activity, controllers=responses, brokers=NO_RESPONSES).controllers[FOLLOWER_ID]
+    facts = add_node_states(facts, activity, controller_responses=responses, broker_responses=NO_RESPONSES)
+    return facts.controllers[FOLLOWER_ID]
 
 
 def observe_unresponsive_broker(*, fetched_ms):
     activity = build_activity(observers=[build_replica(BROKER_ID, fetched_ms=fetched_ms)])
     responses = Responses(failures={BROKER_ID: TIMED_OUT})
-    facts = add_node_states(build_cluster(brokers=[BROKER_ID]), activity, controllers=NO_RESPONSES, brokers=responses)
+    facts = add_node_states(
+        build_cluster(brokers=[BROKER_ID]), activity, controller_responses=NO_RESPONSES, broker_responses=responses
+    )
     return facts.brokers[BROKER_ID]
 
 
@@ -58,7 +61,7 @@ def has_voter_gap(*, declared_ids, reported_ids, is_dynamic):
     facts = build_cluster()
     quorum = replace(facts.quorum, is_dynamic=is_dynamic, declared_voter_ids=frozenset(declared_ids))
     facts = compare_declared_voters(replace(facts, quorum=quorum), reported_ids)
-    return any(gap.concerns_stops for gap in facts.gaps)
+    return any(gap.affects_stop_safety for gap in facts.gaps)
 
 
 def test_declared_voters_that_the_leader_confirms_are_no_gap():
@@ -114,7 +117,7 @@ def test_follower_that_responds_without_fetching_runs_but_is_not_caught_up():
 )
 def test_voter_has_reported_once_the_leader_knows_any_fetch(fetched_ms, has_reported):
     activity = build_activity(build_replica(FOLLOWER_ID, fetched_ms=fetched_ms))
-    assert observe_follower(build_cluster(), activity).has_reported is has_reported
+    assert observe_follower(build_cluster(), activity).has_reported_kraft_version is has_reported
 
 
 @pytest.mark.parametrize(("is_dynamic", "directory_id"), [(True, DIRECTORY_ID), (False, None)])

@@ -9,6 +9,7 @@ import pytest
 
 from kafkaproto.messages import DescribeQuorumResponse
 from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.planner import Unknown
 from mockcontroller.planner.observations import NEEDS_DESCRIBE
@@ -81,6 +82,13 @@ async def test_invalid_description_is_not_blamed_on_permissions(cluster):
     cluster.script(LEADER, ApiKey.DESCRIBE_QUORUM, DescribeQuorumResponse(topics=[]))
     facts = await cluster.inspect(LEADER)
     assert "0 partitions" in facts.quorum.has_leader.reason
+
+
+async def test_rejected_description_is_reported_with_its_own_error(cluster):
+    cluster.script(LEADER, ApiKey.DESCRIBE_QUORUM, DescribeQuorumResponse(error_code=ErrorCode.INVALID_REQUEST))
+    facts = await cluster.inspect(LEADER, release_version="4.0")
+    assert "INVALID_REQUEST" in facts.quorum.voters.reason
+    assert facts.dry_run == DryRun(LEVEL_4_0, rejection=None)
 
 
 async def test_levels_of_a_starting_node_are_not_trusted(cluster):

@@ -56,7 +56,7 @@ def test_log_is_replayed_from_its_start(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("keeps_old_log", [True, False])
 def test_newest_snapshot_is_loaded_with_the_log_after_it(tmp_path: Path, keeps_old_log: bool) -> None:
-    """The log before the snapshot is not read, whether or not it still exists."""
+    """The log before the snapshot is not replayed, whether or not it still exists."""
     partition = write_cluster_directory(tmp_path) / PARTITION
     before = load_directory(tmp_path)
     write_snapshot(partition, before.image, epoch=before.epoch, timestamp=NOW_MS)
@@ -159,7 +159,8 @@ def test_progress_is_reported_after_each_batch(tmp_path: Path) -> None:
     write_cluster_directory(tmp_path)
     load(MetadataDirectory.find(tmp_path), report=lambda progress: reports.append((progress.records, progress.bytes)))
     assert [records for records, _ in reports] == [3, 4, 7, 9]
-    assert reports == sorted(reports)
+    byte_counts = [byte_count for _, byte_count in reports]
+    assert byte_counts == sorted(set(byte_counts)), "each batch must add bytes"
 
 
 def test_topic_records_are_loaded_beside_registrations(tmp_path: Path) -> None:

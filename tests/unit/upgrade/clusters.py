@@ -11,15 +11,8 @@ from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.planner import Goal, plan_upgrade
-from mockcontroller.upgrade.facts import (
-    Broker,
-    ClusterFacts,
-    Controller,
-    DynamicConfigs,
-    LogFacts,
-    Quorum,
-    StaticConfig,
-)
+from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
+from mockcontroller.upgrade.facts import Broker, ClusterFacts, Controller, LogFacts, Quorum, StaticConfig
 from mockcontroller.upgrade.members import find_release_ranges
 from mockcontroller.upgrade.partitions import Layout, Partitions
 from mockcontroller.upgrade.remedies import Connection

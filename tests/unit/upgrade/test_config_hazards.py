@@ -19,7 +19,7 @@ from mockcontroller.metadata.configs import Resource
 from mockcontroller.upgrade import (
     config_hazards,
 )
-from mockcontroller.upgrade.facts import DynamicConfigs
+from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.findings import Severity
 from mockcontroller.upgrade.goal import Goal
 from mockcontroller.upgrade.members import find_release_ranges

@@ -101,7 +101,7 @@ def test_copy_assumes_that_each_of_several_voters_is_running():
 
 
 def test_voter_that_has_not_reported_blocks_the_conversion():
-    facts = change_controller(STATIC, node_id=2, has_reported=False)
+    facts = change_controller(STATIC, node_id=2, has_reported_kraft_version=False)
     [finding] = apply_rule(features.leader_accepts_target, facts, dynamic_quorum=True)
     assert finding.node_ids == (2,)
 

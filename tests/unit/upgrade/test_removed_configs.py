@@ -15,7 +15,7 @@ from mockcontroller.upgrade import (
     config_hazards,
     transitions,
 )
-from mockcontroller.upgrade.facts import DynamicConfigs
+from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
 from tests.unit.upgrade.clusters import (
     build_cluster,
     configure,

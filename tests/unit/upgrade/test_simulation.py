@@ -80,7 +80,7 @@ def test_restart_is_unsafe_if_the_node_would_not_start():
 
 def test_started_controller_is_healthy_and_registers_from_3_7_iv0():
     facts = stop(build_cluster(level="3.7-IV0"), 2)
-    facts = change_controller(facts, node_id=2, decommissioned=True, has_reported=False, endpoints=())
+    facts = change_controller(facts, node_id=2, decommissioned=True, has_reported_kraft_version=False, endpoints=())
     assert start_node(facts, node_id=2, release="4.2").controllers[2] == build_controller(2, "4.2")
 
 

@@ -167,7 +167,7 @@ class Upgrade:
         facts = replace(
             facts,
             cluster_id=cluster_id,
-            quorum=replace(facts.quorum, declared_voter_ids=static_voters, planned_lists=voter_lists),
+            quorum=replace(facts.quorum, declared_voter_ids=static_voters, planned_voter_ids=voter_lists),
             static_configs={node_id: _convert_to_static_config(values) for node_id, values in self.properties.items()},
             gaps=tuple(map(_convert_to_gap, self.unchecked)),
             assumptions=self.assumptions,
@@ -190,7 +190,7 @@ class Upgrade:
             controller,
             ranges=self._collect_advertised_ranges().get(node_id, controller.ranges),
             patched=self.features.patched,
-            has_reported=node_id not in self.features.silent_voters,
+            has_reported_kraft_version=node_id not in self.features.silent_voters,
             last_fetch_age_ms=self.fetch_ages_ms.get(node_id),
         )
 

@@ -89,7 +89,7 @@ def cluster_was_observed(situation: Situation) -> Iterator[Finding]:
         yield report_unknown("whether the quorum has a leader", has_leader)
 
     for gap in situation.facts.gaps:
-        severity = Severity.NOT_CHECKED if gap.concerns_stops else Severity.ASSUMPTION
+        severity = Severity.NOT_CHECKED if gap.affects_stop_safety else Severity.ASSUMPTION
         yield Finding(severity, gap.subject, unknown=gap.unknown)
 
     if not situation.is_dynamic:
