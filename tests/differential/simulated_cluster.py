@@ -102,17 +102,24 @@ class SimulatedCluster:
             if broker_id != without:
                 self.send_heartbeat(broker_id)
 
-    def start_broker(self, broker_id: int) -> None:
-        """Register a new incarnation of the broker, and unfence it."""
+    def register_broker(self, broker_id: int) -> None:
+        """Send the registration of a new incarnation of the broker."""
         broker = self.brokers[broker_id]
         broker.start_count += 1
         broker.reset_directories()
         self.send_and_compare(broker.build_registration, version=4)
-        broker.is_running = True
+
+    def start_broker(self, broker_id: int) -> None:
+        """Register a new incarnation of the broker, and unfence it."""
+        self.register_broker(broker_id)
+        self.brokers[broker_id].is_running = True
         self.send_heartbeat(broker_id)
 
     def stop_broker(self, broker_id: int) -> None:
-        """Perform a controlled shutdown, and wait until the broker's session expires."""
+        """Request a controlled shutdown, and wait until the broker's session expires, which needs 4.0 or later.
+
+        The shutdown of a leader stays incomplete unless the other brokers send heartbeats in between.
+        """
         for _ in range(_MAX_SHUTDOWN_HEARTBEATS):
             response = self.send_heartbeat(broker_id, want_shut_down=True)
             if response["shouldShutDown"]:

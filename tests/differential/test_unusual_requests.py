@@ -73,3 +73,9 @@ def test_repeated_quota_with_a_reordered_entity_matches_kafka(cluster):
     for entity in ([user, client], [client, user]):
         entry = EntryData(entity=entity, ops=[OpData(key="producer_byte_rate", value=1e6)])
         cluster.send_and_compare(AlterClientQuotasRequest(entries=[entry]), version=1)
+
+
+def test_registration_of_a_fenced_brokers_successor_matches_kafka(cluster):
+    """Only 3.9 accepts it before the session of the fenced broker would have expired."""
+    cluster.send_heartbeat(FOLLOWER_ID, want_fence=True)
+    cluster.register_broker(FOLLOWER_ID)

@@ -74,7 +74,7 @@ cordoned log directories (KIP-1066):
 
 broker lifecycle:
   A broker registers fenced, is unfenced once it has caught up, and is fenced 9 s after its last heartbeat.
-  A restart gets a new broker epoch once the previous session has expired, even after a controlled
+  A restart gets a new broker epoch once the previous session has expired, from 4.0 even after a controlled
   shutdown: the controller responds with DUPLICATE_BROKER_REGISTRATION for up to 9 s, and the broker retries
   for 60 s. Like a real one, a broker that is unregistered while it runs gets STALE_BROKER_EPOCH and does
   not register again.

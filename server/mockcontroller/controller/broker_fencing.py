@@ -1,7 +1,7 @@
 """Fences brokers that have stopped sending heartbeats. Only the active controller does so.
 
-Other brokers take over the partitions of a fenced broker. As in Kafka, an already fenced broker gets another fencing
-record when its session expires, for example after a shutdown.
+Other brokers take over the partitions of a fenced broker. From Kafka 4.0 on, an already fenced broker gets another
+fencing record when its session expires, for example after a shutdown.
 """
 
 from __future__ import annotations

@@ -13,6 +13,9 @@ import trio
 from kafkaproto._compat import alias_attribute
 from mockcontroller.metadata.brokers import BrokerRegistration, Brokers
 
+FENCED_BROKERS_HAVE_SESSIONS = "4.0"
+"""The first release in which a broker keeps its session while it is fenced."""
+
 _NO_OFFSET = -1
 _NO_EPOCH = -1
 
@@ -50,15 +53,19 @@ class BrokerSessions:
         timeout_s: float,
         never_over: Callable[[BrokerRegistration], bool] = lambda _: False,
         is_absent: Callable[[BrokerRegistration], bool] = lambda _: False,
+        *,
+        includes_fenced: bool = True,
     ) -> None:
         """Create an empty set of sessions.
 
         ``never_over`` selects the mock's own brokers, which are alive without a session. ``is_absent`` selects the
         brokers that are not expected to send heartbeats, and so get a session only if they send one.
+        Without ``includes_fenced``, the session of a fenced broker neither keeps it alive nor expires.
         """
         self.timeout_s = timeout_s
         self._never_expires = never_over
         self._is_absent = is_absent
+        self._includes_fenced = includes_fenced
         self._leader_epoch = _NO_EPOCH
         self._sessions: dict[tuple[int, int], Session] = {}
         """The sessions by broker id and broker epoch."""
@@ -83,7 +90,9 @@ class BrokerSessions:
         session = self.get_or_start(broker, epoch)
         if self._never_expires(broker):
             return True
-        return session is not None and self._compute_seconds_left(session) > 0
+        if session is None or self._is_ignored(broker):
+            return False
+        return self._compute_seconds_left(session) > 0
 
     def get_or_start(self, broker: BrokerRegistration, epoch: int) -> Session | None:
         """Return the broker's session, and start one for an unfenced broker that is expected to send heartbeats.
@@ -110,7 +119,7 @@ class BrokerSessions:
         return [broker for broker in brokers.values() if not broker.fenced and self.get_or_start(broker, epoch) is None]
 
     def list_expired(self, brokers: Brokers, epoch: int) -> list[BrokerRegistration]:
-        """Return the brokers whose sessions have expired, whether they are fenced or not."""
+        """Return the brokers whose sessions have expired. With ``includes_fenced``, they may be fenced already."""
         sessions = self._iter_sessions(brokers, epoch)
         return [broker for broker, session in sessions if self._compute_seconds_left(session) <= 0]
 
@@ -130,13 +139,16 @@ class BrokerSessions:
         sessions = self._iter_sessions(brokers, epoch)
         return min((self._compute_seconds_left(session) for _, session in sessions), default=None)
 
+    def _is_ignored(self, broker: BrokerRegistration) -> bool:
+        return broker.fenced and not self._includes_fenced
+
     def _compute_seconds_left(self, session: Session) -> float:
         return max(session.last_heartbeat_time + self.timeout_s - trio.current_time(), 0.0)
 
     def _iter_sessions(self, brokers: Brokers, leader_epoch: int) -> Iterator[tuple[BrokerRegistration, Session]]:
         """Yield each broker that has a session which can expire, with that session."""
         for broker in brokers.values():
-            if self._never_expires(broker):
+            if self._never_expires(broker) or self._is_ignored(broker):
                 continue
             session = self.get_or_start(broker, leader_epoch)
             if session is not None:

@@ -9,13 +9,13 @@ from functools import cached_property
 from random import Random
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
-from kafkaproto.protocol.releases import ReleaseFacts
+from kafkaproto.protocol.releases import ReleaseFacts, is_since
 from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from mockcontroller.metadata.brokers import BrokerRegistration, own_incarnation
 from mockcontroller.metadata.image import Image
 from mockcontroller.options.listener_config import ListenerConfig, ListenerKind
 from mockcontroller.options.node import NodeConfig
-from mockcontroller.state.broker_sessions import BrokerSessions
+from mockcontroller.state.broker_sessions import FENCED_BROKERS_HAVE_SESSIONS, BrokerSessions
 from mockcontroller.state.raft import NO_LEADER, Raft
 
 if TYPE_CHECKING:
@@ -109,7 +109,10 @@ class NodeState:
     def sessions(self) -> BrokerSessions:
         """The broker sessions, which handlers update."""
         timeout_s = self.config.values["broker_session_timeout_ms"] / 1000
-        return BrokerSessions(timeout_s, never_over=self._is_running_locally, is_absent=self._is_absent)
+        includes_fenced = is_since(self.config.release, FENCED_BROKERS_HAVE_SESSIONS)
+        return BrokerSessions(
+            timeout_s, never_over=self._is_running_locally, is_absent=self._is_absent, includes_fenced=includes_fenced
+        )
 
     def _is_running_locally(self, broker: BrokerRegistration) -> bool:
         """Return whether the broker is the broker role of a running local node."""

@@ -90,3 +90,15 @@ async def test_new_leader_gives_every_unfenced_broker_a_new_session(autojump_clo
         await trio.sleep(2 * SESSION_S)
         assert is_fenced(peer)
         assert await try_register(peer) == ErrorCode.NONE
+
+
+@pytest.mark.parametrize(("release", "new_record_count"), [("3.9", 0), ("4.0", 1)])
+async def test_fenced_broker_is_fenced_again_only_from_4_0(release, new_record_count, autojump_clock):
+    async with running_controller(CLUSTER_OPTIONS, release=release) as peer:
+        epoch = await register_and_unfence(peer)
+        await send_heartbeat(peer, broker_id=1, epoch=epoch, want_fence=True)
+        record_count = len(peer.records)
+
+        await trio.sleep(2 * SESSION_S)
+
+        assert len(peer.records) - record_count == new_record_count
