@@ -264,7 +264,7 @@ def _advise_on_nodes(situation: Situation, blocker: Blocker, node_ids: Sequence[
     if is_unregistered_non_voter and first_id not in situation.goal.gone:
         text = "it is not a voter: remove it from that setting on every node"
     elif member is None or is_retired_controller:
-        text = "declared gone: see the plan for its removal"
+        text = "declared gone: see the plan"
     elif _may_be_gone(situation, member.node_id):
         # The option would be rejected for all of these nodes together if the quorum cannot do without them.
         gone_ids = "ID" if are_indispensable(situation, node_ids) else ",".join(map(str, node_ids))
