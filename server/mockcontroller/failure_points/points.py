@@ -132,8 +132,10 @@ class _FaultSpec(NamedTuple):
         candidates = list(requests)
         if self.api and self.nth:
             # The named request may be a retry, which only the case's other fault causes.
-            # The baseline has no facts about a retry, so these values let every fault apply as the user wrote it.
-            candidates.append(BaselineRequest(Point(self.api, self.nth), refusal="NOT_CONTROLLER", at_broker=True))
+            # A follower rejects it like the API's other requests. Otherwise, every fault applies as the user wrote it.
+            known_errors = (request.refusal for request in requests if request.point.api == self.api)
+            follower_error = next(filter(None, known_errors), "NOT_CONTROLLER")
+            candidates.append(BaselineRequest(Point(self.api, self.nth), refusal=follower_error, at_broker=True))
         return next(self.iter_injections(candidates), None)
 
 

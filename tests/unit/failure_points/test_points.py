@@ -5,7 +5,7 @@ A request's ``refusal`` is the error that a follower returns for it. It replaces
 
 import pytest
 
-from mockcontroller.failure_points.points import BaselineRequest, Point, build_cases, sample_pairs
+from mockcontroller.failure_points.points import BaselineRequest, Point, build_cases, format_case, sample_pairs
 
 REQUESTS = (
     BaselineRequest(Point("ApiVersions", nth=1), refusal=None),
@@ -23,6 +23,12 @@ def test_retry_gets_the_error_that_a_follower_returns_for_its_own_api():
     retries = [second for _, second in pairs if second.point.nth == 2]
     errors = {(retry.point.api, retry.words["error"]) for retry in retries if "error" in retry.words}
     assert errors == {("DescribeQuorum", "NOT_LEADER_OR_FOLLOWER"), ("UnregisterController", "NOT_CONTROLLER")}
+
+
+def test_name_of_a_pair_replays_the_same_faults():
+    singles = build_cases("elect,error=NOT_CONTROLLER", REQUESTS)
+    for pair in sample_pairs(singles, count=ALL_PAIRS, seed=1):
+        assert build_cases(format_case(pair), REQUESTS) == [pair]
 
 
 @pytest.mark.parametrize(("fault", "is_permanent"), [("hold", True), ("elect hold=false", False)])
