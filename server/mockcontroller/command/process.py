@@ -86,7 +86,7 @@ class Process:
         from kafkaproto.protocol.addresses import Address
 
         try:
-            from mockcontroller.control.auth import is_loopback
+            from mockcontroller.control.auth import check_token
         except ModuleNotFoundError as error:
             # The project is not on PyPI, and pip may belong to another environment than this program.
             text = (
@@ -100,11 +100,7 @@ class Process:
         except ValueError as error:
             raise OptionError(f"--control: {error}") from None
         self._options["control"] = address
-        if self._options["control_token"] == "":
-            # An unset shell variable gives an empty token, which no client can send.
-            raise OptionError("--control-token must not be empty")
-        if not self._options["control_token"] and not is_loopback(address.host):
-            raise OptionError(f"--control {address}: a non-loopback address requires --control-token")
+        check_token(address, self._options["control_token"])
 
     def run(self, plan: Plan | None) -> int:
         """Run the plan until a signal arrives, and return the exit code.

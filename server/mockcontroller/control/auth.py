@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from starlette.requests import Request
 
     from kafkaproto.protocol.addresses import Address
+from mockcontroller.options.table import OptionError
 
 _LOOPBACK_HOSTS = ("127.0.0.1", "localhost", "[::1]")
 
@@ -27,6 +28,15 @@ def is_loopback(host: str) -> bool:
         return ip_address(host).is_loopback
     except ValueError:
         return host == "localhost"
+
+
+def check_token(address: Address, token: str | None) -> None:
+    """Raise `OptionError` unless a control port at this address can run with this token."""
+    if not token and not is_loopback(address.host):
+        raise OptionError(f"--control {address}: a non-loopback address requires --control-token")
+    if token == "":
+        # An unset shell variable gives an empty token, which no client can send.
+        raise OptionError("--control-token must not be empty")
 
 
 class Guard:

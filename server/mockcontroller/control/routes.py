@@ -132,8 +132,9 @@ def _validate_fork_body(body: ForkBody) -> None:
     for name, value in body.items():
         if name not in ForkBody.__annotations__:
             raise OptionError(f"{name}: unknown option; expected {', '.join(ForkBody.__annotations__)}")
-        # Earlier releases also gave the intended result for 0, 1, null and the text "true".
-        if value not in (True, False, None) and str(value).lower() != "true":
+        # Earlier releases used the value's truthiness, which gave the intended result for these values too.
+        is_true_text = str(value).lower() in ("true", "1", "yes", "on")
+        if value not in (True, False, None, "") and not is_true_text:
             raise OptionError(f"{name}: expected a JSON boolean")
 
 

@@ -7,9 +7,8 @@ from typing import TYPE_CHECKING
 import trio
 
 from mockcontroller.control.app import serve
-from mockcontroller.control.auth import is_loopback
+from mockcontroller.control.auth import check_token
 from mockcontroller.control.clusters import Clusters
-from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
     from kafkaproto.protocol.addresses import Address
@@ -26,9 +25,8 @@ class ControlService:
     def __init__(
         self, address: Address, token: str | None = None, plan: Plan | None = None, max_request_history: int = 0
     ) -> None:
-        """Create the service. Raises `OptionError` for a non-loopback address without a token."""
-        if not token and not is_loopback(address.host):
-            raise OptionError(f"--control {address}: a non-loopback address requires --control-token")
+        """Create the service. Raises `OptionError` if the token is empty, or is required and missing."""
+        check_token(address, token)
         self._address = address
         self._token = token
         self._first_plan = plan
