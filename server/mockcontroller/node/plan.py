@@ -122,7 +122,7 @@ class Plan(NamedTuple):
         properties = _read_applied_properties(options, listeners)
         killed = ids_of(options.get("killed", ()), "--killed")
 
-        # Options are parsed before this point, since a store locks its directory until it is closed.
+        # A store locks its directory, so any later rejection of an option must close the store.
         store = None
         if STORED & options.keys():
             nodes, store = _load_nodes(options, listeners[0].name)
