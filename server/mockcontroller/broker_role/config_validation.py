@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from copy import copy
-from typing import Any
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar, cast
 
 from kafkaproto.config.values import whole_number
 from kafkaproto.constants import ConfigResourceType
@@ -23,64 +23,105 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.forwarding import build_forwarded_request
 from mockcontroller.decisions.configs.changes import KNOWN_TYPES, NewValues, Result, is_known_type
 from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
-from mockcontroller.exchange.api_error import ApiError, Rejection
+from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.state.node import NodeState
 
-_DUPLICATE_RESOURCE: Rejection = (ErrorCode.INVALID_REQUEST, "duplicate resource in the request")
+if TYPE_CHECKING:
+    from kafkaproto.messages import AlterConfigsResponse, IncrementalAlterConfigsResponse
+
+Outcome = tuple[int, str | None]
+"""The error code and error message for one resource. The code is NONE (0) for a success."""
+
+
+class _ResourceEntry(Protocol):
+    """A resource in a request or response. Each message defines its own class with these fields."""
+
+    resource_type: int
+    resource_name: str
+
+
+class _ConfigEntry(Protocol):
+    """A config in a request. Each of the two APIs defines its own class with these fields."""
+
+    name: str
+    value: str | None
+
+
+_ResourceEntryT = TypeVar("_ResourceEntryT", bound=_ResourceEntry)
+_ConfigEntryT = TypeVar("_ConfigEntryT", bound=_ConfigEntry)
 
 
 def check_and_forward(
     node: NodeState,
     context: RequestContext,
-    check: Callable[[Resource, Any], Rejection | None],
+    check: Callable[[Resource, _ResourceEntryT], Outcome | None],
     respond: Callable[[Iterable[Result]], Message],
 ) -> ControllerResult | ForwardedRequest:
     """Validate the resources of an AlterConfigs or IncrementalAlterConfigs request, and forward the valid ones.
 
-    ``check`` receives a resource and its entry in the request. It returns ``None`` to have the resource forwarded, and
-    otherwise returns the resource's result or raises ``ApiError``. ``respond`` builds the response from the results of
-    all resources, in the order of the request.
+    * ``node`` is unused, and kept because the signature was released.
+    * ``check`` receives a resource and its entry in the request. It returns ``None`` to have the resource forwarded,
+      and otherwise returns the resource's outcome or raises ``ApiError``.
+    * ``respond`` builds the response from the results of all resources, in the order of the request.
     """
-    entries: list[Any] = context.request.body.resources  # type: ignore[attr-defined]
-    resources = [Resource(entry.resource_type, entry.resource_name) for entry in entries]
-    counts = Counter(resources)
-
-    # Keyed by position in the request, since a resource may appear twice.
-    local_results: dict[int, Rejection] = {}
-    for position, (resource, entry) in enumerate(zip(resources, entries, strict=True)):
-        try:
-            result = _DUPLICATE_RESOURCE if counts[resource] > 1 else check(resource, entry)
-        except ApiError as error:
-            result = error.rejection
-        if result is not None:
-            local_results[position] = result
-
-    def build_response(controller_results: Mapping[Resource, Rejection]) -> Message:
-        results: list[Result] = []
-        for position, resource in enumerate(resources):
-            code, message = local_results.get(position) or controller_results[resource]
-            results.append((resource, int(code), message))
-        return respond(results)
-
-    def merge_results(controller_response: Any, _version: int) -> Message:
-        controller_results = {
-            Resource(result.resource_type, result.resource_name): (result.error_code, result.error_message)
-            for result in controller_response.responses
-        }
-        return build_response(controller_results)
-
-    if len(local_results) == len(resources):
-        return ControllerResult.reject(build_response({}))
-
+    # The requests of the two APIs share field names, but no base class that declares them.
     request: Any = copy(context.request.body)
-    request.resources = [entry for position, entry in enumerate(entries) if position not in local_results]
-    return ForwardedRequest(build_forwarded_request(context, request), merge_results, to_leader=True)
+    entries: list[_ResourceEntryT] = request.resources
+    resources = [_identify_resource(entry) for entry in entries]
+    local_outcomes = _decide_locally(entries, check)
+
+    request.resources = [entry for entry in entries if _identify_resource(entry) not in local_outcomes]
+    if not request.resources:
+        return ControllerResult.reject(respond(_list_results(resources, local_outcomes)))
+
+    def merge_outcomes(controller_response: Message, _version: int) -> Message:
+        outcomes = _read_outcomes(controller_response) | local_outcomes
+        return respond(_list_results(resources, outcomes))
+
+    return ForwardedRequest(build_forwarded_request(context, request), wrap=merge_outcomes, to_leader=True)
+
+
+def _identify_resource(entry: _ResourceEntry) -> Resource:
+    return Resource(entry.resource_type, entry.resource_name)
+
+
+def _decide_locally(
+    entries: Sequence[_ResourceEntryT], check: Callable[[Resource, _ResourceEntryT], Outcome | None]
+) -> dict[Resource, Outcome]:
+    """Return the outcomes of the resources that the broker rejects or alters itself."""
+    counts = Counter(map(_identify_resource, entries))
+    outcomes: dict[Resource, Outcome] = {}
+    for entry in entries:
+        resource = _identify_resource(entry)
+        if counts[resource] > 1:
+            outcomes[resource] = (ErrorCode.INVALID_REQUEST, "duplicate resource in the request")
+            continue
+        try:
+            outcome = check(resource, entry)
+        except ApiError as error:
+            outcome = error.rejection
+        if outcome is not None:
+            outcomes[resource] = outcome
+    return outcomes
+
+
+def _read_outcomes(response: Message) -> dict[Resource, Outcome]:
+    results = cast("AlterConfigsResponse | IncrementalAlterConfigsResponse", response).responses
+    return {_identify_resource(result): (result.error_code, result.error_message) for result in results}
+
+
+def _list_results(resources: Iterable[Resource], outcomes: Mapping[Resource, Outcome]) -> list[Result]:
+    results = []
+    for resource in resources:
+        code, message = outcomes[resource]
+        results.append((resource, int(code), message))
+    return results
 
 
 def check_names(
-    resource: Resource, configs: Sequence[Any], *, deletes: Callable[[Any], bool] = lambda _: False
+    resource: Resource, configs: Sequence[_ConfigEntryT], *, deletes: Callable[[_ConfigEntryT], bool] = lambda _: False
 ) -> None:
     """Raise ``ApiError`` for an unknown resource type, a duplicate config or a null value.
 

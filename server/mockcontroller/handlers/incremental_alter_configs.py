@@ -25,7 +25,7 @@ from kafkaproto.messages.incremental_alter_configs_response import AlterConfigsR
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role import config_validation
-from mockcontroller.broker_role.config_validation import check_broker, check_names
+from mockcontroller.broker_role.config_validation import Outcome, check_broker, check_names
 from mockcontroller.decisions.configs.changes import NewValues, Result, build_result, decide
 from mockcontroller.decisions.configs.loggers import alter_loggers
 from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
@@ -72,8 +72,8 @@ def check_and_forward(node: NodeState, context: RequestContext) -> ControllerRes
     request = context.request.body
     assert isinstance(request, IncrementalAlterConfigsRequest)
 
-    def handle_resource(resource: Resource, entry: AlterConfigsResource) -> Rejection | None:
-        """Return the result of a resource that the broker handles itself, or ``None`` to forward the resource."""
+    def handle_resource(resource: Resource, entry: AlterConfigsResource) -> Outcome | None:
+        """Return the outcome of a resource that the broker handles itself, or ``None`` to forward the resource."""
         check_names(resource, entry.configs, deletes=lambda change: change.config_operation == ConfigOperation.DELETE)
         if resource.type == ConfigResourceType.BROKER_LOGGER:
             rejection = alter_loggers(node, context, resource, entry.configs, dry_run=request.validate_only)
@@ -83,7 +83,7 @@ def check_and_forward(node: NodeState, context: RequestContext) -> ControllerRes
         check_broker(node, resource, lambda: _compute_values_on_broker(node, resource, entry.configs))
         return None
 
-    return config_validation.check_and_forward(node, context, handle_resource, _build_response)
+    return config_validation.check_and_forward(node, context, check=handle_resource, respond=_build_response)
 
 
 def _build_response(results: Iterable[Result]) -> IncrementalAlterConfigsResponse:
