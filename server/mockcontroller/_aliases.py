@@ -294,7 +294,8 @@ NAMES = {
     },
     "mockcontroller.exchange.api_error": {"RefusedError": "ApiError", "Refusal": "Rejection"},
     "mockcontroller.exchange.errors": {
-        "outcome_of": "summarize_errors",
+        "outcome_of": "mockcontroller.exchange.error_summary:summarize_errors",
+        "summarize_errors": "mockcontroller.exchange.error_summary:summarize_errors",
         "errors_of": "kafkaproto.protocol.error_fields:errors_of",
     },
     "mockcontroller.exchange.requests": {"SpoiltReply": "FaultyResponse", "api_text": "format_api"},
@@ -468,7 +469,8 @@ NAMES = {
     "mockcontroller.upgrade.blockers": {
         "Surroundings": "UpgradeContext",
         "Obstacle": "Blocker",
-        "escaped": "escape_markdown",
+        "CONFIG": "mockcontroller.upgrade.blocker_report:CONFIG",
+        "escaped": "mockcontroller.upgrade.document:escape_markdown",
         "why_blocked": "find_blockers",
     },
     "mockcontroller.upgrade.steps": {"format_steps": "mockcontroller.upgrade.rendering:format_steps"},

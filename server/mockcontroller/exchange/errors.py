@@ -1,19 +1,18 @@
-"""Builds an error response for any API, and summarizes the errors of a response.
+"""Builds an error response for any API.
 
-Both functions work from the message schemas, so a new API needs no code here.
+The response is derived from the message schemas, so a new API needs no code here.
 """
 
 from __future__ import annotations
 
 from collections.abc import Hashable
+from typing import NamedTuple
 
 from kafkaproto.messages.base import Message, Struct
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import (
     ERROR_CODE,
     PARTITION_ERROR_CODE,
-    errors_of,
-    fields_with_errors,
     leads_to_error,
 )
 from kafkaproto.protocol.frames import Request
@@ -21,10 +20,18 @@ from kafkaproto.schema.model import ArrayType, FieldSpec, MessageSchema, Primiti
 from kafkaproto.sets import SchemaSet
 
 _ERROR_MESSAGE = "ErrorMessage"
-_ERROR_NAMES = {code.value: code.name for code in ErrorCode}
 
-_HAS_SINGLE_CODE: dict[type[Message], bool] = {}
-"""Caches ``_has_single_error_code`` by response type."""
+
+class NamedStruct(NamedTuple):
+    """A message or a struct inside it, with its name in the schema."""
+
+    struct: Struct
+    name: str
+
+    @classmethod
+    def from_message(cls, message: Message) -> NamedStruct:
+        """Return the root struct of a message."""
+        return cls(message, message.NAME)
 
 
 def error_response(
@@ -47,32 +54,8 @@ def build_timeout_response(schema_set: SchemaSet, request: Request) -> Message:
     """
     builder = ErrorResponseBuilder(schema_set, request, ErrorCode.REQUEST_TIMED_OUT, message=None)
     response = builder.build()
-    builder.fill_items(response, response.NAME, request.body, request.body.NAME)
+    builder.fill_items(NamedStruct.from_message(response), requested=NamedStruct.from_message(request.body))
     return response
-
-
-def summarize_errors(response: Message) -> str:
-    """Return the comma-separated names of the errors in a response, or ``NONE``, for a log line."""
-    response_type = type(response)
-    has_single_code = _HAS_SINGLE_CODE.get(response_type)
-    if has_single_code is None:
-        has_single_code = _has_single_error_code(response_type)
-        _HAS_SINGLE_CODE[response_type] = has_single_code
-
-    # Most responses have only a top-level error code, and need no search.
-    if has_single_code:
-        return _format_error_code(response.error_code)  # type: ignore[attr-defined]
-    return ",".join(_format_error_code(code) for code in errors_of(response)) or ErrorCode.NONE.name
-
-
-def _format_error_code(code: int) -> str:
-    return _ERROR_NAMES.get(code) or str(code)
-
-
-def _has_single_error_code(response_type: type[Message]) -> bool:
-    """Return whether the top-level error code is the only error code of this response type."""
-    error_fields = fields_with_errors(response_type.schema(), response_type.NAME)
-    return [field.name for field in error_fields] == [ERROR_CODE]
 
 
 def _to_hashable(value: object) -> Hashable:
@@ -88,8 +71,8 @@ class ErrorResponseBuilder:
     """Builds the response that `error_response` describes. Fault injection subclasses it.
 
     The methods walk the response and the request side by side. ``result`` is the response or a struct inside it, and
-    ``requested`` is the corresponding part of the request. ``result_struct`` and ``requested_struct`` are their names
-    in the schemas.
+    ``requested`` is the corresponding part of the request. It is ``None`` if the request has no struct for the result,
+    as when it names an item by a plain value such as a group id.
     """
 
     def __init__(self, schema_set: SchemaSet, request: Request, code: ErrorCode, message: str | None) -> None:
@@ -105,47 +88,48 @@ class ErrorResponseBuilder:
         """Build the response. With ``per_item``, the top-level error code is left unset."""
         response = self.response_type()
         fill = self.fill_items if per_item else self.fill
-        fill(response, response.NAME, self.request.body, self.request.body.NAME)
+        fill(NamedStruct.from_message(response), requested=NamedStruct.from_message(self.request.body))
         return response
 
-    def fill(self, result: Struct, result_struct: str, requested: Struct, requested_struct: str) -> None:
+    def fill(self, result: NamedStruct, *, requested: NamedStruct | None) -> None:
         """Set the error in ``result`` if it has an error code field, and otherwise in a result for each item."""
-        fields = self._fields(self.schema, result_struct)
+        fields = self._list_fields(self.schema, result.name)
         # A records field that is not nullable in this version must be empty to be encoded.
         for field in fields:
             if field.type is Primitive.RECORDS and self.version not in field.nullable:
-                setattr(result, field.attribute, b"")
+                setattr(result.struct, field.attribute, b"")
 
         fields_by_name = {field.name: field for field in fields}
         if ERROR_CODE in fields_by_name:
-            result.error_code = int(self.code)  # type: ignore[attr-defined]
+            result.struct.error_code = int(self.code)  # type: ignore[attr-defined]
             if _ERROR_MESSAGE in fields_by_name:
                 message = self.message
                 if message is None and self.version not in fields_by_name[_ERROR_MESSAGE].nullable:
                     message = ""
-                result.error_message = message  # type: ignore[attr-defined]
+                result.struct.error_message = message  # type: ignore[attr-defined]
         elif PARTITION_ERROR_CODE in fields_by_name:
-            result.partition_error_code = int(self.code)  # type: ignore[attr-defined]
+            result.struct.partition_error_code = int(self.code)  # type: ignore[attr-defined]
         else:
-            self.fill_items(result, result_struct, requested, requested_struct)
+            self.fill_items(result, requested=requested)
 
-    def fill_items(self, result: Struct, result_struct: str, requested: Struct, requested_struct: str) -> None:
+    def fill_items(self, result: NamedStruct, *, requested: NamedStruct | None) -> None:
         """Fill the arrays of ``result`` that can hold errors, with one failed result for each item of ``requested``."""
-        for field in self._fields(self.schema, result_struct):
+        for field in self._list_fields(self.schema, result.name):
             item_spec = self.schema.struct_of(field)
             if item_spec is not None and isinstance(field.type, ArrayType) and leads_to_error(field, self.schema):
-                setattr(result, field.attribute, self._items(item_spec, requested, requested_struct))
+                items = [] if requested is None else self._build_items(item_spec, requested)
+                setattr(result.struct, field.attribute, items)
 
     def _is_copied(self, field: FieldSpec) -> bool:
         """Return whether a result takes this field from the request's field of the same name."""
         return not leads_to_error(field, self.schema)
 
-    def _items(self, item_spec: StructSpec, requested: Struct, requested_struct: str) -> list[Struct]:
+    def _build_items(self, item_spec: StructSpec, requested: NamedStruct) -> list[Struct]:
         """Build a failed result for each distinct item of ``requested``."""
         items: dict[Hashable, Struct] = {}
         anonymous_item = self._build_anonymous_item(item_spec)
-        for source in self._sources(item_spec, requested_struct):
-            for element in getattr(requested, source.attribute) or ():
+        for source in self._find_source_arrays(item_spec, requested):
+            for element in getattr(requested.struct, source.attribute) or ():
                 item = self._build_item(item_spec, source, element)
                 # A result that names nothing is matched to the request by its position, so it is never a duplicate.
                 key = len(items) if item == anonymous_item else _to_hashable(item)
@@ -154,21 +138,22 @@ class ErrorResponseBuilder:
 
     def _build_anonymous_item(self, item_spec: StructSpec) -> Struct | None:
         """Build a result with nothing but the error, or return ``None`` if the struct has no error code field."""
-        if all(field.name != ERROR_CODE for field in self._fields(self.schema, item_spec.name)):
+        if all(field.name != ERROR_CODE for field in self._list_fields(self.schema, item_spec.name)):
             return None
-        item = self.response_type.STRUCTS[item_spec.name]()
-        self._fill_without_request(item, item_spec)
-        return item
+        item = self._create_result(item_spec)
+        self.fill(item, requested=None)
+        return item.struct
 
-    def _fill_without_request(self, item: Struct, item_spec: StructSpec) -> None:
-        """Set the error in a result that has no corresponding struct in the request. The result stands in for it."""
-        self.fill(item, item_spec.name, requested=item, requested_struct=item_spec.name)
+    def _create_result(self, spec: StructSpec) -> NamedStruct:
+        return NamedStruct(self.response_type.STRUCTS[spec.name](), spec.name)
 
-    def _sources(self, item_spec: StructSpec, requested_struct: str) -> list[FieldSpec]:
+    def _find_source_arrays(self, item_spec: StructSpec, requested: NamedStruct) -> list[FieldSpec]:
         """Return the request's arrays whose elements have the most field names in common with the result struct."""
-        result_names = {field.name for field in self._fields(self.schema, item_spec.name)}
+        result_names = {field.name for field in self._list_fields(self.schema, item_spec.name)}
         arrays = [
-            field for field in self._fields(self.request_schema, requested_struct) if isinstance(field.type, ArrayType)
+            field
+            for field in self._list_fields(self.request_schema, requested.name)
+            if isinstance(field.type, ArrayType)
         ]
 
         shared_counts = {}
@@ -176,67 +161,70 @@ class ErrorResponseBuilder:
             element_spec = self.request_schema.struct_of(array)
             element_names = set()
             if element_spec is not None:
-                element_names = {field.name for field in self._fields(self.request_schema, element_spec.name)}
+                element_names = {field.name for field in self._list_fields(self.request_schema, element_spec.name)}
             shared_counts[array.name] = len(result_names & element_names)
         return [array for array in arrays if shared_counts[array.name] == max(shared_counts.values())]
 
     def _build_item(self, item_spec: StructSpec, source: FieldSpec, element: object) -> Struct:
         """Build the failed result for one element of the request's array ``source``."""
-        item = self.response_type.STRUCTS[item_spec.name]()
+        item = self._create_result(item_spec)
         if isinstance(element, Struct):
             element_spec = self.request_schema.struct_of(source)
             assert element_spec is not None
-            self._copy_fields(item, item_spec.name, element, element_spec.name)
-            self.fill(item, item_spec.name, element, element_spec.name)
+            requested = NamedStruct(element, element_spec.name)
+            self._copy_fields(item, requested=requested)
+            self.fill(item, requested=requested)
         else:
-            self._set_identifier(item, item_spec, source, element)
-            self._fill_without_request(item, item_spec)
-        return item
+            self._set_identifier(item, source, element)
+            self.fill(item, requested=None)
+        return item.struct
 
-    def _copy_fields(self, result: Struct, result_struct: str, requested: Struct, requested_struct: str) -> None:
+    def _copy_fields(self, result: NamedStruct, *, requested: NamedStruct) -> None:
         """Copy the fields that have the same name and type in the request and the result.
 
         If there are no such fields, the first field of the request identifies the item.
         """
-        request_fields = {field.name: field for field in self._fields(self.request_schema, requested_struct)}
+        request_fields = {field.name: field for field in self._list_fields(self.request_schema, requested.name)}
         has_copied = False
-        for field in self._fields(self.schema, result_struct):
+        for field in self._list_fields(self.schema, result.name):
             request_field = request_fields.get(field.name)
             if request_field is None or not self._is_copied(field):
                 continue
 
             result_spec = self.schema.struct_of(field)
             request_spec = self.request_schema.struct_of(request_field)
-            value = getattr(requested, request_field.attribute)
+            value = getattr(requested.struct, request_field.attribute)
             if result_spec is None and field.type == request_field.type:
-                setattr(result, field.attribute, value)
+                setattr(result.struct, field.attribute, value)
                 has_copied = True
             elif result_spec is not None and request_spec is not None and isinstance(value, list):
-                elements = [self._convert_element(element, request_spec, result_spec) for element in value]
-                setattr(result, field.attribute, elements)
+                elements = [
+                    self._convert_element(NamedStruct(element, request_spec.name), result_spec) for element in value
+                ]
+                setattr(result.struct, field.attribute, elements)
                 has_copied = True
 
         if not has_copied and request_fields:
             first_field = next(iter(request_fields.values()))
-            identifier = getattr(requested, first_field.attribute)
-            self._set_identifier(result, self.schema.struct(result_struct), first_field, identifier)
+            identifier = getattr(requested.struct, first_field.attribute)
+            self._set_identifier(result, first_field, identifier)
 
-    def _convert_element(self, element: Struct, request_spec: StructSpec, result_spec: StructSpec) -> Struct:
+    def _convert_element(self, element: NamedStruct, result_spec: StructSpec) -> Struct:
         """Convert an element of a request array to the corresponding struct of the response."""
-        converted = self.response_type.STRUCTS[result_spec.name]()
-        self._copy_fields(converted, result_spec.name, element, request_spec.name)
-        return converted
+        converted = self._create_result(result_spec)
+        self._copy_fields(converted, requested=element)
+        return converted.struct
 
-    def _set_identifier(self, result: Struct, result_spec: StructSpec, source: FieldSpec, identifier: object) -> None:
+    def _set_identifier(self, result: NamedStruct, source: FieldSpec, identifier: object) -> None:
         """Store a primitive from the request's field ``source`` in the result's first non-error field of that type."""
         value_type = source.type.element if isinstance(source.type, ArrayType) else source.type
         if not isinstance(value_type, Primitive):
             return
-        for field in self._fields(self.schema, result_spec.name):
+        for field in self._list_fields(self.schema, result.name):
             if field.type == value_type and field.name not in (ERROR_CODE, _ERROR_MESSAGE):
-                setattr(result, field.attribute, identifier)
+                setattr(result.struct, field.attribute, identifier)
                 return
 
-    def _fields(self, schema: MessageSchema, struct_name: str) -> list[FieldSpec]:
+    def _list_fields(self, schema: MessageSchema, struct_name: str) -> list[FieldSpec]:
         """Return the fields that a struct has in the version of the request."""
         return [field for field in schema.struct(struct_name).fields if self.version in field.versions]

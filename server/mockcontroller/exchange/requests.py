@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaproto.protocol.api_keys import ApiKey
-from mockcontroller.exchange.errors import summarize_errors
+from mockcontroller.exchange.error_summary import summarize_errors
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
@@ -71,7 +71,10 @@ class RequestContext:
     client: Client
     unsupported_version: bool = False
     stale_image: Any = None
-    """The metadata image to read instead of the committed one, if a fault makes the node lag."""
+    """The metadata image to read instead of the committed one, if a fault makes the node lag.
+
+    It is an ``Image``, which this package may not import.
+    """
     on_response: Callable[[Reply | None], None] | None = None
     """An observer may set this to get the response, or ``None`` if the connection ends without one."""
 

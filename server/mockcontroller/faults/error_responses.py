@@ -9,7 +9,7 @@ from kafkaproto.messages.base import Message, Struct
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import ACKNOWLEDGE_ERROR_CODE, ERROR_CODE, leads_to_error
 from kafkaproto.schema.model import FieldSpec, Primitive, StructSpec
-from mockcontroller.exchange.errors import ErrorResponseBuilder
+from mockcontroller.exchange.errors import ErrorResponseBuilder, NamedStruct
 from mockcontroller.faults.error_placement import is_item_error, is_repeated_per_item
 
 if TYPE_CHECKING:
@@ -50,25 +50,25 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
         self._proxied = proxied
         self._is_item_error = proxied and is_item_error(request.api_key, code)
 
-    def fill(self, result: Struct, result_struct: str, requested: Struct, requested_struct: str) -> None:
+    def fill(self, result: NamedStruct, *, requested: NamedStruct | None) -> None:
         """Put the code at the level where the client acts on it."""
-        self._mark_unknown_values(result, result_struct)
+        self._mark_unknown_values(result.struct, result.name)
 
         # An item's error belongs in the innermost results. If there are none, it goes on this level.
         if self._is_item_error:
-            self.fill_items(result, result_struct, requested, requested_struct)
-            if carries_error(result, self.code):
+            self.fill_items(result, requested=requested)
+            if carries_error(result.struct, self.code):
                 return
-        super().fill(result, result_struct, requested, requested_struct)
+        super().fill(result, requested=requested)
 
-        field_names = {field.name for field in self._fields(self.schema, result_struct)}
+        field_names = {field.name for field in self._list_fields(self.schema, result.name)}
         if ACKNOWLEDGE_ERROR_CODE in field_names:
-            self._fail_acknowledgements(result, requested)
+            self._fail_acknowledgements(result.struct, partition=requested)
 
         # Kafka repeats some errors of the whole request in each item.
-        is_top_level_code = isinstance(result, Message) and ERROR_CODE in field_names
+        is_top_level_code = isinstance(result.struct, Message) and ERROR_CODE in field_names
         if self._proxied and is_top_level_code and is_repeated_per_item(self.request.api_key, self.code):
-            self.fill_items(result, result_struct, requested, requested_struct)
+            self.fill_items(result, requested=requested)
 
     def is_delivered(self, result: Struct, struct_name: str) -> bool:
         """Whether a response or result that was built here has the error at a level where a client acts on it."""
@@ -87,7 +87,7 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
     def _list_nested_results(self, result: Struct, struct_name: str) -> list[tuple[str, list[Struct]]]:
         """Return the struct name and the items of each array in ``result`` that can carry an error."""
         arrays = []
-        for field in self._fields(self.schema, struct_name):
+        for field in self._list_fields(self.schema, struct_name):
             child = self.schema.struct_of(field)
             if child is not None and leads_to_error(field, self.schema):
                 items = getattr(result, field.attribute) or []
@@ -95,7 +95,7 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
         return arrays
 
     def _mark_unknown_values(self, result: Struct, struct_name: str) -> None:
-        for field in self._fields(self.schema, struct_name):
+        for field in self._list_fields(self.schema, struct_name):
             value = getattr(result, field.attribute)
             if field.name in _UNKNOWN_NUMBERS:
                 setattr(result, field.attribute, -1)
@@ -106,9 +106,9 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
             elif isinstance(value, Struct) and (child := self.schema.struct_of(field)) is not None:
                 self._mark_unknown_values(value, child.name)
 
-    def _fail_acknowledgements(self, result: Struct, partition: Struct) -> None:
+    def _fail_acknowledgements(self, result: Struct, *, partition: NamedStruct | None) -> None:
         """Fail the acknowledgements of a ShareFetch, which the client otherwise takes as applied."""
-        if getattr(partition, "acknowledgement_batches", None):
+        if partition is not None and getattr(partition.struct, "acknowledgement_batches", None):
             result.acknowledge_error_code = int(self.code)  # type: ignore[attr-defined]
             result.acknowledge_error_message = self.message  # type: ignore[attr-defined]
         if self._is_item_error and self.code is ErrorCode.INVALID_RECORD_STATE:
@@ -119,14 +119,18 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
     def _is_copied(self, field: FieldSpec) -> bool:
         return field.name not in _UNCOPIED_FIELDS and super()._is_copied(field)
 
-    def _items(self, child: StructSpec, requested: Struct, requested_struct: str) -> list[Struct]:
+    def _build_items(self, item_spec: StructSpec, requested: NamedStruct) -> list[Struct]:
         """Build the results, skipping a level that only the request has, like AlterReplicaLogDirs's directories."""
-        for source in self._sources(child, requested_struct):
+        for source in self._find_source_arrays(item_spec, requested):
             level = self.request_schema.struct_of(source)
-            if level is not None and self._is_extra_level(level, child):
-                elements = getattr(requested, source.attribute) or ()
-                return [item for element in elements for item in self._items(child, element, level.name)]
-        return super()._items(child, requested, requested_struct)
+            if level is not None and self._is_extra_level(level, result_spec=item_spec):
+                elements = getattr(requested.struct, source.attribute) or ()
+                return [
+                    item
+                    for element in elements
+                    for item in self._build_items(item_spec, NamedStruct(element, level.name))
+                ]
+        return super()._build_items(item_spec, requested)
 
     def _is_extra_level(self, level: StructSpec, result_spec: StructSpec) -> bool:
         """Whether the result shares no field with this level of the request, but shares one with the next level."""
@@ -138,11 +142,8 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
         inner_specs = map(self.request_schema.struct_of, level.fields)
         return not resembles_result(level) and any(map(resembles_result, inner_specs))
 
-    def _sources(self, child: StructSpec, requested_struct: str) -> list[FieldSpec]:
-        if requested_struct not in self.request.body.STRUCTS and requested_struct != self.request.body.NAME:
-            # The request names this item by a plain value, such as a group id, so it names nothing inside it.
-            return []
-        return [field for field in super()._sources(child, requested_struct) if field.name != _FORGOTTEN_TOPICS]
+    def _find_source_arrays(self, item_spec: StructSpec, requested: NamedStruct) -> list[FieldSpec]:
+        return [field for field in super()._find_source_arrays(item_spec, requested) if field.name != _FORGOTTEN_TOPICS]
 
 
 def can_deliver_error(schema_set: SchemaSet, request: Request, code: ErrorCode) -> bool:

@@ -18,7 +18,7 @@ from mockcontroller.decisions.features.validation import Update, can_downgrade
 from mockcontroller.decisions.release_changes import FEATURE_EFFECTS
 from mockcontroller.upgrade import remedies
 from mockcontroller.upgrade.advice import Advice
-from mockcontroller.upgrade.blockers import Blocker, Role
+from mockcontroller.upgrade.blocker_report import Blocker, Role
 from mockcontroller.upgrade.finalization import find_obstacles, select_downgrades
 from mockcontroller.upgrade.rules.partitions import list_copy_holders
 from mockcontroller.upgrade.situation import Situation

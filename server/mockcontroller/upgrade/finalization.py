@@ -23,7 +23,8 @@ from mockcontroller.metadata.features import FinalizedFeatures
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.registrations import ControllerRegistration, FeatureRange, Registrations
 from mockcontroller.options.behaviour import VANILLA, Behaviour
-from mockcontroller.upgrade.blockers import Blocker, Report, UpgradeContext, find_blockers
+from mockcontroller.upgrade.blocker_report import Blocker, Report
+from mockcontroller.upgrade.blockers import UpgradeContext, find_blockers
 from mockcontroller.upgrade.facts import ClusterFacts, Ranges
 from mockcontroller.upgrade.members import find_release
 from mockcontroller.upgrade.rules.conversion import converts_quorum

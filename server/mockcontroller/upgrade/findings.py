@@ -13,7 +13,7 @@ from functools import partial
 from typing import NamedTuple
 
 from mockcontroller.upgrade.advice import Advice
-from mockcontroller.upgrade.blockers import Blocker
+from mockcontroller.upgrade.blocker_report import Blocker
 from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.unknown import Unknown, UnknownFactError, collect_until_unknown

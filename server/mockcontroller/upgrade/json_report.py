@@ -6,7 +6,7 @@ from typing import Any
 
 from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.upgrade.assessment import Assessment, Outcome
-from mockcontroller.upgrade.blockers import Blocker, Report
+from mockcontroller.upgrade.blocker_report import Blocker, Report
 from mockcontroller.upgrade.findings import Finding, RuleResult
 from mockcontroller.upgrade.node_table import list_nodes_json
 from mockcontroller.upgrade.rendering import describe_finding, describe_verdict, list_assumptions, list_not_checked

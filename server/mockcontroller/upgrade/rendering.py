@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from kafkaproto.tools.runner import visible
 from mockcontroller.upgrade import document
 from mockcontroller.upgrade.assessment import Assessment, Outcome
-from mockcontroller.upgrade.blockers import OBSTACLES_MAX
+from mockcontroller.upgrade.blocker_report import OBSTACLES_MAX
 from mockcontroller.upgrade.document import Item, Section
 from mockcontroller.upgrade.findings import Finding, OutageKind, Severity
 from mockcontroller.upgrade.node_table import build_node_rows

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller.decisions.features.validation import Update
-from mockcontroller.upgrade.blockers import Blocker
+from mockcontroller.upgrade.blocker_report import Blocker
 from mockcontroller.upgrade.findings import Finding, Outage, Severity, list_topics_json
 
 

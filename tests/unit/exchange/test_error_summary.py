@@ -8,7 +8,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
-from mockcontroller.exchange.errors import summarize_errors
+from mockcontroller.exchange.error_summary import summarize_errors
 
 
 def test_summary_is_the_error_name_or_an_unknown_code() -> None:

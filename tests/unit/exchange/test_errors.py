@@ -34,7 +34,8 @@ from kafkaproto.protocol.frames import Request
 from kafkaproto.protocol.releases import RELEASES, release_facts
 from kafkaproto.schema.model import ArrayType, Primitive, StructType
 from kafkaproto.sets import SchemaSet
-from mockcontroller.exchange.errors import error_response, summarize_errors
+from mockcontroller.exchange.error_summary import summarize_errors
+from mockcontroller.exchange.errors import error_response
 from mockcontroller.options.api_versions import list_api_versions
 
 SCHEMA_SET = SchemaSet.bundled()

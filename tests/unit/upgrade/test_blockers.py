@@ -16,7 +16,8 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.features.validation import Cause, FeatureContext, Update
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.options.behaviour import VANILLA, Behaviour
-from mockcontroller.upgrade.blockers import Report, Role, UpgradeContext, find_blockers
+from mockcontroller.upgrade.blocker_report import Report, Role
+from mockcontroller.upgrade.blockers import UpgradeContext, find_blockers
 from tests.unit.controller.harness import running_controller
 from tests.unit.decisions.features.contexts import (
     ACTIVE,

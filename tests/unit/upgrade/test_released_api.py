@@ -6,7 +6,8 @@ import pytest
 
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION
 from mockcontroller.decisions.features.validation import Update
-from mockcontroller.upgrade.blockers import Role, UpgradeContext
+from mockcontroller.upgrade.blocker_report import Role
+from mockcontroller.upgrade.blockers import UpgradeContext
 from mockcontroller.upgrade.members import find_release_ranges
 from mockcontroller.upgrade.released import bounds, plans
 from mockcontroller.upgrade.released.cluster import Member, Upgrade

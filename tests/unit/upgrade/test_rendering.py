@@ -9,7 +9,7 @@ from mockcontroller.decisions.features.validation import Cause, Rejection, Updat
 from mockcontroller.upgrade import document, rendering
 from mockcontroller.upgrade.advice import Advice
 from mockcontroller.upgrade.assessment import Assessment
-from mockcontroller.upgrade.blockers import OBSTACLES_MAX, Blocker, Report
+from mockcontroller.upgrade.blocker_report import OBSTACLES_MAX, Blocker, Report
 from mockcontroller.upgrade.findings import Finding, Outage, OutageKind, RuleResult, Severity, report_unknown, rule
 from mockcontroller.upgrade.json_report import render_json
 from mockcontroller.upgrade.rules import (

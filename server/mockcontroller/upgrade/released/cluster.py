@@ -16,7 +16,8 @@ from kafkaproto.protocol.releases import (
 from mockcontroller.decisions.features.validation import FeatureContext, Update, range_map
 from mockcontroller.decisions.release_changes import KRAFT_VERSION_UPGRADE
 from mockcontroller.metadata.image import Image
-from mockcontroller.upgrade.blockers import Role, UpgradeContext
+from mockcontroller.upgrade.blocker_report import Role
+from mockcontroller.upgrade.blockers import UpgradeContext
 from mockcontroller.upgrade.facts import ClusterFacts, Controller, Gap, Ranges, StaticConfig
 from mockcontroller.upgrade.finalization import build_contexts
 from mockcontroller.upgrade.goal import Goal

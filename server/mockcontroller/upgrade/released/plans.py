@@ -11,7 +11,8 @@ from typing import Any
 
 from mockcontroller.decisions.features.validation import FeatureContext, Update
 from mockcontroller.upgrade import restart_steps
-from mockcontroller.upgrade.blockers import Report, UpgradeContext, find_blockers
+from mockcontroller.upgrade.blocker_report import Report
+from mockcontroller.upgrade.blockers import UpgradeContext, find_blockers
 from mockcontroller.upgrade.config_hazards import Hazard
 from mockcontroller.upgrade.document import render_markdown, render_text
 from mockcontroller.upgrade.planning import plan_steps

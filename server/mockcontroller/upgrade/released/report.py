@@ -8,7 +8,7 @@ from typing import Any
 
 from mockcontroller.upgrade import rendering
 from mockcontroller.upgrade.assessment import assess
-from mockcontroller.upgrade.blockers import Blocker
+from mockcontroller.upgrade.blocker_report import Blocker
 from mockcontroller.upgrade.document import Section
 from mockcontroller.upgrade.json_report import list_obstacles, validate_target
 from mockcontroller.upgrade.released.cluster import Upgrade

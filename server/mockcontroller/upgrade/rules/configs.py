@@ -13,7 +13,7 @@ from mockcontroller.decisions import release_changes as changes
 from mockcontroller.decisions.features.validation import Update
 from mockcontroller.upgrade import remedies
 from mockcontroller.upgrade.advice import Advice
-from mockcontroller.upgrade.blockers import Blocker
+from mockcontroller.upgrade.blocker_report import Blocker
 from mockcontroller.upgrade.config_hazards import (
     Hazard,
     find_dynamic_hazards,

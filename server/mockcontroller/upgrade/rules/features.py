@@ -6,7 +6,7 @@ The docstring of a rule is output: reports quote it as the reason for the rule.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain
 
@@ -14,7 +14,7 @@ from kafkaproto.protocol.releases import METADATA_VERSION, format_level
 from mockcontroller.decisions.features.validation import LACKS_IT, Cause, Rejection
 from mockcontroller.upgrade import remedies
 from mockcontroller.upgrade.advice import Action, Advice
-from mockcontroller.upgrade.blockers import Blocker, Report
+from mockcontroller.upgrade.blocker_report import Blocker, Report
 from mockcontroller.upgrade.config_hazards import find_all_hazards
 from mockcontroller.upgrade.finalization import (
     find_obstacles,
@@ -156,14 +156,14 @@ def _report_rejected_dry_run(situation: Situation, error_message: str) -> Findin
 
 def _group_blockers(situation: Situation, report: Report) -> Iterable[list[Blocker]]:
     """Group the blockers so that nodes in the same state that lack the same levels share one finding."""
-    groups: dict[object, list[Blocker]] = {}
+    groups: dict[Hashable, list[Blocker]] = {}
     for remedy_group in report.groups():
         for blocker in remedy_group:
             groups.setdefault(_build_group_key(situation, blocker), []).append(blocker)
     return groups.values()
 
 
-def _build_group_key(situation: Situation, blocker: Blocker) -> object:
+def _build_group_key(situation: Situation, blocker: Blocker) -> Hashable:
     """Return a key that is equal for blockers that can share their description and their advice."""
     if not isinstance(blocker.found, Rejection) or blocker.found.supported is None:
         return blocker.in_the_way

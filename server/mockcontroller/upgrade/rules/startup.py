@@ -13,7 +13,7 @@ from mockcontroller.decisions.release_changes import KRAFT_ONLY, MINIMUM_LEVEL
 from mockcontroller.metadata.features import MIGRATION, PRE_MIGRATION
 from mockcontroller.upgrade import remedies
 from mockcontroller.upgrade.advice import Advice
-from mockcontroller.upgrade.blockers import Blocker
+from mockcontroller.upgrade.blocker_report import Blocker
 from mockcontroller.upgrade.findings import Finding, Severity, report_unknown, rule
 from mockcontroller.upgrade.members import Member, find_release_ranges, supports
 from mockcontroller.upgrade.situation import Situation
