@@ -63,4 +63,4 @@ def _check_resize(before: NodeConfigs, after: NodeConfigs, name: str, prefix: st
 
 def _find_thread_count(configs: NodeConfigs, name: str, prefix: str) -> int:
     """Return the effective value of a config, or 0 if it has none. A value with the listener ``prefix`` comes first."""
-    return int(configs.in_force(prefix + name) or configs.in_force(name) or 0)
+    return int(configs.find_effective_value(prefix + name) or configs.find_effective_value(name) or 0)

@@ -241,7 +241,7 @@ def _build_success_result(
 def _describe_new_configs(defaults: TopicDefaults, overrides: Configured) -> Described:
     """Return all configs of a new topic. Topics with equal overrides share the list, so it must not be modified."""
     described = []
-    for entry in defaults.node.new_topic_entries(defaults.definitions, dict(overrides)):
+    for entry in defaults.node.iter_new_topic_entries(defaults.definitions, dict(overrides)):
         value = None if entry.sensitive else entry.value
         described.append(
             CreatableTopicConfigs(

@@ -23,14 +23,13 @@ from typing import NamedTuple
 
 from kafkaproto.config.definitions import ConfigDef
 from kafkaproto.config.values import whole_number
-from kafkaproto.constants import AclOperation, ConfigResourceType, SecurityProtocol
+from kafkaproto.constants import AclOperation, ConfigResourceType
 from kafkaproto.messages import DescribeConfigsRequest, DescribeConfigsResponse
 from kafkaproto.messages.describe_configs_response import (
     DescribeConfigsResourceResult,
     DescribeConfigsResult,
     DescribeConfigsSynonym,
 )
-from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import is_since
@@ -38,6 +37,8 @@ from mockcontroller.decisions.configs.changes import check_name, check_permissio
 from mockcontroller.decisions.configs.loggers import describe_loggers
 from mockcontroller.decisions.configs.rules import rules_of
 from mockcontroller.decisions.configs.sources import Entry, NodeConfigs, metrics_entries
+from mockcontroller.decisions.configs.static_configs import list_controller_settings
+from mockcontroller.decisions.configs.static_configs import list_static_configs as list_static_configs  # noqa: PLC0414
 from mockcontroller.decisions.release_changes import CLIENT_METRICS_DEFAULTS
 from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.api_error import ApiError
@@ -45,10 +46,7 @@ from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.metadata.configs import ALL_BROKERS, Configs, Resource
-from mockcontroller.metadata.registrations import Endpoint
-from mockcontroller.options.table import CONTROLLER_SETTINGS, default_of
 from mockcontroller.state.node import NodeState
-from mockcontroller.state.raft import UNKNOWN_ADDRESS
 
 Configured = tuple[tuple[str, str], ...]
 """The names and values that are set for a resource, in a form that can be a cache key."""
@@ -93,7 +91,7 @@ def _collect_layers(node_id: int, configs: Configs, static: Mapping[str, str]) -
     broker = Resource(ConfigResourceType.BROKER, str(node_id))
     per_broker = tuple(configs.get(broker, {}).items())
     cluster_wide = tuple(configs.get(ALL_BROKERS, {}).items())
-    return _Layers(per_broker, cluster_wide, tuple(static.items()))
+    return _Layers(per_broker=per_broker, cluster_wide=cluster_wide, static=tuple(static.items()))
 
 
 def find_topic_defaults(node: NodeState, configs: Configs) -> TopicDefaults:
@@ -101,7 +99,7 @@ def find_topic_defaults(node: NodeState, configs: Configs) -> TopicDefaults:
 
     Equal inputs give the same object, so pure functions of the result can be memoized and need no invalidation.
     """
-    layers = _collect_layers(node.node_id, configs, static=_list_controller_settings(node))
+    layers = _collect_layers(node.node_id, configs, static=list_controller_settings(node))
     rules = rules_of(node.config.configs)
     return _build_topic_defaults(rules.topic, rules.broker, layers)
 
@@ -121,12 +119,12 @@ def describe_configs(node: NodeState, context: RequestContext) -> ReadResult | D
     assert isinstance(request, DescribeConfigsRequest)
     results = _describe_resources(node, context, request)
 
-    def finish(_: NodeState, described: list[DescribeConfigsResult]) -> ReadResult:
+    def respond(_: NodeState, described: list[DescribeConfigsResult]) -> ReadResult:
         return ReadResult(DescribeConfigsResponse(results=described))
 
     if len(request.resources) <= _MAX_RESOURCES_AT_ONCE:
-        return finish(node, list(results))
-    return DeferredResult(lambda: collect_paced(results), finish)
+        return respond(node, list(results))
+    return DeferredResult(lambda: collect_paced(results), respond)
 
 
 def _describe_resources(
@@ -134,7 +132,7 @@ def _describe_resources(
 ) -> Iterator[DescribeConfigsResult]:
     resources = [Resource(resource.resource_type, resource.resource_name) for resource in request.resources]
     unsupported = next((resource for resource in resources if not is_known_type(node, resource)), None)
-    details = _Details(request.include_synonyms, request.include_documentation)
+    details = _Details(synonyms=request.include_synonyms, documentation=request.include_documentation)
     # A request may name thousands of resources, and most are alike.
     descriptions: dict[_DescriptionKey, list[DescribeConfigsResourceResult]] = {}
 
@@ -210,7 +208,7 @@ def _describe_resource(node: NodeState, key: _DescriptionKey, details: _Details)
 @lru_cache(maxsize=64)
 def _describe_node(definitions: ConfigDef, layers: _Layers, details: _Details) -> list[DescribeConfigsResourceResult]:
     node_configs = layers.resolve(definitions)
-    return [_describe_entry(entry, details) for entry in node_configs.entries()]
+    return [_describe_entry(entry, details) for entry in node_configs.iter_entries()]
 
 
 @lru_cache(maxsize=256)
@@ -219,12 +217,12 @@ def _describe_topic(
 ) -> list[DescribeConfigsResourceResult]:
     definitions = defaults.definitions
     if not overrides:
-        return [_describe_entry(entry, details) for entry in defaults.node.topic_entries(definitions, {})]
+        return [_describe_entry(entry, details) for entry in defaults.node.iter_topic_entries(definitions, {})]
 
     # Only the configs that the topic overrides differ from those of a plain topic.
     results = {result.name: result for result in _describe_topic(defaults, (), details)}
     overridden = ConfigDef({name: definitions.keys[name] for name, _ in overrides if name in definitions.keys})
-    for entry in defaults.node.topic_entries(overridden, dict(overrides)):
+    for entry in defaults.node.iter_topic_entries(overridden, dict(overrides)):
         results[entry.name] = _describe_entry(entry, details)
     return [results[name] for name in sorted(results)]
 
@@ -258,11 +256,11 @@ def _list_other_entries(node: NodeState, resource: Resource, overrides: Mapping[
     """Return the configs of a group, a client metrics subscription, the cluster default or another broker."""
     image = node.committed
     if resource.type == ConfigResourceType.GROUP:
-        return describe_own_configs(node, image.configs).group_entries(overrides)
+        return describe_own_configs(node, image.configs).iter_group_entries(overrides)
     if resource.type == ConfigResourceType.CLIENT_METRICS:
         return metrics_entries(overrides, node.config.release)
     if not resource.name:
-        return describe_own_configs(node, image.configs).default_entries()
+        return describe_own_configs(node, image.configs).iter_default_entries()
 
     broker_id = whole_number(resource.name, bits=32)
     assert broker_id is not None, "the name was checked"
@@ -271,7 +269,7 @@ def _list_other_entries(node: NodeState, resource: Resource, overrides: Mapping[
         message = f"node {node.node_id} describes only itself and the cluster defaults, not broker {resource.name}"
         raise ApiError(ErrorCode.INVALID_REQUEST, message)
     reported = {name: value for name, value in broker.static_configs if value is not None}
-    return _build_node_configs(node, image.configs, broker.broker_id, static=reported).entries()
+    return _build_node_configs(node, image.configs, broker.broker_id, static=reported).iter_entries()
 
 
 def describe_own_configs(node: NodeState, configs: Configs) -> NodeConfigs:
@@ -280,126 +278,4 @@ def describe_own_configs(node: NodeState, configs: Configs) -> NodeConfigs:
 
 
 def _build_node_configs(node: NodeState, configs: Configs, node_id: int, static: Mapping[str, str]) -> NodeConfigs:
-    broker_configs = configs.get(Resource(ConfigResourceType.BROKER, str(node_id)), {})
-    return NodeConfigs(rules_of(node.config.configs).broker, broker_configs, configs.get(ALL_BROKERS, {}), static)
-
-
-def _list_controller_settings(node: NodeState) -> dict[str, str]:
-    """Return the options that differ from their defaults under Kafka's config names, and the node's properties."""
-    values = node.config.values
-    changed_names = (name for name in CONTROLLER_SETTINGS if values[name] != default_of(name))
-    from_options = {name.replace("_", "."): str(values[name]).lower() for name in changed_names}
-    return from_options | dict(node.config.configs.properties)
-
-
-def list_static_configs(node: NodeState) -> Mapping[str, str]:
-    """Return the static configs that an equivalent real node would have, without its directories."""
-    return {
-        **_list_controller_settings(node),
-        "node.id": str(node.node_id),
-        "broker.id": str(node.node_id),
-        **_list_authorizer_configs(node),
-        **_list_role_configs(node),
-        **_list_listener_configs(node),
-        **_list_quorum_configs(node),
-    }
-
-
-def _list_authorizer_configs(node: NodeState) -> dict[str, str]:
-    authorizer = node.config.authorizer
-    if authorizer is None:
-        return {}
-    configs = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
-    if authorizer.super_users:
-        configs["super.users"] = ";".join(sorted(authorizer.super_users))
-    if authorizer.allow_everyone_if_no_acl_found:
-        configs["allow.everyone.if.no.acl.found"] = "true"
-    return configs
-
-
-def _list_role_configs(node: NodeState) -> dict[str, str]:
-    if node.node_id not in node.raft.broker_state.endpoints:
-        return {"process.roles": "controller"}
-    configs = {"process.roles": "broker,controller"}
-    if {listener.kind for listener in node.listeners} == {"broker"}:
-        configs["process.roles"] = "broker"
-    if rack := node.config.values["broker_rack"]:
-        configs["broker.rack"] = rack
-    return configs
-
-
-def _list_listener_configs(node: NodeState) -> dict[str, str]:
-    controller_endpoints = _list_controller_endpoints(node)
-    names = [endpoint.name for endpoint in controller_endpoints] or [node.config.listener_name]
-    configs = {"controller.listener.names": ",".join(names)}
-    endpoints = [*controller_endpoints, *node.raft.broker_state.endpoints.get(node.node_id, ())]
-    if not endpoints:
-        return configs
-
-    addresses = {endpoint.name: Address(endpoint.host, endpoint.port) for endpoint in endpoints}
-    # The endpoints are the advertised addresses, so a bind address takes precedence where it is known.
-    addresses |= {listener.name: listener.listen for listener in node.listeners if listener.name in addresses}
-    configs["listeners"] = ",".join(f"{name}://{address}" for name, address in addresses.items())
-
-    if any(listener.advertise is not None for listener in node.listeners):
-        # Once this config is set, a real broker advertises only the listeners that it names.
-        advertised = [
-            f"{listener.name}://{listener.advertised}"
-            for listener in node.listeners
-            if listener.advertise is not None or listener.kind == "broker"
-        ]
-        configs["advertised.listeners"] = ",".join(advertised)
-
-    protocols = [f"{endpoint.name}:{SecurityProtocol(endpoint.security_protocol).name}" for endpoint in endpoints]
-    configs["listener.security.protocol.map"] = ",".join(protocols)
-    return configs
-
-
-def _list_controller_endpoints(node: NodeState) -> list[Endpoint]:
-    """Return the advertised endpoints of the node's controller listeners.
-
-    The node's registration is not used, since it may be missing or belong to an earlier start.
-    """
-    if node.listeners:
-        return [
-            Endpoint(listener.name, *listener.advertised, int(SecurityProtocol[listener.protocol]))
-            for listener in node.listeners
-            if listener.kind == "controller"
-        ]
-    if node.node_id in node.raft.addresses:
-        return [Endpoint(node.config.listener_name, *node.raft.addresses[node.node_id])]
-    return []
-
-
-def _list_quorum_configs(node: NodeState) -> dict[str, str]:
-    addresses = {}
-    for voter in node.live_voters():
-        if voter.endpoints:
-            _, host, port = node.endpoints_of(voter)[0]
-            addresses[voter.voter_id] = Address(host, port)
-
-    configs = {}
-    if node.config.dynamic:
-        configs["controller.quorum.bootstrap.servers"] = ",".join(map(str, addresses.values()))
-
-    static_voters = []
-    # The node's own setting may name ids that are no longer voters.
-    for voter_id in node.config.static_voters:
-        address = addresses.get(voter_id)
-        if address is None or address == UNKNOWN_ADDRESS:
-            address = _find_controller_address(node, voter_id)
-        static_voters.append(f"{voter_id}@{address}")
-    if static_voters:
-        configs["controller.quorum.voters"] = ",".join(static_voters)
-    return configs
-
-
-def _find_controller_address(node: NodeState, node_id: int) -> Address:
-    """Return the address at which a controller runs, or else its registered address, or else a placeholder."""
-    if node_id in node.raft.addresses:
-        return Address(*node.raft.addresses[node_id])
-    registration = node.committed.registrations.get(node_id)
-    endpoint = None if registration is None else registration.endpoint(node.config.listener_name)
-    if endpoint is None:
-        return Address(*UNKNOWN_ADDRESS)
-    return Address(*node.address_of(node_id, endpoint.name, endpoint.host, endpoint.port))
+    return _collect_layers(node_id, configs, static).resolve(rules_of(node.config.configs).broker)

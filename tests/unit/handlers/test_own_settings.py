@@ -3,7 +3,7 @@
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
-from mockcontroller.handlers.describe_configs import list_static_configs
+from mockcontroller.decisions.configs.static_configs import list_static_configs
 from tests.unit.handlers.combined_node import NODE_ID, OTHER_NODE_ID
 
 SINGLE_NODE = f"{NODE_ID}=4.4"

@@ -122,7 +122,7 @@ class NodeConfigs:
         )
         """The same layers, including the values that the node does not apply."""
 
-    def entries(self) -> Iterator[Entry]:
+    def iter_entries(self) -> Iterator[Entry]:
         """Yield the node's configs in name order, including those without a definition.
 
         Internal configs are omitted unless they are set.
@@ -131,14 +131,14 @@ class NodeConfigs:
         for values, _ in self._applied_layers:
             names.update(values)
         for name in sorted(names):
-            yield self._build_entry(name, self.in_force(name), self.candidates(name))
+            yield self._build_entry(name, self.find_effective_value(name), self.list_candidates(name))
 
-    def default_entries(self) -> Iterator[Entry]:
+    def iter_default_entries(self) -> Iterator[Entry]:
         """Yield the cluster-wide dynamic broker configs."""
         for name, value in sorted(self._applied_defaults.items()):
             yield self._build_entry(name, value, [Candidate(name, value, ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG)])
 
-    def topic_entries(self, topic: ConfigDef, own: Mapping[str, str]) -> Iterator[Entry]:
+    def iter_topic_entries(self, topic: ConfigDef, own: Mapping[str, str]) -> Iterator[Entry]:
         """Yield the configs of a topic, given the topic definitions and the topic's own values.
 
         Internal configs are omitted unless they are set.
@@ -147,7 +147,7 @@ class NodeConfigs:
             if key.internal_config and name not in own:
                 continue
             synonym = broker_synonym(name, release=self._release)
-            candidates = self.candidates(synonym) if synonym else []
+            candidates = self.list_candidates(synonym) if synonym else []
             value = _normalize_value(topic, key, own[name]) if name in own else None
             if value is None:
                 value = self._find_inherited_value(key)
@@ -155,7 +155,7 @@ class NodeConfigs:
                 candidates.insert(0, Candidate(name, value, ConfigSource.DYNAMIC_TOPIC_CONFIG))
             yield Entry(name, key, value, candidates)
 
-    def group_entries(self, own: Mapping[str, str]) -> Iterator[Entry]:
+    def iter_group_entries(self, own: Mapping[str, str]) -> Iterator[Entry]:
         """Yield the configs of a group, given the group's own values.
 
         Internal configs are omitted unless they are set.
@@ -170,7 +170,7 @@ class NodeConfigs:
 
             candidates: list[Candidate] = []
             if reports_synonyms and synonym:
-                candidates = self.candidates(synonym)
+                candidates = self.list_candidates(synonym)
             elif reports_synonyms or name not in own:
                 # A release without synonyms lists only the candidate that is in effect.
                 candidates = [Candidate(name, value, ConfigSource.DEFAULT_CONFIG)]
@@ -184,17 +184,17 @@ class NodeConfigs:
         """Return the effective value of a group config for a group that does not set it."""
         if not synonym:
             return key.default_text
-        value = self.in_force(synonym)
+        value = self.find_effective_value(synonym)
         broker_lists_choices = self._broker.keys[synonym].type is ConfigType.LIST and key.type is not ConfigType.LIST
         if broker_lists_choices:
             first_choice, _, _ = (value or "").partition(",")
             return first_choice
         return value
 
-    def new_topic_entries(self, topic: ConfigDef, own: Mapping[str, str]) -> Iterator[Entry]:
+    def iter_new_topic_entries(self, topic: ConfigDef, own: Mapping[str, str]) -> Iterator[Entry]:
         """Yield the configs of a topic for the CreateTopics response.
 
-        Kafka resolves them differently than in `topic_entries`: every stored broker value counts, even if the node
+        Kafka resolves them differently than in `iter_topic_entries`: every stored broker value counts, even if the node
         does not apply it, and the default is that of the topic config.
         """
         for name, key in sorted(topic.keys.items()):
@@ -220,7 +220,7 @@ class NodeConfigs:
                 if broker_name in values:
                     yield Candidate(broker_name, _scale(values[broker_name], factor), source)
 
-    def candidates(self, name: str) -> list[Candidate]:
+    def list_candidates(self, name: str) -> list[Candidate]:
         """Return the candidates of a broker config and its synonyms, in order of precedence with the default last."""
         suffix = listener_suffix(name)
         names = (name, suffix) if suffix else synonyms(name)
@@ -239,7 +239,7 @@ class NodeConfigs:
                 return candidates[position:]
         return []
 
-    def in_force(self, name: str) -> str | None:
+    def find_effective_value(self, name: str) -> str | None:
         """Return the effective value of a broker config, or ``None`` if it has no value."""
         key = self._broker.keys.get(name)
         for values, _ in self._applied_layers:
@@ -266,7 +266,7 @@ class NodeConfigs:
 
         factors = {synonym: 1, **broker_fallbacks(key.name)}
         for broker_name, factor in factors.items():
-            value = self.in_force(broker_name)
+            value = self.find_effective_value(broker_name)
             if value is None:
                 continue
             value = _scale(value, factor)
