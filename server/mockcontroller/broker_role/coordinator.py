@@ -5,10 +5,11 @@ The mock's groups have no members. Their committed offsets are in ``BrokerState.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from kafkaproto.constants import AclOperation, AclResourceType
+from kafkaproto.messages.base import Struct
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.replicas import is_broker, respond_paced
 from mockcontroller.decisions.java_hash import hash_string
@@ -107,9 +108,11 @@ def describe_missing_groups(
     ``feature`` is the feature that enables the group type. No group of these types exists, since an offset commit
     creates a classic group.
     """
+    # The responses of the three APIs share field names, but no base class that declares them.
     response_type: Any = node.schema_set.response(context.request.api_key)
+    group_type: Callable[..., Struct] = response_type.STRUCTS["DescribedGroup"]
 
-    def describe(group_id: str) -> Any:
+    def describe(group_id: str) -> Struct:
         code = check_key(node, context, group_id, AclOperation.DESCRIBE, if_empty=ErrorCode.INVALID_GROUP_ID)
         message = None
         is_feature_enabled = node.committed.features.get(feature, 0) != 0
@@ -120,6 +123,6 @@ def describe_missing_groups(
             reason = "is a classic group" if group_id in node.raft.broker_state.group_offsets else "does not exist"
             code = int(ErrorCode.GROUP_ID_NOT_FOUND)
             message = f"group {group_id} {reason}"
-        return response_type.STRUCTS["DescribedGroup"](group_id=group_id, error_code=code, error_message=message)
+        return group_type(group_id=group_id, error_code=code, error_message=message)
 
     return respond_paced(map(describe, group_ids), lambda groups: response_type(groups=groups))

@@ -36,7 +36,7 @@ _FREEZE_THRESHOLD = 50_000
 def exit_on_signal() -> None:
     """Exit with 0 on a signal that arrives before the event loop handles signals."""
     for signal_number in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(signal_number, _leave)
+        signal.signal(signal_number, _exit_immediately)
 
 
 class Service(Protocol):
@@ -219,7 +219,7 @@ def _freeze_if_large(phase: str, info: dict[str, int]) -> None:
         gc.freeze()
 
 
-def _leave(*_: object) -> NoReturn:
+def _exit_immediately(*_: object) -> NoReturn:
     """Exit without cleanup, which is safe because nothing is open before or after the event loop runs."""
     os._exit(0)
 

@@ -28,7 +28,7 @@ class JsonStreamResponse(Response):
 
     def __init__(self, content: object, status_code: int) -> None:
         self._pieces = _iter_pieces(content)
-        super().__init__(self._next_chunk(), status_code)
+        super().__init__(self._encode_next_chunk(), status_code)
         if len(self.body) >= _CHUNK_BYTES:
             # More chunks follow, so the length of the first one is not that of the response.
             del self.headers["content-length"]
@@ -39,10 +39,10 @@ class JsonStreamResponse(Response):
         while len(chunk) >= _CHUNK_BYTES:
             await send({"type": "http.response.body", "body": chunk, "more_body": True})
             await trio.lowlevel.checkpoint()
-            chunk = self._next_chunk()
+            chunk = self._encode_next_chunk()
         await send({"type": "http.response.body", "body": chunk})
 
-    def _next_chunk(self) -> bytes:
+    def _encode_next_chunk(self) -> bytes:
         """Encode pieces until the chunk is full or the content ends."""
         chunk = bytearray()
         for piece in self._pieces:

@@ -26,14 +26,12 @@ def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None
             failure = ElementTree.SubElement(
                 test_case, "failure", type=result.outcome.value, message=describe_result(result)
             )
-            failure.text = _replace_control_characters(
-                "\n".join((*result.difference, strip_control_codes(result.output)))
-            )
+            failure.text = _replace_unprintable("\n".join((*result.difference, strip_control_codes(result.output))))
     for element in suite.iter():
-        element.attrib = {key: _replace_control_characters(value) for key, value in element.attrib.items()}
+        element.attrib = {key: _replace_unprintable(value) for key, value in element.attrib.items()}
     ElementTree.ElementTree(suite).write(path, "utf-8", xml_declaration=True)
 
 
-def _replace_control_characters(text: str) -> str:
-    """Replace the characters that XML does not allow."""
+def _replace_unprintable(text: str) -> str:
+    """Replace each unprintable character except newline and tab. This covers all that XML does not allow."""
     return "".join(character if character.isprintable() or character in "\n\t" else "�" for character in text)

@@ -69,7 +69,7 @@ class FaultActions:
         if fault["delay"]:
             await trio.sleep(fault["delay"])
         if fault["hold"]:
-            await fault.until_released()
+            await fault.wait_until_released()
         await self._change_leader(fault)
         if fault["error"] is not None:
             reply = await self._inject_error(fault, context)
@@ -155,7 +155,7 @@ class FaultActions:
             if fault["commit"] == "fail":
                 committer.fail(keep_holding=was_holding)
             else:
-                await fault.until_released()
+                await fault.wait_until_released()
                 committer.release(keep_holding=was_holding)
 
         committer.hold()

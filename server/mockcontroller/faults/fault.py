@@ -91,7 +91,7 @@ class Fault:
             self.failure = reason
             self.on_failure()
 
-    async def until_released(self) -> None:
+    async def wait_until_released(self) -> None:
         """Return once `release` was called."""
         await self._released.wait()
 

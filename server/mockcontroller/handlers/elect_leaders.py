@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import islice
+from typing import NamedTuple
 
 from kafkaproto.messages import ElectLeadersRequest, ElectLeadersResponse
 from kafkaproto.messages.base import Message
@@ -41,6 +42,11 @@ NOT_AVAILABLE = {
 """The error for each type of election that finds no leader."""
 
 
+class _RequestedTopic(NamedTuple):
+    name: str
+    partitions: list[int]
+
+
 @writes(ApiKey.ELECT_LEADERS)
 def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult | DeferredResult:
     """Elect a leader for each requested partition."""
@@ -55,15 +61,9 @@ def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult 
 
     election = ELECTIONS[request.election_type]
     requested = _list_requested_partitions(node, request)
-    topic_results = [ReplicaElectionResult(topic=name) for name, _ in requested]
+    topic_results = [ReplicaElectionResult(topic=topic.name) for topic in requested]
     response = ElectLeadersResponse(replica_election_results=topic_results)
-
-    def iter_elections() -> Iterator[tuple[ReplicaElectionResult, int]]:
-        for topic_result, (_, indexes) in zip(topic_results, requested, strict=True):
-            for index in indexes:
-                yield topic_result, index
-
-    remaining = iter_elections()
+    remaining = _iter_elections(requested, topic_results)
 
     def build_batch() -> list[Message] | None:
         """Run the next elections and add their results to the response. Return ``None`` once none are left."""
@@ -85,7 +85,7 @@ def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult 
                 topic_result.partition_result.append(result)
         return records
 
-    partition_count = sum(len(indexes) for _, indexes in requested)
+    partition_count = sum(len(topic.partitions) for topic in requested)
     if partition_count > BATCH_SIZE:
         # Other requests are served between the batches. The response is complete after the last batch.
         return DeferredResult(lambda: write_batches(node, build_batch), lambda *_: ControllerResult(response))
@@ -96,12 +96,21 @@ def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult 
     return ControllerResult.writes(response, data_batch(node, *records))
 
 
-def _list_requested_partitions(node: NodeState, request: ElectLeadersRequest) -> list[tuple[str, list[int]]]:
+def _list_requested_partitions(node: NodeState, request: ElectLeadersRequest) -> list[_RequestedTopic]:
     """Return the name and partition indexes of each requested topic."""
     if request.topic_partitions is None:
         topics = node.pending.topics
-        return [(name, list(topics.partitions(topic_id))) for topic_id, name in topics.items()]
-    return [(entry.topic, entry.partitions) for entry in request.topic_partitions]
+        return [_RequestedTopic(name, list(topics.partitions(topic_id))) for topic_id, name in topics.items()]
+    return [_RequestedTopic(entry.topic, entry.partitions) for entry in request.topic_partitions]
+
+
+def _iter_elections(
+    requested: list[_RequestedTopic], topic_results: list[ReplicaElectionResult]
+) -> Iterator[tuple[ReplicaElectionResult, int]]:
+    """Yield the topic's result and the partition index for each requested partition."""
+    for topic, topic_result in zip(requested, topic_results, strict=True):
+        for index in topic.partitions:
+            yield topic_result, index
 
 
 def _elect_leader(node: NodeState, changes: PartitionChanges, election: Election, name: str, index: int) -> Message:

@@ -68,7 +68,7 @@ def _list_addresses(
 ) -> list[ListenerAddresses]:
     """Return the addresses of the listeners of one kind. The listener that the address options set comes first."""
     listen_option, advertise_option = _ADDRESS_OPTIONS[kind]
-    listeners = [] if settings is None else settings.places(kind)
+    listeners = [] if settings is None else settings.list_addresses(kind)
     lacks_broker_listener = kind == "broker" and not listeners
     if lacks_broker_listener and options.get("real_brokers"):
         # Real brokers copy this listener, and take over the partitions of --topic from the mock's own broker.

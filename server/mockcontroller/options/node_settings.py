@@ -115,7 +115,7 @@ class NodeSettings:
         self._controller_names = controller_listeners(self._settings) or ["CONTROLLER"]
         self._protocols = protocols(self._settings, self._controller_names, self._default_protocol)
 
-    def places(self, kind: ListenerKind) -> list[ListenerAddresses]:
+    def list_addresses(self, kind: ListenerKind) -> list[ListenerAddresses]:
         """Return the addresses of the listeners of one kind that the ``listeners`` setting names."""
         try:
             bound = addresses(self._settings, LISTENERS)

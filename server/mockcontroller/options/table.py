@@ -1,9 +1,10 @@
-"""The table of a mock's options, with the name, type, help, default and scope of each.
+"""The table of a mock's options, and the validation of given options against it.
 
 The table defines the flags of ``mock-controller``, the keywords of `mockcontroller.running` and `running_cluster`, and
 the per-node settings of ``--nodes``. ``make generate`` derives ``typed.py`` and ``docs/options.md`` from it.
 
-CONTRIBUTING.md explains how to add an option.
+The table and its validation share a module because every start needs both, and the number of modules that are imported
+at startup is limited. CONTRIBUTING.md explains how to add an option.
 """
 
 from __future__ import annotations
@@ -55,7 +56,7 @@ class Type(NamedTuple):
     items: tuple[type, ...] = ()
     """The types that the items of a list or tuple may have."""
 
-    def misfit(self, value: object) -> type | None:
+    def find_invalid_type(self, value: object) -> type | None:
         """Return the type of the value or of its first invalid item, or ``None`` if the value is valid."""
         if self.items and isinstance(value, list | tuple):
             return next((type(element) for element in value if not isinstance(element, self.items)), None)
@@ -618,7 +619,7 @@ def _check_prerequisites(option: Option, options: Mapping[str, Any]) -> None:
 
 
 def _check_value(option: Option, value: Any) -> None:
-    invalid_type = option.type.misfit(value)
+    invalid_type = option.type.find_invalid_type(value)
     if invalid_type is not None:
         # The message names only the type, because the value may be a secret.
         raise OptionError(f"{option.flag}: must be of type {option.type.annotation}, not {invalid_type.__name__}")

@@ -95,7 +95,7 @@ async def add_partitions(facts: ClusterFacts, discovery: Discovery, probes: Mapp
 
     # One topic that inherits min.insync.replicas is enough to reveal each broker's value.
     inheriting_topics = [name for name, configs in topic_configs.items() if _inherits_min_isr(configs)]
-    views = await _ask_brokers(discovery, probes, partitions, sample_topics=inheriting_topics[:1])
+    views = await _query_brokers(discovery, probes, partitions, sample_topics=inheriting_topics[:1])
 
     brokers = []
     for node_id, broker in facts.brokers.items():
@@ -185,7 +185,7 @@ def _inherits_min_isr(configs: Mapping[str, str] | Unknown) -> bool:
     return not isinstance(configs, Unknown) and MIN_INSYNC_REPLICAS not in configs
 
 
-async def _ask_brokers(
+async def _query_brokers(
     discovery: Discovery, probes: Mapping[int, Probe], partitions: _PartitionIndex, sample_topics: Sequence[str]
 ) -> dict[int, _BrokerView | Unknown]:
     """Read the view of each broker concurrently, and return the views in the order of the broker ids."""

@@ -76,7 +76,7 @@ class LogInspection:
         )
         log = await consumer.catch_up(observer)
         quorum = await describe_quorum_if_permitted(observer)
-        controller_responses, broker_responses = await self._ask_nodes(log.image, quorum)
+        controller_responses, broker_responses = await self._query_nodes(log.image, quorum)
 
         activity: FetchActivity | Unknown = NEEDS_DESCRIBE
         voter_ids = log.announced_voters
@@ -126,7 +126,7 @@ class LogInspection:
         facts = add_patch_state(facts, self._inputs.patched, controller_responses.probes)
         return facts, needed_files
 
-    async def _ask_nodes(self, image: Image, quorum: QuorumInfo | None) -> tuple[Responses, Responses]:
+    async def _query_nodes(self, image: Image, quorum: QuorumInfo | None) -> tuple[Responses, Responses]:
         """Probe the leader and the nodes that fetch from it, and return the responses of controllers and of brokers.
 
         A node that does not fetch is not probed, because another process may have its address by now.
@@ -138,7 +138,7 @@ class LogInspection:
 
         broker_responses = Responses()
         if quorum is not None:
-            broker_responses = await self._ask_brokers(image, quorum)
+            broker_responses = await self._query_brokers(image, quorum)
             addresses = self._list_controller_addresses(image, quorum, controller_responses, broker_responses)
             addresses.pop(leader_id, None)
             followers = await self._prober.ask(discovery, CONTROLLER, addresses)
@@ -152,7 +152,7 @@ class LogInspection:
         self._unverified_addresses |= discovery.identity.unverified
         return controller_responses, broker_responses
 
-    async def _ask_brokers(self, image: Image, quorum: QuorumInfo) -> Responses:
+    async def _query_brokers(self, image: Image, quorum: QuorumInfo) -> Responses:
         """Probe the unfenced brokers that have fetched from the leader."""
         addresses = self._list_broker_candidates(image, quorum)
         discovery = self._broker_discovery or self._observer.discovery

@@ -160,7 +160,7 @@ class PartialInspection:
         Returns the facts and the controllers' responses, which are ``None`` if the survey found no controller.
         """
         if isinstance(lookup.description, QuorumInfo):
-            return facts, await self._ask_voters(lookup.description)
+            return facts, await self._query_voters(lookup.description)
         if lookup.no_leader_reason is None:
             # DescribeQuorum was rejected, so no voter is known.
             return facts, Responses()
@@ -205,7 +205,7 @@ class PartialInspection:
         controllers = [self._build_unknown_controller(node_id) for node_id in node_ids]
         return facts.with_controllers(*controllers)
 
-    async def _ask_voters(self, description: QuorumInfo) -> Responses:
+    async def _query_voters(self, description: QuorumInfo) -> Responses:
         """Probe the voters that fetch from the leader."""
         if self._bootstrap_role == BROKER:
             # The controllers have already failed to respond, or have rejected these credentials.

@@ -74,7 +74,7 @@ async def survey_voters(
     ``possible_ids`` are ids that the seeds may have. ``no_leader_reason`` is reported unless the survey proves that
     there is no leader.
     """
-    responders = await _ask_seeds(discovery, possible_ids)
+    responders = await _query_seeds(discovery, possible_ids)
     if not responders:
         return None
 
@@ -113,7 +113,7 @@ def _list_identity_gaps(responders: Sequence[_Responder], responses: Responses) 
     )
 
 
-async def _ask_seeds(discovery: Discovery, possible_ids: Collection[int]) -> list[_Responder]:
+async def _query_seeds(discovery: Discovery, possible_ids: Collection[int]) -> list[_Responder]:
     """Probe all seeds concurrently, and return those that responded, in the order of the seeds."""
     responders: dict[Address, _Responder] = {}
     seeds = list(discovery.book.seeds)
@@ -121,7 +121,7 @@ async def _ask_seeds(discovery: Discovery, possible_ids: Collection[int]) -> lis
     async def ask(address: Address) -> None:
         # Without a leader, some controllers are expected to be down.
         with suppress(ClientError):
-            responders[address] = await _ask_seed(discovery, address, possible_ids)
+            responders[address] = await _query_seed(discovery, address, possible_ids)
 
     async with trio.open_nursery() as nursery:
         for address in seeds:
@@ -129,7 +129,7 @@ async def _ask_seeds(discovery: Discovery, possible_ids: Collection[int]) -> lis
     return [responders[address] for address in seeds if address in responders]
 
 
-async def _ask_seed(discovery: Discovery, address: Address, possible_ids: Collection[int]) -> _Responder:
+async def _query_seed(discovery: Discovery, address: Address, possible_ids: Collection[int]) -> _Responder:
     """Ask the controller at this address for the registered controllers, its leader and its static configs."""
     deadline = discovery.pool.make_node_deadline()
     connection = await discovery.connect(address, deadline)

@@ -43,7 +43,7 @@ from mockcontroller.command import main as cli, process
 
 def print_modules_and_exit(*_):
     print(sorted(sys.modules))
-    process._leave()
+    process._exit_immediately()
 
 process._print_ready = print_modules_and_exit
 cli.main(["--listen", "127.0.0.1:0"])

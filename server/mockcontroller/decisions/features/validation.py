@@ -127,7 +127,7 @@ class FeatureContext:
         """Whether controllers register at this metadata.version, so that their ranges can be checked."""
         return self.image.features.at_least(CONTROLLER_REGISTRATION_LEVEL)
 
-    def counts(self, controller_id: int) -> bool:
+    def is_counted(self, controller_id: int) -> bool:
         """Return whether a registered controller counts in decisions. On an unpatched node, all of them count."""
         return not self.patched or self.image.registrations.counts_for_upgrades(controller_id)
 
@@ -138,7 +138,7 @@ class FeatureContext:
         return tuple(
             controller_id
             for controller_id in self.image.registrations
-            if controller_id != self.node_id and not self.counts(controller_id)
+            if controller_id != self.node_id and not self.is_counted(controller_id)
         )
 
 
@@ -297,7 +297,7 @@ def _iter_node_ranges(context: FeatureContext) -> Iterator[_NodeRanges]:
 
     covered_ids = {context.node_id, *context.advertised}
     for controller_id, controller in context.image.registrations.items():
-        if controller_id not in covered_ids and context.counts(controller_id):
+        if controller_id not in covered_ids and context.is_counted(controller_id):
             covered_ids.add(controller_id)
             yield _NodeRanges(Cause.CONTROLLER, controller_id, range_map(controller.features))
     for voter_id in sorted(context.static_voters):
