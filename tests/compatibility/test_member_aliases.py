@@ -3,6 +3,7 @@
 import pytest
 
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.controller.leadership import Leadership
 from mockcontroller.controller.promise import Promise
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
@@ -19,8 +20,12 @@ from mockcontroller.state.raft import Raft
         (ControllerResult, "refuses", "reject"),
         (FaultRegistry, "whose_turn", "find_due_fault"),
         (FetchWaiters, "happened", "notify"),
+        (Leadership, "heard_of", "handle_voter_contact"),
+        (Leadership, "lost_broker", "reschedule_broker_fencing"),
+        (Leadership, "miss_leader", "schedule_election"),
         (Notifier, "happened", "notify"),
         (Promise, "keep", "set_result"),
+        (Raft, "becomes_voter", "record_new_voter"),
         (Raft, "committed", "record_commit"),
         (Raft, "do_without_us", "remote_voters_have_majority"),
         (Raft, "fetched", "record_fetch"),
@@ -47,12 +52,18 @@ def test_released_raft_attribute_reads_and_writes_the_broker_state(released_name
     assert getattr(raft, released_name) is value
 
 
-def test_keep_real_sets_the_callback_for_real_voters():
+def test_real_is_the_set_of_remote_voter_ids():
+    raft = Raft()
+
+    assert raft.real is raft.remote_voter_ids
+
+
+def test_keep_real_sets_the_callback_for_remote_voters():
     raft = Raft()
 
     raft.keep_real = print
 
-    assert raft.persist_real_voters is print
+    assert raft.persist_remote_voters is print
 
 
 def test_fault_words_are_its_parameters():

@@ -82,9 +82,9 @@ def unregister_brokers_now(node: NodeState) -> None:
     The records are only appended to the log, where the next start finds them.
     """
     node.raft.broker_state.endpoints.clear()
-    while drafts := build_next_batch(node):
-        for draft in drafts:
-            batch = node.raft.log.append(draft, epoch=node.raft.epoch, timestamp=node.now_ms)
+    while pending_batches := build_next_batch(node):
+        for pending_batch in pending_batches:
+            batch = node.raft.log.append(pending_batch, epoch=node.raft.epoch, timestamp=node.now_ms)
             node.pending.replay(batch)
 
 

@@ -1,7 +1,7 @@
 """The commit pipeline: appends records, commits them and notifies waiters.
 
 A committer acknowledges offsets for the leader and the simulated voters. Without one, records are acknowledged when
-written; with a ``HeldCommitter``, when a test decides. They are then committed, unless the majority needs real voters.
+written; with a ``HeldCommitter``, when a test decides. They then commit, unless the majority needs remote voters.
 
 Only acknowledged records are replicated, so a follower never gets records that a failed commit rolls back.
 """
@@ -146,11 +146,11 @@ class CommitPipeline:
         """Record that the leader has the log up to ``end_offset``, and commit as far as the majority allows."""
         raft = self._state.raft
         raft.acknowledged_end = end_offset
-        if not raft.real:
+        if not raft.remote_voter_ids:
             self._advance_high_watermark(end_offset)
         else:
             self.commit_acknowledged()
-            # Wake the real voters, whose fetches the majority needs.
+            # Wake the remote voters, whose fetches the majority needs.
             raft.wake_fetchers()
 
     def _advance_high_watermark(self, high_watermark: int) -> None:

@@ -65,7 +65,7 @@ async def _send_once(node: NodeState, context: RequestContext) -> Reply | None:
 
 
 async def _send_to_remote_leader(node: NodeState, context: RequestContext) -> Reply | None:
-    """Forward the request to a real leader in an Envelope (58). Returns ``None`` if no leader responded."""
+    """Forward the request to a remote leader in an Envelope (58). Returns ``None`` if no leader responded."""
     address = node.leader_address
     if address is None or node.ask is None:
         return None

@@ -97,7 +97,7 @@ class Leadership:
     def voters(self) -> Sequence[Voter]:
         return self._state.live_voters()
 
-    def lost_broker(self) -> None:
+    def reschedule_broker_fencing(self) -> None:
         # Timers are re-evaluated by the commit callbacks.
         self._queue.put(self._queue.notify_commit)
 
@@ -112,7 +112,7 @@ class Leadership:
             # Callers waiting for this node to lead must check the leader themselves.
             self._notify_election_waiters()
 
-    def miss_leader(self) -> None:
+    def schedule_election(self) -> None:
         raft = self._state.raft
         former_leader_id = self._state.leader_id
         epoch = raft.epoch
@@ -131,7 +131,7 @@ class Leadership:
 
         self._queue.put_later(self._state.config.fetch_timeout_s, on_fetch_timeout)
 
-    def heard_of(self, voter_id: int) -> None:
+    def handle_voter_contact(self, voter_id: int) -> None:
         self._ensure_quorum_check().record_contact(voter_id)
         self._queue.put(self._pipeline.commit_acknowledged)
 
@@ -140,14 +140,14 @@ class Leadership:
 
     def start_election(self) -> None:
         node = self._state
-        if node.raft.real and self._ensure_election().needed:
+        if node.raft.remote_voter_ids and self._ensure_election().needed:
             if node.leads:
                 node.raft.vacate()
             self._ensure_election().begin()
         elif not node.may_lead:
             if node.raft.leader_id == NO_LEADER and node.raft.has_majority(node.voter_ids):
                 # One of the voters that were never started can lead.
-                self.miss_leader()
+                self.schedule_election()
             self._notify_election_waiters()
         else:
             self._begin_epoch(node.raft.epoch + 1)
@@ -219,20 +219,20 @@ class Leadership:
         """Lead in ``epoch``, and write its first control batch. The node becomes active when that is committed."""
         node = self._state
         node.raft.begin_epoch(node.node_id, epoch)
-        if node.raft.real:
+        if node.raft.remote_voter_ids:
             self._ensure_quorum_check().begin()
 
         if node.raft.log.end_offset == 0:
             voters = self._build_initial_voters()
-            draft = bootstrap.first_control_batch(node.node_id, voters, dynamic=node.config.dynamic)
+            batch = bootstrap.first_control_batch(node.node_id, voters, dynamic=node.config.dynamic)
         else:
             records: list[Message] = [bootstrap.leader_change(node.node_id, node.live_voters())]
             voters = self._build_voters_with_current_addresses()
             if voters != node.pending.quorum.recorded_voters:
                 records.append(bootstrap.voters_record(voters))
-            draft = PendingBatch.control_batch(*records)
+            batch = PendingBatch.control_batch(*records)
 
-        self._pipeline.append([draft])
+        self._pipeline.append([batch])
         self._pipeline.commit(self._activate)
 
     def _on_elected(self, epoch: int) -> None:
@@ -242,7 +242,7 @@ class Leadership:
 
     def _ensure_election(self) -> QuorumElection:
         if self._election is None:
-            # Imported only here, because few mocks have real voters.
+            # Imported only here, because few mocks have remote voters.
             from mockcontroller.controller.quorum_election import QuorumElection
 
             self._election = QuorumElection(
@@ -331,8 +331,8 @@ class Leadership:
             # The broker registration with this node's id may be a stale one, left by a killed mock.
             from mockcontroller.broker_role.registration import build_next_batch
 
-            while drafts := build_next_batch(node):
-                self._pipeline.append(drafts)
+            while batches := build_next_batch(node):
+                self._pipeline.append(batches)
 
         # Topics with replicas wait for the brokers; see `create_replicated_topics`.
         unreplicated_topics = (topic for topic in node.config.configs.topics if topic.replicas is None)
@@ -389,7 +389,7 @@ class Leadership:
         """
         node = self._state
         config = node.config
-        drafts = [bootstrap.bootstrap_batch(node.facts, config.metadata_version, config.configs.min_insync_replicas)]
+        batches = [bootstrap.bootstrap_batch(node.facts, config.metadata_version, config.configs.min_insync_replicas)]
         records = [
             bootstrap.registration_record(
                 registration.node_id,
@@ -400,8 +400,8 @@ class Leadership:
             for registration in config.registrations
         ]
         if records:
-            drafts.append(PendingBatch.data(*records))
-        return drafts
+            batches.append(PendingBatch.data(*records))
+        return batches
 
     def _notify_election_waiters(self) -> None:
         waiters = self._election_waiters
@@ -415,3 +415,6 @@ class Leadership:
 
     # Released names.
     want = try_to_lead
+    heard_of = handle_voter_contact
+    lost_broker = reschedule_broker_fencing
+    miss_leader = schedule_election

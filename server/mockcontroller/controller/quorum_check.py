@@ -1,4 +1,4 @@
-"""CheckQuorum: a leader resigns when it loses the real voters that its majority needs.
+"""CheckQuorum: a leader resigns when it loses the remote voters that its majority needs.
 
 Such a leader can no longer commit. After it resigns, clients get NOT_CONTROLLER instead of waiting forever, and a
 better-connected voter can lead (kafka-behaviour, §8).
@@ -57,7 +57,7 @@ class QuorumCheck:
 
     def _get_last_contact_time(self, voter_id: int) -> float:
         raft = self._state.raft
-        if voter_id not in raft.real | raft.dead:
+        if voter_id not in raft.remote_voter_ids | raft.dead:
             # Live local and simulated voters are always in contact.
             return float("inf")
         return self._contact_times.get(voter_id, self._start_time)

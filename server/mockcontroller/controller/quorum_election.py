@@ -1,8 +1,8 @@
-"""Leader discovery and elections in a quorum with real voters.
+"""Leader discovery and elections in a quorum with remote voters.
 
-The node leads only with a majority of votes, so never at the same time as a real leader. It polls for the current
-leader, since non-voters are not notified and brokers may still connect here. It never fetches a real leader's log, so
-after a real node has led, this node wins no more votes.
+The node leads only with a majority of votes, so never at the same time as a remote leader. It polls for the current
+leader, since non-voters are not notified and brokers may still connect here. It never fetches a remote leader's log, so
+after a remote node has led, this node wins no more votes.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ logger = logging.getLogger("mockcontroller.controller")
 
 
 class QuorumElection:
-    """Polls the real voters for their leader, and requests their votes while they have none.
+    """Polls the remote voters for their leader, and requests their votes while they have none.
 
     Both callbacks run in the controller's task: ``lead`` with the epoch that the node won, and ``told`` after each
     polling round that the node did not win.
@@ -52,7 +52,7 @@ class QuorumElection:
 
     @property
     def needed(self) -> bool:
-        """Whether there are real voters to ask."""
+        """Whether there are remote voters to ask."""
         return self._state.ask is not None and bool(self._remote_voters.list_addresses())
 
     def begin(self, after: float = 0.0) -> None:
@@ -113,7 +113,7 @@ class QuorumElection:
             return False
 
         # Live local and simulated voters always grant their votes.
-        votes = {voter_id for voter_id in node.voter_ids if voter_id not in raft.real | raft.dead}
+        votes = {voter_id for voter_id in node.voter_ids if voter_id not in raft.remote_voter_ids | raft.dead}
         if self.needed:
             votes |= await self._remote_voters.request_votes(epoch)
         if raft.epoch >= epoch:

@@ -1,4 +1,4 @@
-"""Requests to real voters: leader discovery and votes.
+"""Requests to remote voters: leader discovery and votes.
 
 The voters' addresses come from the log. A copied cluster has redacted addresses, so its nodes are never contacted.
 """
@@ -32,7 +32,7 @@ class _VoterAddress(NamedTuple):
 
 
 class RemoteVoters:
-    """Sends a request to all real voters concurrently, and ignores the voters that time out."""
+    """Sends a request to all remote voters concurrently, and ignores the voters that time out."""
 
     def __init__(self, state: NodeState) -> None:
         self._state = state
@@ -40,11 +40,11 @@ class RemoteVoters:
         """How many voters responded to the last leader query."""
 
     def list_addresses(self) -> Sequence[_VoterAddress]:
-        """Return each real voter that has a usable address, with that address."""
+        """Return each remote voter that has a usable address, with that address."""
         node = self._state
         addressed_voters = []
         for voter in node.live_voters():
-            if voter.voter_id not in node.raft.real:
+            if voter.voter_id not in node.raft.remote_voter_ids:
                 continue
             for listener_name, host, port in voter.endpoints:
                 if listener_name == node.config.listener_name and host != LEFT_OUT_HOST:

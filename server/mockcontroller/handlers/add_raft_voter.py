@@ -104,7 +104,7 @@ def _add_voter(
     if rejection is not None:
         return _reject(*rejection)
 
-    node.raft.becomes_voter(voter)
+    node.raft.record_new_voter(voter)
     return ControllerResult(
         AddRaftVoterResponse(error_message=None),
         batches=(changes.voters_batch(voters),),

@@ -28,6 +28,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
+from mockcontroller.metadata.quorum import ReplicaKey
 from mockcontroller.state.node import NodeState
 
 VOTER_IDENTITY_FIRST_VERSION = 2
@@ -48,7 +49,7 @@ def describe_quorum(node: NodeState, context: RequestContext) -> ReadResult:
         return _reject_partitions(request, ErrorCode.NOT_LEADER_OR_FOLLOWER, "this node does not lead the quorum")
 
     voters = [_describe_replica(node, voter.voter_id, voter.directory_id) for voter in node.live_voters()]
-    observers = [_describe_replica(node, *observer_key) for observer_key in _list_observers(node)]
+    observers = [_describe_replica(node, key.replica_id, key.directory_id) for key in _list_observers(node)]
     partition = PartitionData(
         error_message="",
         leader_id=node.leader_id,
@@ -79,22 +80,21 @@ def _is_metadata_partition(topics: list[RequestedTopic]) -> bool:
     return topic.topic_name == METADATA_TOPIC and [partition.partition_index for partition in topic.partitions] == [0]
 
 
-def _list_observers(node: NodeState) -> list[tuple[int, uuid.UUID]]:
-    """Return the replica id and directory id of each local or fetching node that is not a voter, in sorted order."""
+def _list_observers(node: NodeState) -> list[ReplicaKey]:
+    """Return the key of each local or fetching node that is not a voter, in sorted order."""
     raft = node.raft
-    local_keys = {(member_id, raft.directory_id(member_id, node.random)) for member_id in raft.members}
+    local_keys = {ReplicaKey(member_id, raft.directory_id(member_id, node.random)) for member_id in raft.members}
     fetching_keys = {
-        (follower.replica_id, follower.directory_id) for follower in raft.replication.followers.alive(node.now_ms)
+        ReplicaKey(follower.replica_id, follower.directory_id)
+        for follower in raft.replication.followers.alive(node.now_ms)
     }
     replica_keys = local_keys | fetching_keys
 
     if node.pending.quorum.kraft_version == 0:
         # Voters of a static quorum are known by their ids alone.
         voter_ids = {voter.voter_id for voter in node.live_voters()}
-        return sorted(
-            (replica_id, directory_id) for replica_id, directory_id in replica_keys if replica_id not in voter_ids
-        )
-    voter_keys = {(voter.voter_id, voter.directory_id) for voter in node.live_voters()}
+        return sorted(key for key in replica_keys if key.replica_id not in voter_ids)
+    voter_keys = {ReplicaKey(voter.voter_id, voter.directory_id) for voter in node.live_voters()}
     return sorted(replica_keys - voter_keys)
 
 

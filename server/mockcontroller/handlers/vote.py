@@ -28,6 +28,7 @@ from mockcontroller.decisions.quorum.raft_responses import check_new_epoch, resp
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
+from mockcontroller.metadata.quorum import ReplicaKey
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NO_LEADER, LeaderAndEpoch
 
@@ -48,7 +49,7 @@ def vote(node: NodeState, context: RequestContext) -> ControllerResult:
         node.raft.adopt_leader(LeaderAndEpoch(candidate.replica_epoch))
         if not _is_electable(node, candidate):
             return PartitionData(vote_granted=False)
-        is_granted = node.raft.vote((candidate.replica_id, candidate.replica_directory_id))
+        is_granted = node.raft.vote(ReplicaKey(candidate.replica_id, candidate.replica_directory_id))
         return PartitionData(vote_granted=is_granted)
 
     return respond_as_voter(node, context, VoteResponse, respond_to_candidate)
@@ -66,5 +67,5 @@ def _is_electable(node: NodeState, candidate: Candidate) -> bool:
     if candidate_log_end < local_log_end:
         return False
 
-    is_real_voter = candidate.replica_id in node.voter_ids and candidate.replica_id in raft.real
-    return not is_real_voter or raft.remote_voters_have_majority(node.voter_ids)
+    is_remote_voter = candidate.replica_id in node.voter_ids and candidate.replica_id in raft.remote_voter_ids
+    return not is_remote_voter or raft.remote_voters_have_majority(node.voter_ids)

@@ -17,6 +17,13 @@ from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST, LEFT_OUT_PO
 from mockcontroller.metadata.section import PlainSection
 
 
+class ReplicaKey(NamedTuple):
+    """The identity of a replica of the metadata log. A node whose directory is replaced becomes another replica."""
+
+    replica_id: int
+    directory_id: uuid.UUID
+
+
 class Voter(NamedTuple):
     """A voter of the quorum.
 

@@ -10,6 +10,7 @@ import uuid
 from collections.abc import Iterator
 
 from kafkaproto.messages.base import ZERO_UUID
+from mockcontroller.metadata.quorum import ReplicaKey
 
 SESSION_MS = 300_000
 """An observer expires after this time without a fetch."""
@@ -43,14 +44,14 @@ class Followers:
     """
 
     def __init__(self) -> None:
-        self._by_replica: dict[tuple[int, uuid.UUID], Follower] = {}
-        """The followers by replica id and directory id, ordered by their last fetch, oldest first."""
+        self._by_replica: dict[ReplicaKey, Follower] = {}
+        """The followers, ordered by their last fetch, oldest first."""
 
     def record_fetch(
         self, replica_id: int, directory_id: uuid.UUID, end_offset: int, leader_end: int, now_ms: int
     ) -> None:
         """Record a fetch from ``end_offset``, which must be in the leader's log. That log ends at ``leader_end``."""
-        key = (replica_id, directory_id)
+        key = ReplicaKey(replica_id, directory_id)
         # Removing the follower and adding it again moves it to the end.
         follower = self._by_replica.pop(key, None)
         if follower is None:
@@ -76,7 +77,7 @@ class Followers:
         A voter of a static quorum has the directory id zero, so the latest follower with its replica id is returned.
         """
         if directory_id != ZERO_UUID:
-            return self._by_replica.get((replica_id, directory_id))
+            return self._by_replica.get(ReplicaKey(replica_id, directory_id))
         for follower in reversed(self._by_replica.values()):
             if follower.replica_id == replica_id:
                 return follower

@@ -3,9 +3,12 @@
 Each leader has its own epoch and a majority. Its uncommitted records are dropped when it stops leading. Members see a
 new leader or commit before any response is sent. Elections are simulated: the next voter, or a chosen one, leads.
 
-Remote nodes may fetch the log. A remote voter is called *real*: it acknowledges only the records that it has fetched,
-and it may become the leader, although no local node fetches its log. Voters that never ran are simulated, and
-acknowledge everything at once.
+Remote nodes may fetch the log. A voter is one of three kinds:
+
+* A *local* voter is a member: it runs in this process.
+* A *remote* voter has sent a Raft request. It acknowledges only the records that it has fetched, and it may become the
+  leader, although no local node fetches its log.
+* A *simulated* voter never ran, and acknowledges everything at once.
 
 Everything here belongs to one trio run and never waits, so no member sees another in the middle of a change.
 """
@@ -27,7 +30,7 @@ from mockcontroller.state.broker_state import BrokerState
 if TYPE_CHECKING:
     from mockcontroller.exchange.requests import Reply, RequestContext
     from mockcontroller.metadata.image import Image
-    from mockcontroller.metadata.quorum import Voter
+    from mockcontroller.metadata.quorum import ReplicaKey, Voter
     from mockcontroller.replication.replication import Replication
     from mockcontroller.replication.snapshots import InitialImage
     from mockcontroller.state.node import NodeState
@@ -64,7 +67,7 @@ class Member(Protocol):
         """Discover the leader after a remote node has led or stood for election, and lead if there is none."""
         ...
 
-    def lost_broker(self) -> None:
+    def reschedule_broker_fencing(self) -> None:
         """Let the broker session of a killed combined node start to expire. Called for the leader only."""
         ...
 
@@ -76,12 +79,12 @@ class Member(Protocol):
         """Record the new leader. Called for the leader too."""
         ...
 
-    def miss_leader(self) -> None:
+    def schedule_election(self) -> None:
         """Start an election after the fetch timeout, because there is no leader."""
         ...
 
-    def heard_of(self, voter_id: int) -> None:
-        """Advance the high watermark after a request from a real voter. Called for the leader only."""
+    def handle_voter_contact(self, voter_id: int) -> None:
+        """Restart a remote voter's CheckQuorum timeout, and advance the high watermark. Called for the leader only."""
         ...
 
     def advance(self, high_watermark: int) -> None:
@@ -138,7 +141,7 @@ class Raft:
         directories: Mapping[int, uuid.UUID] | None = None,
         snapshots: Path | InitialImage | None = None,
         first_epoch: int = 1,
-        voted_for: tuple[int, uuid.UUID] | None = None,
+        voted_for: ReplicaKey | None = None,
     ) -> None:
         self.log = InMemoryLog() if log is None else log
         self.image = image
@@ -163,14 +166,14 @@ class Raft:
         """The timestamp of the last fetched record, for each node that was killed under the current leader."""
         self._snapshots = snapshots
         self._replication: Replication | None = None
-        self.real: set[int] = set()
+        self.remote_voter_ids: set[int] = set()
         """The ids of the remote voters, which acknowledge only the records that they fetch."""
-        self.persist_real_voters: Callable[[Iterable[int]], None] = lambda _: None
-        """Called when the real voters change, so that they are known after a restart."""
+        self.persist_remote_voters: Callable[[Iterable[int]], None] = lambda _: None
+        """Called when the remote voters change, so that they are known after a restart."""
         self.on_change: Callable[[], None] = lambda: None
         """Called after each commit and each change of the leader."""
         self._voted_for = voted_for
-        """The id and directory id of the remote candidate that got the vote in this epoch."""
+        """The remote candidate that got the vote in this epoch."""
         self._members: dict[int, Member] = {}
         self._directories = dict(directories or {})
         self._lost_directories: set[uuid.UUID] = set()
@@ -178,7 +181,7 @@ class Raft:
     def fork(self, image: Image | None = None) -> Raft:
         """Return an independent quorum that begins with the records that are committed here.
 
-        ``image`` is the committed image; the default is the initial one. Real voters become simulated in the fork.
+        ``image`` is the committed image; the default is the initial one. Remote voters become simulated in the fork.
         """
         image = image or self.image
         assert image is not None, "a quorum without an image cannot be forked"
@@ -279,18 +282,19 @@ class Raft:
         member = self._members[node_id]
         member.advance(self.high_watermark)
         if self.leader_id == NO_LEADER:
-            member.miss_leader()
+            member.schedule_election()
 
     def record_fetch(
         self, replica_id: int, directory_id: uuid.UUID, offset: int, voters: Iterable[Voter], now_ms: int
     ) -> None:
         """Record a remote node's fetch offset."""
-        leader_end_offset = self.log.end_offset
-        self.replication.followers.record_fetch(replica_id, directory_id, offset, leader_end_offset, now_ms)
+        self.replication.followers.record_fetch(
+            replica_id, directory_id, end_offset=offset, leader_end=self.log.end_offset, now_ms=now_ms
+        )
         self.record_voter_contact(replica_id, directory_id, voters)
 
     def record_voter_contact(self, replica_id: int, directory_id: uuid.UUID, voters: Iterable[Voter]) -> None:
-        """Record a Raft request from a remote node. If the node is one of the voters, it counts as real from now on."""
+        """Record a Raft request from a remote node. If the node is a voter, it counts as remote from now on."""
         # A node with the voter's id but another directory is a different replica. Static voters have no directory id.
         is_voter = any(
             voter.voter_id == replica_id and voter.directory_id in (ZERO_UUID, directory_id) for voter in voters
@@ -298,20 +302,20 @@ class Raft:
         if not is_voter or replica_id in self._members:
             return
 
-        if replica_id not in self.real:
-            self.real.add(replica_id)
-            self.persist_real_voters(self.real)
+        if replica_id not in self.remote_voter_ids:
+            self.remote_voter_ids.add(replica_id)
+            self.persist_remote_voters(self.remote_voter_ids)
         if self.leader is not None:
-            self.leader.heard_of(replica_id)
+            self.leader.handle_voter_contact(replica_id)
 
-    def becomes_voter(self, voter: Voter) -> None:
-        """Record a new voter. It is real if it has fetched, regardless of any former voter with the same id."""
+    def record_new_voter(self, voter: Voter) -> None:
+        """Record a new voter. It is remote if it has fetched, regardless of any former voter with the same id."""
         if self.replication.followers.find(voter.voter_id, voter.directory_id) is not None:
-            # The voter is marked as real at once, because it may stop before its first fetch as a voter.
+            # The voter is marked as remote at once, because it may stop before its first fetch as a voter.
             self.record_voter_contact(voter.voter_id, voter.directory_id, [voter])
-        elif voter.voter_id in self.real:
-            self.real.remove(voter.voter_id)
-            self.persist_real_voters(self.real)
+        elif voter.voter_id in self.remote_voter_ids:
+            self.remote_voter_ids.remove(voter.voter_id)
+            self.persist_remote_voters(self.remote_voter_ids)
 
     def acknowledged_by_majority(self, voters: Sequence[Voter]) -> int:
         """Return the highest end offset that more than half of the voters have acknowledged."""
@@ -325,7 +329,7 @@ class Raft:
         """Return the end offset that one voter has acknowledged."""
         if not self.acknowledges(voter.voter_id):
             return 0
-        if voter.voter_id not in self.real:
+        if voter.voter_id not in self.remote_voter_ids:
             return self.acknowledged_end
         follower = self.replication.followers.find(voter.voter_id, voter.directory_id)
         if follower is None:
@@ -333,14 +337,14 @@ class Raft:
         return min(follower.end_offset, self.acknowledged_end)
 
     def remote_voters_have_majority(self, voter_ids: Sequence[int]) -> bool:
-        """Return whether the real voters form a majority. Otherwise a real leader could not commit anything."""
-        return 2 * sum(voter_id in self.real for voter_id in voter_ids) > len(voter_ids)
+        """Return whether the remote voters form a majority. Otherwise a remote leader could not commit anything."""
+        return 2 * sum(voter_id in self.remote_voter_ids for voter_id in voter_ids) > len(voter_ids)
 
     def join(self, member: Member) -> None:
         """Add a starting node, and let it replay the committed records."""
         self._members[member.node_id] = member
         self.dead.discard(member.node_id)
-        self.real.discard(member.node_id)
+        self.remote_voter_ids.discard(member.node_id)
         member.follow(self.leader_id, self.epoch)
         member.advance(self.high_watermark)
 
@@ -369,16 +373,16 @@ class Raft:
 
         if self.leader_id == NO_LEADER:
             for member in self._members.values():
-                member.miss_leader()
+                member.schedule_election()
         else:
             # If the leader is not a local member, the killed node supplies the voter set.
             leader_or_killed = self.leader or killed
             if not self.has_majority(leader_or_killed.voter_ids):
-                self.elect_next(leader_or_killed, former=leader_or_killed.node_id)
+                self.elect_next(leader_or_killed, former_leader_id=leader_or_killed.node_id)
 
         broker_endpoints = self.broker_state.endpoints.pop(node_id, None)
         if broker_endpoints is not None and self.leader is not None:
-            self.leader.lost_broker()
+            self.leader.reschedule_broker_fencing()
 
     def begin_epoch(self, leader_id: int, epoch: int | None = None) -> None:
         """Begin an epoch, by default the next one, with this leader or with `NO_LEADER`."""
@@ -395,25 +399,24 @@ class Raft:
             self._replication.begin_epoch()
         self.on_change()
 
-    def adopt_leader(self, heard: LeaderAndEpoch) -> None:
+    def adopt_leader(self, reported: LeaderAndEpoch) -> None:
         """Adopt the leader that a remote node reports, unless its epoch is stale or already has a known leader."""
-        if heard.epoch < self.epoch:
+        if reported.epoch < self.epoch:
             return
-        reveals_leader = self.leader_id == NO_LEADER and heard.leader_id != NO_LEADER
-        if heard.epoch == self.epoch and not reveals_leader:
+        reveals_leader = self.leader_id == NO_LEADER and reported.leader_id != NO_LEADER
+        if reported.epoch == self.epoch and not reveals_leader:
             return
 
-        if heard.address is not None:
-            self.addresses[heard.leader_id] = heard.address
-        self.begin_epoch(heard.leader_id, heard.epoch)
+        if reported.address is not None:
+            self.addresses[reported.leader_id] = reported.address
+        self.begin_epoch(reported.leader_id, reported.epoch)
         for member in list(self._members.values()):
             member.look_for_leader()
 
-    def vote(self, candidate: tuple[int, uuid.UUID]) -> bool:
+    def vote(self, candidate: ReplicaKey) -> bool:
         """Return whether a remote candidate gets this epoch's vote, which goes to the first candidate that asks.
 
-        ``candidate`` is a node id with its directory id. Raises ``OSError``, without granting the vote, if the vote
-        cannot be persisted.
+        Raises ``OSError``, without granting the vote, if the vote cannot be persisted.
         """
         candidate_id, candidate_directory_id = candidate
         if self._voted_for is None:
@@ -438,39 +441,43 @@ class Raft:
         self.wake_fetchers()
         self.on_change()
 
-    def elect_next(self, asked: Member, former: int) -> None:
+    def elect_next(self, member: Member, former_leader_id: int) -> None:
         """Make the leader step down, and elect the next voter.
 
-        ``asked`` is the member whose voter set is used. The search starts after ``former``, the last leader's id.
+        The search goes through the voter set of ``member``, and starts after ``former_leader_id``.
 
         If no other voter runs locally, a voter that never started becomes the leader, as it could in a real quorum. A
-        sole voter leads again. Without a majority there is no leader. Real voters that form a majority hold their own
+        sole voter leads again. Without a majority there is no leader. Remote voters that form a majority hold their own
         election.
         """
         self.vacate()
         # The voters are read only after the leader has dropped its uncommitted records, which may change the voters.
-        voter_ids = asked.voter_ids
+        voter_ids = member.voter_ids
         if not self.has_majority(voter_ids):
             return
 
-        candidates = self._list_candidates(voter_ids, after_id=former)
-        yields_to_real_voters = candidates == [former] and self.remote_voters_have_majority(voter_ids)
-        if not candidates or yields_to_real_voters:
-            asked.look_for_leader()
+        candidates = self._list_candidates(voter_ids, after_id=former_leader_id)
+        yields_to_remote_voters = candidates == [former_leader_id] and self.remote_voters_have_majority(voter_ids)
+        if not candidates or yields_to_remote_voters:
+            member.look_for_leader()
             return
 
         # Running voters come before simulated ones, and the former leader comes last.
-        elected = min(candidates, key=lambda voter_id: (voter_id == former, voter_id not in self._members))
-        if elected in self._members:
-            self._members[elected].start_election()
+        elected_id = min(candidates, key=lambda voter_id: (voter_id == former_leader_id, voter_id not in self._members))
+        if elected_id in self._members:
+            self._members[elected_id].start_election()
         else:
-            self.begin_epoch(elected)
+            self.begin_epoch(elected_id)
 
     def _list_candidates(self, voter_ids: Sequence[int], after_id: int) -> list[int]:
         """Return the local and simulated voters that may lead, in round-robin order after ``after_id``."""
         start = voter_ids.index(after_id) + 1 if after_id in voter_ids else 0
         rotated_ids = (*voter_ids[start:], *voter_ids[:start])
-        return [voter_id for voter_id in rotated_ids if self.acknowledges(voter_id) and voter_id not in self.real]
+        return [
+            voter_id
+            for voter_id in rotated_ids
+            if self.acknowledges(voter_id) and voter_id not in self.remote_voter_ids
+        ]
 
     def record_commit(self, high_watermark: int) -> None:
         """Advance the high watermark, and let the followers replay the newly committed records."""
@@ -490,14 +497,16 @@ class Raft:
     def _iter_members_except(self, excluded: Member | None) -> Iterator[Member]:
         return (member for member in list(self._members.values()) if member is not excluded)
 
-    # Aliases for the names that earlier releases of this package had.
+    # Released names.
     grew = wake_fetchers
     fetched = record_fetch
     met = record_voter_contact
     do_without_us = remote_voters_have_majority
+    becomes_voter = record_new_voter
     hear_of = adopt_leader
     committed = record_commit
-    keep_real = alias_attribute("persist_real_voters")
+    keep_real = alias_attribute("persist_remote_voters")
+    real = alias_attribute("remote_voter_ids")
     brokers = alias_attribute("broker_state.endpoints")
     racks = alias_attribute("broker_state.racks")
     group_offsets = alias_attribute("broker_state.group_offsets")

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from mockcontroller.storage.archives import Unpacked
 
 REAL_VOTERS_FILE = "real-voters"
-"""The file that lists the voters that are real nodes. Only a mock writes it, and real nodes ignore it."""
+"""The file that lists the remote voters. Only a mock writes it, and real nodes ignore it."""
 
 logger = logging.getLogger("mockcontroller.storage")
 
@@ -129,14 +129,14 @@ class MetadataDirectory:
             raise DirectoryError.of(error) from None
 
     def real_voters(self) -> list[int]:
-        """Read the ids of the voters that are real nodes, as `keep_real_voters` wrote them."""
+        """Read the ids of the remote voters, as `keep_real_voters` wrote them."""
         path = self.root / REAL_VOTERS_FILE
         if not path.exists():
             return []
         return [int(voter_id) for voter_id in path.read_text("ascii").split()]
 
     def keep_real_voters(self, voter_ids: Iterable[int]) -> None:
-        """Persist the ids of the voters that are real nodes. A failure is only logged.
+        """Persist the ids of the remote voters. A failure is only logged.
 
         The next start must query them for the leader. The log does not distinguish them from simulated voters.
         """

@@ -65,7 +65,7 @@ def _begin_log(builder: StoreBuilder, directory: MetadataDirectory, path: Path) 
     )
     logger.info("new log in %s", partition)
     raft = Raft(log, directories=list_own_directory(meta), snapshots=partition)
-    raft.persist_real_voters = directory.keep_real_voters
+    raft.persist_remote_voters = directory.keep_real_voters
     return Store(config, raft, limits=builder.options.snapshots, lock=builder.lock)
 
 
@@ -77,9 +77,9 @@ def _continue_log(builder: StoreBuilder, directory: MetadataDirectory) -> Store:
         _adopt_formatted_version(builder, directory, load_result.image)
     effective = EffectiveOptions.of(directory, load_result)
     config = builder.ensure_cluster_id(effective.build_config(builder.node_options))
-    real_voters = directory.real_voters()
-    # Real voters are Kafka processes. With them this node need not be a voter: one may lead, and this node reports it.
-    if not real_voters:
+    remote_voter_ids = directory.real_voters()
+    # With remote voters this node need not be a voter: one may lead, and this node reports it.
+    if not remote_voter_ids:
         effective.check_voter(config)
     _check_directory_id(directory, load_result)
 
@@ -99,7 +99,7 @@ def _continue_log(builder: StoreBuilder, directory: MetadataDirectory) -> Store:
         directory.partition, config, load_result, start_offset=start_offset, checkpointed_epochs=checkpointed_epochs
     )
     store = builder.build(config, effective, load_result, log, meta)
-    store.raft.real |= set(real_voters)
+    store.raft.remote_voter_ids |= set(remote_voter_ids)
     return store
 
 

@@ -22,6 +22,7 @@ from kafkaproto.records.state_files import (
 from kafkaproto.sets import SchemaSet
 from kafkaproto.uuids import random_uuid, uuid_to_text
 from mockcontroller.metadata.log import InMemoryLog
+from mockcontroller.metadata.quorum import ReplicaKey
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.replication.snapshots import InitialImage
 from mockcontroller.state.raft import Raft
@@ -140,7 +141,7 @@ class StoreBuilder:
         if quorum_state is not None:
             epoch = max(epoch, quorum_state.leader_epoch)
             if quorum_state.voted_id >= 0 and quorum_state.leader_epoch >= loaded.epoch:
-                voted_for = (quorum_state.voted_id, quorum_state.voted_directory_id)
+                voted_for = ReplicaKey(quorum_state.voted_id, quorum_state.voted_directory_id)
 
         snapshots: Path | InitialImage
         if isinstance(log, DiskLog):
@@ -158,7 +159,7 @@ class StoreBuilder:
             snapshots=snapshots,
         )
         if self.options.data_dir is not None:
-            raft.persist_real_voters = MetadataDirectory.of(self.options.data_dir).keep_real_voters
+            raft.persist_remote_voters = MetadataDirectory.of(self.options.data_dir).keep_real_voters
         return Store(config, raft, limits=self.options.snapshots, lock=self.lock, settled=effective)
 
 

@@ -16,6 +16,7 @@ import pytest
 
 from kafkaproto.records.state_files import read_meta_properties
 from kafkaproto.uuids import random_uuid, uuid_to_text
+from mockcontroller.metadata.quorum import ReplicaKey
 from mockcontroller.state.raft import NO_LEADER
 from mockcontroller.storage.directory import MetadataDirectory
 from tests.unit.storage.samples import (
@@ -136,8 +137,8 @@ def test_directory_with_unrelated_files_is_rejected(tmp_path: Path) -> None:
 def test_vote_is_known_after_a_restart(tmp_path: Path, dynamic: bool) -> None:
     """Otherwise two candidates could get the vote in one epoch."""
     root = write_cluster_directory(tmp_path, dynamic=dynamic)
-    first_candidate = (2, uuid.UUID(int=2))
-    second_candidate = (3, uuid.UUID(int=3))
+    first_candidate = ReplicaKey(2, uuid.UUID(int=2))
+    second_candidate = ReplicaKey(3, uuid.UUID(int=3))
     with using_store(root) as store:
         store.raft.begin_epoch(NO_LEADER, epoch=7)
         assert store.raft.vote(first_candidate)
@@ -150,7 +151,7 @@ def test_vote_is_known_after_a_restart(tmp_path: Path, dynamic: bool) -> None:
         assert store.raft.vote(second_candidate)
 
 
-def test_real_voters_are_remembered_after_a_restart(tmp_path: Path) -> None:
+def test_remote_voters_are_remembered_after_a_restart(tmp_path: Path) -> None:
     """Real voters are Kafka processes. A node that is no longer a voter may start if it can ask them for the leader."""
     root = write_cluster_directory(tmp_path / "d", voters=(2, 3), node_id=1)
     assert "not a voter of the quorum" in expect_open_error(root)
@@ -159,7 +160,7 @@ def test_real_voters_are_remembered_after_a_restart(tmp_path: Path) -> None:
     with using_store(root) as store:
         assert store.config.node_id == 1
         assert store.config.voters == (2, 3)
-        assert store.raft.real == {2, 3}
-        store.raft.persist_real_voters({2})
+        assert store.raft.remote_voter_ids == {2, 3}
+        store.raft.persist_remote_voters({2})
     with using_store(root) as store:
-        assert store.raft.real == {2}
+        assert store.raft.remote_voter_ids == {2}

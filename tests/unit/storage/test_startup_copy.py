@@ -234,11 +234,11 @@ def test_directory_in_use_can_be_copied(tmp_path: Path) -> None:
             assert 8 in copy.raft.image.registrations
 
 
-def test_copy_forgets_the_real_voters_of_its_source(tmp_path: Path) -> None:
+def test_copy_forgets_the_remote_voters_of_its_source(tmp_path: Path) -> None:
     root = write_cluster_directory(tmp_path / "d", voters=(2, 3), node_id=1)
     MetadataDirectory.of(root).keep_real_voters({2})
     for target in (None, tmp_path / "copy"):
         with using_store(data_dir=target, source=root, node_id=2) as store:
-            assert store.raft.real == set()
+            assert store.raft.remote_voter_ids == set()
     with using_store(tmp_path / "copy") as store:
-        assert store.raft.real == set()
+        assert store.raft.remote_voter_ids == set()
