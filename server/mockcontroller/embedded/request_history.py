@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.protocol.api_keys import ApiKey
@@ -15,6 +15,7 @@ from mockcontroller.exchange.requests import POLLING_APIS, Client, RequestContex
 from mockcontroller.faults.routes import is_broker_client_id
 
 if TYPE_CHECKING:
+    from kafkaproto.messages import BrokerHeartbeatRequest, EnvelopeRequest
     from kafkaproto.messages.base import Message
     from mockcontroller.state.node import NodeState
 
@@ -48,9 +49,9 @@ class ReceivedRequests(list[ReceivedRequest]):
             self._add(request, context.client, node.node_id, completion)
         # A request that a proxied broker forwards has already been recorded at that broker's proxy.
         if request.api_key == ApiKey.ENVELOPE and not is_broker_client_id(request.client_id, self.proxied_ids):
-            inner = _read_forwarded(context, node)
-            if inner is not None:
-                self._add(inner.request, inner.client, node.node_id, completion)
+            forwarded = _read_forwarded(context, node)
+            if forwarded is not None:
+                self._add(forwarded.request, forwarded.client, node.node_id, completion)
 
     def record_proxied(self, context: RequestContext, broker_id: int) -> None:
         """Record a request that a proxy has just received. A Fetch is kept too, since it comes from a consumer."""
@@ -102,7 +103,8 @@ def _read_forwarded(context: RequestContext, node: NodeState) -> RequestContext 
     forwarded = find_forwarded(node, context)
     if forwarded is not None:
         return forwarded.context
-    frame = with_length(context.request.body.request_data)  # type: ignore[attr-defined]
+    envelope = cast("EnvelopeRequest", context.request.body)
+    frame = with_length(envelope.request_data)
     try:
         return RequestContext(node.schema_set.decode_request(frame), context.client)
     except KafkaProtoError:
@@ -113,6 +115,7 @@ def _is_polling(body: Message, node: NodeState) -> bool:
     """Return whether the request is a fetch, or a heartbeat that changes nothing."""
     if body.NAME != "BrokerHeartbeatRequest":
         return body.schema().api_key in POLLING_APIS
-    broker = node.pending.brokers.get(body.broker_id)  # type: ignore[attr-defined]
-    wants_change = body.want_fence or body.want_shut_down  # type: ignore[attr-defined]
+    heartbeat = cast("BrokerHeartbeatRequest", body)
+    broker = node.pending.brokers.get(heartbeat.broker_id)
+    wants_change = heartbeat.want_fence or heartbeat.want_shut_down
     return broker is not None and not broker.fenced and not wants_change

@@ -7,7 +7,7 @@ the image.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping
-from typing import TYPE_CHECKING, Any, get_type_hints
+from typing import TYPE_CHECKING, Any, NamedTuple, get_type_hints
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages.base import Message
@@ -196,11 +196,18 @@ _DATA_SECTION_NAMES = tuple(name for name in _SECTION_CLASSES if name != "quorum
 """The sections built from data records. Control records are separate in a snapshot, and never aborted."""
 
 
-def _collect_section_replays() -> dict[str, tuple[str, Callable[[Any, Any], str | None]]]:
+class _SectionReplay(NamedTuple):
+    """A section's method for one record type. It takes the section and the record, and returns any conflict."""
+
+    section_name: str
+    replay: Callable[[Any, Any], str | None]
+
+
+def _collect_section_replays() -> dict[str, _SectionReplay]:
     replays = {}
     for section_name, section_class in _SECTION_CLASSES.items():
         for record_name, replay in section_class.REPLAYS.items():
-            replays[record_name] = (section_name, replay)
+            replays[record_name] = _SectionReplay(section_name, replay)
     return replays
 
 

@@ -49,7 +49,7 @@ class BrokerProxies:
         bound_addresses = {name: pair.bound for name, pair in addresses.items()}
         self._broker_addresses[node_id] = bound_addresses
 
-        hooks = ProxyHooks(partial(self._cluster.note_request, node_id), self._respond)
+        hooks = ProxyHooks(partial(self._cluster.report_request, node_id), self._respond)
         proxy = BrokerProxy(node_id, bound_addresses, self._cluster.plan.limits, hooks)
         nursery.start_soon(self._serve, node_id, proxy)
         return addresses

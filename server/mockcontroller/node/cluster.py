@@ -139,7 +139,7 @@ class Cluster:
         """The active faults of all nodes."""
         return self._get_cluster_faults().registry
 
-    def note_request(self, node_id: int, context: RequestContext) -> None:
+    def report_request(self, node_id: int, context: RequestContext) -> None:
         """Report a request to ``on_request``."""
         if self._on_request is not None:
             self._on_request(node_id, context)

@@ -23,6 +23,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
+from typing import NamedTuple
 
 from kafkaproto.messages import KRaftVersionRecord, LeaderChangeMessage, QuorumStateData
 from kafkaproto.messages.base import ZERO_UUID
@@ -51,6 +52,13 @@ _MAX_READ_POSITIONS = 64
 """The number of followers that can read old segments concurrently without seeking for each batch."""
 
 _NO_NODE = -1
+
+
+class _ReadPosition(NamedTuple):
+    """Where a batch begins on the disk."""
+
+    segment: Path
+    byte_position: int
 
 
 class _VolatileBatch:
@@ -112,8 +120,8 @@ class DiskLog(InMemoryLog):
         self._epoch_starts = [EpochOffset(*epoch) for epoch in epochs] or self._epoch_starts
         self._checkpointed_epochs = [EpochStart(*start) for start in self._epoch_starts if start.offset < end_offset]
         """The entries of the leader epoch checkpoint file."""
-        self._read_positions: dict[int, tuple[Path, int]] = {}
-        """The segment and byte position of each batch that a follower will read next, by its offset."""
+        self._read_positions: dict[int, _ReadPosition] = {}
+        """The position of each batch that a follower will read next, by its offset."""
 
     @property
     def end_offset(self) -> int:
@@ -249,20 +257,20 @@ class DiskLog(InMemoryLog):
                 oldest_offset = next(iter(self._read_positions.copy()))
                 # Another reader thread may have removed the entry already.
                 self._read_positions.pop(oldest_offset, None)
-            self._read_positions[offset] = (segment, position)
+            self._read_positions[offset] = _ReadPosition(segment, position)
         return b"".join(raw_batches)
 
     def flush(self) -> None:
         """Write everything that has been appended to the disk. After an ``OSError`` the next call tries again."""
         with self._file_lock:
-            truncation, batches = self._begin_flush()
+            truncation_offset, batches = self._begin_flush()
             try:
-                if truncation is not None:
-                    self._truncate_files(truncation)
+                if truncation_offset is not None:
+                    self._truncate_files(truncation_offset)
                 self._write_batches(batches)
             except OSError:
                 # Some batches may have been written, and the system may have lost some of those since.
-                self._schedule_repair(truncation)
+                self._schedule_repair(truncation_offset)
                 raise
 
             with self._state_lock:
@@ -279,17 +287,17 @@ class DiskLog(InMemoryLog):
     def _begin_flush(self) -> tuple[int | None, list[_VolatileBatch]]:
         """Return the work of one flush: the offset to truncate the files to, if any, and the batches to write."""
         with self._state_lock:
-            truncation = self._pending_truncation
+            truncation_offset = self._pending_truncation
             self._pending_truncation = None
             batches = list(self._volatile)
             if batches:
                 self._max_written_end = max(self._max_written_end, batches[-1].batch.end_offset)
-            return truncation, batches
+            return truncation_offset, batches
 
-    def _schedule_repair(self, truncation: int | None = None) -> None:
+    def _schedule_repair(self, truncation_offset: int | None = None) -> None:
         """Make the next flush first truncate the files to the durable end, or to ``truncation`` if that is lower."""
         with self._state_lock:
-            offsets = (truncation, self._pending_truncation, self._durable_end)
+            offsets = (truncation_offset, self._pending_truncation, self._durable_end)
             self._pending_truncation = min(offset for offset in offsets if offset is not None)
 
     def _truncate_files(self, end_offset: int) -> None:
