@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from mockcontroller.handlers.describe_configs import list_static_configs
+from mockcontroller.decisions.configs.static_configs import list_static_configs
 from mockcontroller.handlers.update_features import build_feature_context
 from mockcontroller.options.table import OptionError
 from mockcontroller.planner.file_facts import add_listed_controllers

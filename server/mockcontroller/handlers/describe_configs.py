@@ -37,8 +37,7 @@ from mockcontroller.decisions.configs.changes import check_name, check_permissio
 from mockcontroller.decisions.configs.loggers import describe_loggers
 from mockcontroller.decisions.configs.rules import rules_of
 from mockcontroller.decisions.configs.sources import Entry, NodeConfigs, metrics_entries
-from mockcontroller.decisions.configs.static_configs import list_controller_settings
-from mockcontroller.decisions.configs.static_configs import list_static_configs as list_static_configs  # noqa: PLC0414
+from mockcontroller.decisions.configs.static_configs import list_controller_settings, list_static_configs
 from mockcontroller.decisions.release_changes import CLIENT_METRICS_DEFAULTS
 from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.api_error import ApiError

@@ -131,7 +131,7 @@ def _has_reported(node: NodeState, voter: Voter) -> bool:
     """Return whether the voter has sent its kraft.version range to this leader."""
     raft = node.raft
     voter_id = voter.voter_id
-    if voter_id in raft.real:
+    if voter_id in raft.remote_voter_ids:
         has_fetched = raft.replication.followers.find(voter_id, voter.directory_id) is not None
         if not has_fetched:
             return False

@@ -378,7 +378,7 @@ class Raft:
             # If the leader is not a local member, the killed node supplies the voter set.
             leader_or_killed = self.leader or killed
             if not self.has_majority(leader_or_killed.voter_ids):
-                self.elect_next(leader_or_killed, former_leader_id=leader_or_killed.node_id)
+                self.elect_next(leader_or_killed, former=leader_or_killed.node_id)
 
         broker_endpoints = self.broker_state.endpoints.pop(node_id, None)
         if broker_endpoints is not None and self.leader is not None:
@@ -399,17 +399,17 @@ class Raft:
             self._replication.begin_epoch()
         self.on_change()
 
-    def adopt_leader(self, reported: LeaderAndEpoch) -> None:
-        """Adopt the leader that a remote node reports, unless its epoch is stale or already has a known leader."""
-        if reported.epoch < self.epoch:
+    def adopt_leader(self, heard: LeaderAndEpoch) -> None:
+        """Adopt the leader that a remote node reports (``heard``), unless its epoch is stale or has a known leader."""
+        if heard.epoch < self.epoch:
             return
-        reveals_leader = self.leader_id == NO_LEADER and reported.leader_id != NO_LEADER
-        if reported.epoch == self.epoch and not reveals_leader:
+        reveals_leader = self.leader_id == NO_LEADER and heard.leader_id != NO_LEADER
+        if heard.epoch == self.epoch and not reveals_leader:
             return
 
-        if reported.address is not None:
-            self.addresses[reported.leader_id] = reported.address
-        self.begin_epoch(reported.leader_id, reported.epoch)
+        if heard.address is not None:
+            self.addresses[heard.leader_id] = heard.address
+        self.begin_epoch(heard.leader_id, heard.epoch)
         for member in list(self._members.values()):
             member.look_for_leader()
 
@@ -441,10 +441,10 @@ class Raft:
         self.wake_fetchers()
         self.on_change()
 
-    def elect_next(self, member: Member, former_leader_id: int) -> None:
+    def elect_next(self, asked: Member, former: int) -> None:
         """Make the leader step down, and elect the next voter.
 
-        The search goes through the voter set of ``member``, and starts after ``former_leader_id``.
+        The search goes through the voter set of the member ``asked``, and starts after the id of the ``former`` leader.
 
         If no other voter runs locally, a voter that never started becomes the leader, as it could in a real quorum. A
         sole voter leads again. Without a majority there is no leader. Remote voters that form a majority hold their own
@@ -452,18 +452,18 @@ class Raft:
         """
         self.vacate()
         # The voters are read only after the leader has dropped its uncommitted records, which may change the voters.
-        voter_ids = member.voter_ids
+        voter_ids = asked.voter_ids
         if not self.has_majority(voter_ids):
             return
 
-        candidates = self._list_candidates(voter_ids, after_id=former_leader_id)
-        yields_to_remote_voters = candidates == [former_leader_id] and self.remote_voters_have_majority(voter_ids)
+        candidates = self._list_candidates(voter_ids, after_id=former)
+        yields_to_remote_voters = candidates == [former] and self.remote_voters_have_majority(voter_ids)
         if not candidates or yields_to_remote_voters:
-            member.look_for_leader()
+            asked.look_for_leader()
             return
 
         # Running voters come before simulated ones, and the former leader comes last.
-        elected_id = min(candidates, key=lambda voter_id: (voter_id == former_leader_id, voter_id not in self._members))
+        elected_id = min(candidates, key=lambda voter_id: (voter_id == former, voter_id not in self._members))
         if elected_id in self._members:
             self._members[elected_id].start_election()
         else:
