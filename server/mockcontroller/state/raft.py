@@ -388,9 +388,11 @@ class Raft:
         """Begin an epoch, by default the next one, with this leader or with `NO_LEADER`."""
         if self.leader is not None and self.leader_id != leader_id:
             self.leader.step_down()
+        # A vote lasts for its whole epoch, also after that epoch's leader has become known.
+        if epoch != self.epoch:
+            self._voted_for = None
         self.epoch = self.epoch + 1 if epoch is None else epoch
         self.leader_id = leader_id
-        self._voted_for = None
         self.last_fetch_ms.clear()
 
         for member in list(self._members.values()):
