@@ -64,7 +64,11 @@ MODULES = {
 }
 
 NAMES = {
-    "kafkaproto.tools.arguments": {"flush_output": "kafkaproto.tools.output_errors:flush_output"},
+    "kafkaproto.tools.arguments": {
+        "flush_output": "kafkaproto.tools.output_errors:flush_output",
+        "add_format": "kafkaproto.tools.output_format:add_format",
+        "one_line": "kafkaproto.tools.output_format:one_line",
+    },
     "kafkaproto.captures.capture": {"Dialogue": "CapturedConnection"},
     "kafkaproto.captures.formatter": {"Teller": "ExchangeFormatter"},
     "kafkaproto.captures.packets": {

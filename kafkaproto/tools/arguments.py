@@ -1,4 +1,4 @@
-"""Argument parsers and shared options. Kafka's tools exit with 1 for usage errors, and some after ``--help`` too."""
+"""The commands' argument parsers. Kafka's tools exit with 1 for usage errors, and some after ``--help`` too."""
 
 from __future__ import annotations
 
@@ -10,22 +10,17 @@ from contextlib import suppress
 from itertools import takewhile
 from typing import Any, NoReturn
 
-from kafkaproto.tools.connection_options import (
-    CONNECT_TO,
-    EXPECT_CLUSTER_ID,
-    FALLBACK,
-    add_connection_options,
-    add_fallback,
-    attach_values,
-)
+from kafkaproto.tools.connection_options import CONNECT_TO, EXPECT_CLUSTER_ID, FALLBACK, attach_values
+
+# Released names.
+from kafkaproto.tools.connection_options import add_bootstrap as add_bootstrap  # noqa: PLC0414
+from kafkaproto.tools.connection_options import add_command_config as add_command_config  # noqa: PLC0414
 
 FAILURE = 1
 """The exit code of Kafka's tools for any failure. Some of them also use it after ``--help``."""
 
 USAGE = 2
 """The exit code for usage errors in the programs that have no equivalent in Kafka."""
-
-_ADDRESSES = "HOST:PORT,..."
 
 _OPTION_PATTERN = r"--[a-z][a-z0-9-]*|-[A-Za-z]"
 """A long option such as ``--dry-run``, or a short option such as ``-C``."""
@@ -82,7 +77,7 @@ class DiscreetParser(argparse.ArgumentParser):
     """
 
     _current_arguments: Sequence[str] = ()
-    in_front: Collection[str] = ()
+    parent_options: Collection[str] = ()
     """The options of the parent parsers, which must come before this parser's command."""
 
     def __init__(self, *args: object, **options: object) -> None:
@@ -111,18 +106,20 @@ class DiscreetParser(argparse.ArgumentParser):
         """Parse the arguments, and report unexpected ones without their values."""
         parsed, unknown = self.parse_known_args(args, namespace)
         if unknown:
-            self.error(self.unrecognized(unknown))
+            self.error(self.describe_unrecognized(unknown))
         return parsed
 
-    def unrecognized(self, words: Sequence[str]) -> str:
-        """Return the error message for the unexpected arguments ``words``."""
-        return unrecognized(words, self.options(), in_front=(*self.in_front, *self._option_string_actions))
+    def describe_unrecognized(self, arguments: Sequence[str]) -> str:
+        """Return the error message for the unexpected arguments."""
+        return unrecognized(
+            arguments, self.collect_options(), in_front=(*self.parent_options, *self._option_string_actions)
+        )
 
     def parse_known_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:  # type: ignore[override]
         """Parse the known arguments. All arguments are stored meanwhile, so that ``error`` can redact them."""
         self._current_arguments = sys.argv[1:] if args is None else list(args)
         for subparser in self._iter_subparsers():
-            subparser.in_front = (*self.in_front, *self._option_string_actions)
+            subparser.parent_options = (*self.parent_options, *self._option_string_actions)
         try:
             return super().parse_known_args(attach_values(self._current_arguments), namespace)
         finally:
@@ -137,11 +134,11 @@ class DiscreetParser(argparse.ArgumentParser):
             if isinstance(action, argparse._SubParsersAction):  # noqa: SLF001
                 yield from action.choices.values()
 
-    def options(self) -> set[str]:
+    def collect_options(self) -> set[str]:
         """Return the option names of this parser and of its subcommands."""
         names = set(self._option_string_actions)
         for subparser in self._iter_subparsers():
-            names |= subparser.options()
+            names |= subparser.collect_options()
         return names
 
     def _is_unknown_option(self, argument: str) -> bool:
@@ -149,12 +146,12 @@ class DiscreetParser(argparse.ArgumentParser):
         if not name.startswith("--") or not re.fullmatch(_OPTION_PATTERN, name):
             return False
         if self.allow_abbrev:
-            return not any(option.startswith(name) for option in self.options())
-        return name not in self.options()
+            return not any(option.startswith(name) for option in self.collect_options())
+        return name not in self.collect_options()
 
     def _find_misplaced_options(self) -> list[str]:
         """Return the options of a subcommand that were given before the subcommand."""
-        subcommand_options = self.options() - self._option_string_actions.keys()
+        subcommand_options = self.collect_options() - self._option_string_actions.keys()
         before_command = takewhile(lambda argument: not self._is_command(argument), self._current_arguments)
         return [argument for argument in before_command if argument in subcommand_options]
 
@@ -180,7 +177,7 @@ class DiscreetParser(argparse.ArgumentParser):
             # The error may quote an argument that is this similar to a command, since it cannot be a secret.
             suggestions = get_close_matches(candidate, commands, n=1, cutoff=_SUGGESTION_CUTOFF)
             if suggestions:
-                self.refuse(f"unknown command {candidate!r} (did you mean {suggestions[0]}?)")
+                self.reject(f"unknown command {candidate!r} (did you mean {suggestions[0]}?)")
 
     def _list_command_candidates(self, unknown_command: str) -> list[str]:
         """Return the arguments that may be the intended command, starting with the one that argparse chose."""
@@ -195,14 +192,14 @@ class DiscreetParser(argparse.ArgumentParser):
         """Exit with a misplaced or unknown option as the cause, or else with the redacted message."""
         misplaced = self._find_misplaced_options()
         if misplaced and self._is_caused_by_misplaced_options(message, misplaced):
-            self.refuse(f"{' '.join(misplaced)} must come after the command")
+            self.reject(f"{' '.join(misplaced)} must come after the command")
 
         before_separator = takewhile(lambda argument: argument != "--", self._current_arguments)
         unknown = [argument for argument in before_separator if self._is_unknown_option(argument)]
         if unknown:
-            self.refuse(unrecognized(unknown, self.options(), self.in_front))
+            self.reject(unrecognized(unknown, self.collect_options(), self.parent_options))
 
-        self.refuse(_redact_values(message, self._current_arguments))
+        self.reject(_redact_values(message, self._current_arguments))
 
     def _is_caused_by_misplaced_options(self, message: str, misplaced: Sequence[str]) -> bool:
         """Return whether argparse's error ``message`` is due to the misplaced options, not to an unknown command."""
@@ -212,7 +209,7 @@ class DiscreetParser(argparse.ArgumentParser):
         # Without a known command, all subcommand options seem to precede it. Only the first argument certainly does.
         return self._current_arguments[0] in misplaced
 
-    def refuse(self, message: str) -> NoReturn:
+    def reject(self, message: str) -> NoReturn:
         """Exit with a usage error whose message is already redacted."""
         super().error(message)
 
@@ -302,7 +299,10 @@ class OneLineParser(DiscreetParser):
 
     program = ""
 
-    def refuse(self, message: str) -> NoReturn:
+    def reject(self, message: str) -> NoReturn:
+        # Imported here to keep start-up fast.
+        from kafkaproto.tools.output_format import one_line
+
         self.exit(USAGE, f"{self.program or self.prog}: {one_line(message)} (see {self.prog} --help)\n")
 
 
@@ -327,7 +327,7 @@ class ToolParser(DiscreetParser):
         commands.choices = commands._name_parser_map = _SubcommandParsers()  # noqa: SLF001
         return commands
 
-    def refuse(self, message: str) -> NoReturn:
+    def reject(self, message: str) -> NoReturn:
         self.print_usage(sys.stderr)
         self.exit(FAILURE, f"{self._tool_name}: error: {message}\n")
 
@@ -355,55 +355,3 @@ def int32(text: str) -> int:
     if number is None:
         raise argparse.ArgumentTypeError(f"not a 32-bit integer: {text!r}")
     return number
-
-
-def add_format(parser: argparse._ActionsContainer, json_is: str = "for programs") -> None:
-    """Add ``--format text|json`` and its shorthand ``--json``. ``json_is`` is the help text for the JSON format."""
-    parser.add_argument(
-        "--format", choices=("text", "json"), default="text", help=f"json: {json_is}; default: %(default)s"
-    )
-    parser.add_argument(
-        "--json", dest="format", action="store_const", const="json", default="text", help="same as --format json"
-    )
-
-
-def add_bootstrap(
-    parser: argparse.ArgumentParser, *, short_names: bool = True, fallback: bool = False
-) -> argparse._ActionsContainer:
-    """Add ``--bootstrap-server/-b`` and ``--bootstrap-controller/-C``, and the other connection options.
-
-    Exactly one of the two must be given. With ``fallback``, ``apply_fallback`` checks that instead of argparse.
-
-    Returns their mutually exclusive group, to which the caller may add further alternatives.
-    """
-    server_names = ["--bootstrap-server"]
-    controller_names = ["--bootstrap-controller"]
-    if short_names:
-        server_names.append("-b")
-        controller_names.append("-C")
-
-    add_connection_options(parser)
-    if fallback:
-        add_fallback(parser)
-
-    group = parser.add_mutually_exclusive_group(required=not fallback)
-    group.add_argument(*server_names, metavar=_ADDRESSES, help="brokers to connect to first")
-    group.add_argument(*controller_names, metavar=_ADDRESSES, help="controllers to connect to first")
-    return group
-
-
-def add_command_config(parser: argparse.ArgumentParser, *, deprecated: bool = False) -> None:
-    """Add ``--command-config/-c``. With ``deprecated``, also add ``--config``, its name in older releases."""
-    parser.add_argument("--command-config", "-c", metavar="FILE", help="client properties file")
-    if deprecated:
-        parser.add_argument("--config", metavar="FILE", help="deprecated name of --command-config")
-
-
-def one_line(text: str) -> str:
-    """Return the text without line breaks and control characters, so that a server's text is safe to print."""
-    printable = "".join(map(_blank_out_unprintable, text))
-    return " ".join(printable.split())
-
-
-def _blank_out_unprintable(char: str) -> str:
-    return char if char.isprintable() else " "

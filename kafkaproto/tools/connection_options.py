@@ -1,4 +1,4 @@
-"""The options that identify a command's cluster and say how to reach it, in addition to Kafka's bootstrap options.
+"""The options that identify a command's cluster and say how to reach it.
 
 ``--fallback OPTION VALUE`` makes a connection option a default. Generated commands use it, so that a user can override
 their connection options by adding explicit ones.
@@ -19,6 +19,8 @@ CONNECT_TO_HELP = (
     "repeated"
 )
 EXPECT_CLUSTER_ID_HELP = "fail unless the cluster has this id"
+
+_ADDRESSES = "HOST:PORT,..."
 
 _FALLBACK_OPTIONS = ("--bootstrap-server", "--bootstrap-controller", "--command-config", CONNECT_TO, EXPECT_CLUSTER_ID)
 
@@ -43,6 +45,38 @@ class _AppendMapping(argparse.Action):
         except ValueError as error:
             raise argparse.ArgumentError(self, str(error)) from None
         setattr(namespace, self.dest, entries)
+
+
+def add_bootstrap(
+    parser: argparse.ArgumentParser, *, short_names: bool = True, fallback: bool = False
+) -> argparse._ActionsContainer:
+    """Add ``--bootstrap-server/-b`` and ``--bootstrap-controller/-C``, and the other connection options.
+
+    Exactly one of the two must be given. With ``fallback``, ``apply_fallback`` checks that instead of argparse.
+
+    Returns their mutually exclusive group, to which the caller may add further alternatives.
+    """
+    server_names = ["--bootstrap-server"]
+    controller_names = ["--bootstrap-controller"]
+    if short_names:
+        server_names.append("-b")
+        controller_names.append("-C")
+
+    add_connection_options(parser)
+    if fallback:
+        add_fallback(parser)
+
+    group = parser.add_mutually_exclusive_group(required=not fallback)
+    group.add_argument(*server_names, metavar=_ADDRESSES, help="brokers to connect to first")
+    group.add_argument(*controller_names, metavar=_ADDRESSES, help="controllers to connect to first")
+    return group
+
+
+def add_command_config(parser: argparse.ArgumentParser, *, deprecated: bool = False) -> None:
+    """Add ``--command-config/-c``. With ``deprecated``, also add ``--config``, its name in older releases."""
+    parser.add_argument("--command-config", "-c", metavar="FILE", help="client properties file")
+    if deprecated:
+        parser.add_argument("--config", metavar="FILE", help="deprecated name of --command-config")
 
 
 def add_connection_options(parser: argparse.ArgumentParser) -> None:

@@ -13,8 +13,9 @@ from collections.abc import Awaitable, Callable
 from contextlib import redirect_stdout, suppress
 from typing import TYPE_CHECKING, Any, TextIO, cast
 
-from kafkaproto.tools.arguments import FAILURE, one_line
+from kafkaproto.tools.arguments import FAILURE
 from kafkaproto.tools.output_errors import exit_if_output_is_full, flush_output
+from kafkaproto.tools.output_format import one_line
 
 if TYPE_CHECKING:
     from kafkaproto.client import ClientConfig

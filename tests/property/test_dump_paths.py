@@ -51,7 +51,7 @@ def test_dump_log_prints_the_same_without_its_fast_path(option, tmp_path, capsys
     fast_code = dump_log.main([option, str(path)])
     fast_output = capsys.readouterr()
     # With no payloads from the fast path, every record takes the general one.
-    monkeypatch.setattr(Renderer, "plain_payloads", lambda *_: [])
+    monkeypatch.setattr(Renderer, "render_plain_payloads", lambda *_: [])
     general_code = dump_log.main([option, str(path)])
     general_output = capsys.readouterr()
 

@@ -28,7 +28,7 @@ from kafkaproto.jsonform import JsonValue
 from kafkaproto.protocol.frames import with_length
 from kafkaproto.removed_versions import add_label, explain_request, explain_response
 from kafkaproto.sets import SchemaSet
-from kafkaproto.tools.arguments import FAILURE, add_format
+from kafkaproto.tools.arguments import FAILURE
 from kafkaproto.tools.inspect.capture_text import OutdatedClients, capture_lines, exchange_object
 from kafkaproto.tools.inspect.colours import print_lines, terminal_width
 from kafkaproto.tools.inspect.command_input import (
@@ -51,6 +51,7 @@ from kafkaproto.tools.inspect.command_subject import (
 )
 from kafkaproto.tools.inspect.json_stream import Members, print_json
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
+from kafkaproto.tools.output_format import add_format
 from kafkaproto.tools.runner import SUCCESS, json_text, print_error
 
 _EXAMPLES = """\

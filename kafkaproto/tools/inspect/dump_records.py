@@ -1,7 +1,7 @@
 """Renders a record's metadata and content in the format of Kafka's ``kafka-dump-log``.
 
 `Renderer.render` handles any record. Since a metadata log can have millions of records, there is also a fast path:
-`Renderer.plain_payloads` renders a whole batch, with the codecs that `render` has cached for the types it has seen.
+`Renderer.render_plain_payloads` renders a whole batch, with the codecs that `render` has cached so far.
 """
 
 from __future__ import annotations
@@ -190,7 +190,7 @@ class Renderer:
         marker = decommission_marker(message)
         return RenderedRecord(record, sequence, payload=_encode_json(data), data=data, marker=marker)
 
-    def plain_payloads(self, batch: RecordBatch) -> list[tuple[Record, str]]:
+    def render_plain_payloads(self, batch: RecordBatch) -> list[tuple[Record, str]]:
         """Render a metadata batch on the fast path, and return each record with its JSON payload in printable ASCII.
 
         The list is empty if the caller must use `render` instead: for a batch or record that is not ordinary (see

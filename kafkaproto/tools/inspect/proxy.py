@@ -80,7 +80,7 @@ class Tap:
         self._listen_addresses[node] = bound_address
         return bound_address
 
-    async def door(self, node: Address) -> Address:
+    async def ensure_listener(self, node: Address) -> Address:
         """Return the address on which the tap listens for this node.
 
         If there is none yet, the tap starts to listen on the port after its latest one, or else on any free port.
@@ -308,7 +308,7 @@ class _Relay:
             response = schemas.decode_response(frame, api_key, version)
             nodes = list(named_nodes(response.body))
             for node in nodes:
-                listen_address = await self._tap.door(Address(node.host, node.port))
+                listen_address = await self._tap.ensure_listener(Address(node.host, node.port))
                 # The tap may listen on a wildcard address, so advertise the host that this client has reached.
                 node.host = _convert_socket_address(self._client.socket.getsockname()).host
                 node.port = listen_address.port

@@ -11,7 +11,7 @@ from kafkaproto.client.errors import ClientError
 from kafkaproto.client.views import ApiRange, Decommission, Node, NodeApiVersions
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import RELEASES, ApiFacts, release_facts
-from kafkaproto.tools.arguments import one_line
+from kafkaproto.tools.output_format import one_line
 from kafkaproto.uuids import uuid_to_text
 
 _DEFAULT_HOST_WIDTH = 100

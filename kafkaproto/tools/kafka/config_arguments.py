@@ -9,7 +9,8 @@ from collections.abc import Sequence
 from itertools import zip_longest
 from typing import Any
 
-from kafkaproto.tools.arguments import ToolParser, add_bootstrap
+from kafkaproto.tools.arguments import ToolParser
+from kafkaproto.tools.connection_options import add_bootstrap
 from kafkaproto.tools.runner import print_error
 
 TOOL = "kafka-configs"

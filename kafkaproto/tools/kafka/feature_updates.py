@@ -13,7 +13,8 @@ from kafkaproto.client.features import FeaturesAdmin, FeatureUpdate
 from kafkaproto.constants import UpgradeType
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import KRAFT_VERSION
-from kafkaproto.tools.arguments import FAILURE, one_line
+from kafkaproto.tools.arguments import FAILURE
+from kafkaproto.tools.output_format import one_line
 from kafkaproto.tools.runner import SUCCESS, print_error
 
 _RECHECK_TIMEOUT_S = 10.0

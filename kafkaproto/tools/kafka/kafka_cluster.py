@@ -11,8 +11,9 @@ import sys
 from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING
 
-from kafkaproto.tools.arguments import ToolParser, add_bootstrap, add_command_config, int32, one_line
-from kafkaproto.tools.connection_options import apply_fallback
+from kafkaproto.tools.arguments import ToolParser, int32
+from kafkaproto.tools.connection_options import add_bootstrap, add_command_config, apply_fallback
+from kafkaproto.tools.output_format import one_line
 from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, print_error, run_tool
 
 if TYPE_CHECKING:

@@ -10,7 +10,6 @@ import sys
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from kafkaproto.tools.arguments import one_line
 from kafkaproto.tools.connection_options import apply_fallback
 from kafkaproto.tools.kafka.config_arguments import (
     BROKERS,
@@ -24,6 +23,7 @@ from kafkaproto.tools.kafka.config_arguments import (
     build_parser,
     select_entities,
 )
+from kafkaproto.tools.output_format import one_line
 from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, run_tool, visible
 
 if TYPE_CHECKING:

@@ -10,8 +10,8 @@ import sys
 from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING
 
-from kafkaproto.tools.arguments import HelpfulToolParser, ToolParser, add_bootstrap, int32
-from kafkaproto.tools.connection_options import apply_fallback
+from kafkaproto.tools.arguments import HelpfulToolParser, ToolParser, int32
+from kafkaproto.tools.connection_options import add_bootstrap, apply_fallback
 from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, print_config_warnings, run_tool
 
 if TYPE_CHECKING:

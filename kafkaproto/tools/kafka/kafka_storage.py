@@ -12,7 +12,8 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from kafkaproto.tools.arguments import FAILURE, HelpfulToolParser, ToolParser, one_line
+from kafkaproto.tools.arguments import FAILURE, HelpfulToolParser, ToolParser
+from kafkaproto.tools.output_format import one_line
 from kafkaproto.tools.runner import SUCCESS, ToolError, print_error, run_tool
 
 if TYPE_CHECKING:
@@ -203,7 +204,7 @@ def _format_node(arguments: argparse.Namespace, properties: NodeProperties) -> N
         print("All of the log directories are already formatted.")
         return
 
-    print(planned.bootstrap_line())
+    print(planned.format_bootstrap_records())
     action = "Would format" if arguments.dry_run else "Formatting"
     for directory in planned.folders:
         path = one_line(properties.hide_absorbed_values(str(directory)))

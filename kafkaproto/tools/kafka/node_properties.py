@@ -113,7 +113,7 @@ class NodeProperties:
         """The name of the first controller listener."""
         return controller_listeners(self.texts)[0]
 
-    def controller_endpoint(self) -> RaftEndpoint:
+    def get_controller_endpoint(self) -> RaftEndpoint:
         """Return the first controller listener's advertised endpoint, or else its bound one. Raises ``ToolError``.
 
         A bound wildcard host is replaced by ``localhost``.

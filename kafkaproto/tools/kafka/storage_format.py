@@ -89,7 +89,7 @@ class Format:
             return "dynamic metadata voter directory"
         return "dynamic metadata directory"
 
-    def bootstrap_line(self) -> str:
+    def format_bootstrap_records(self) -> str:
         """Return the bootstrap records as Kafka's tool prints them, but with the SCRAM salts and keys hidden."""
         texts = [f"FeatureLevelRecord(name='{name}', featureLevel={level})" for name, level in self.levels.items()]
         texts += [
@@ -224,7 +224,7 @@ def _plan_quorum(
         if not properties.is_controller:
             raise ToolError("--standalone is for controllers, and process.roles has no controller")
         directory_id = random_uuid(source)
-        endpoint = properties.controller_endpoint()
+        endpoint = properties.get_controller_endpoint()
         voter = first_voter(
             properties.node_id, directory_id, listener=endpoint.listener, host=endpoint.host, port=endpoint.port
         )
