@@ -108,7 +108,7 @@ class Conversation:
             if remainder is None:
                 return
             if self.preamble.error or self.preamble.is_tls:
-                self.requests.lose_step()
+                self.requests.resynchronize()
             piece = remainder
 
         for frame in self.requests.add(piece):
@@ -165,7 +165,7 @@ class Conversation:
         self.requests.reject(frame)
         self._rejected_frames += 1
         if self._rejected_frames > _MAX_REJECTED_FRAMES:
-            self.requests.lose_step()
+            self.requests.resynchronize()
 
     def _add_request(self, frame: Frame) -> Exchange | None:
         """Start a pending exchange, or return ``None`` if the frame is neither a request nor a SASL token."""

@@ -85,7 +85,7 @@ class FrameCutter:
             if self._frame_position == LENGTH_BYTES and not self._frame_size:
                 length = int.from_bytes(b"".join(self._chunks), signed=True)
                 if length < 0:
-                    self.lose_step()
+                    self.resynchronize()
                     break
                 self._frame_size = LENGTH_BYTES + length
             if self._frame_position == self._frame_size:
@@ -99,9 +99,9 @@ class FrameCutter:
         """Count the last frame as skipped. If its start was a guess, so is its end, which requires resynchronizing."""
         self.skipped += len(frame.data)
         if not self.is_exact:
-            self.lose_step()
+            self.resynchronize()
 
-    def lose_step(self) -> None:
+    def resynchronize(self) -> None:
         """Skip the incomplete frame, and search the following pieces for the start of a frame."""
         self.skipped += self.buffered
         self._reset()
@@ -118,7 +118,7 @@ class FrameCutter:
         """Take the frame that the last piece left incomplete. Part of a length prefix counts as skipped."""
         if self._frame_size:
             return self._finish_frame()
-        self.lose_step()
+        self.resynchronize()
         return None
 
     def _skip_gap(self, size: int) -> Iterator[Frame]:
@@ -128,7 +128,7 @@ class FrameCutter:
         if 0 < self._frame_size <= self._frame_position:
             yield self._finish_frame()
         if hides_next_length:
-            self.lose_step()
+            self.resynchronize()
 
     def _finish_frame(self) -> Frame:
         frame = Frame(self._last_packet, self._last_time, b"".join(self._chunks), self._frame_size)

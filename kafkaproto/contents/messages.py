@@ -11,7 +11,7 @@ from functools import lru_cache
 
 from kafkaproto.constants import METADATA_TOPIC
 from kafkaproto.errors import DecodeError
-from kafkaproto.explanation.outlines import outline_of
+from kafkaproto.explanation.outlines import get_outline
 from kafkaproto.explanation.rows import Kind, Row
 from kafkaproto.explanation.streams import gather_rows
 from kafkaproto.explanation.tracing import find_end, iter_rows
@@ -41,7 +41,7 @@ def message(schema: MessageSchema, version: int, data: bytes, start: int = 0) ->
     """Return the rows of a message that begins at ``start``. The first row covers the prefix before it."""
     if version not in schema.valid_versions:
         raise DecodeError(f"{schema.name} has the versions {schema.valid_versions}, not {version}")
-    outline = outline_of(schema, version)
+    outline = get_outline(schema, version)
     end, error = find_end(outline, data, start)
     if error is not None:
         raise error

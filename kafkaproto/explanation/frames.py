@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 
 from kafkaproto.errors import DecodeError
-from kafkaproto.explanation.outlines import Outline, outline_of
+from kafkaproto.explanation.outlines import Outline, get_outline
 from kafkaproto.explanation.rows import Explanation, Kind, Row
 from kafkaproto.explanation.streams import gather_rows
 from kafkaproto.explanation.tracing import find_end, iter_rows
@@ -23,7 +23,7 @@ def explain_message(schema: MessageSchema, version: int, data: bytes) -> Explana
 
     As in ``decode``, trailing bytes are an error.
     """
-    outline = outline_of(schema, version)
+    outline = get_outline(schema, version)
     end, error = find_end(outline, data)
     if error is None and end != len(data):
         error = DecodeError(f"{len(data) - end} bytes left over", ("", end), message=schema.name)
@@ -69,7 +69,7 @@ def _explain_unknown_request(frame: bytes, header_error: DecodeError) -> Explana
         return Explanation("request frame", frame, rows=(), fault=length_error, hidden_from=_MIN_REQUEST_BODY_OFFSET)
 
     # The fields before the invalid one are the same in every header version.
-    header_outline = outline_of(RequestHeader.schema(), version=1)
+    header_outline = get_outline(RequestHeader.schema(), version=1)
     header_rows = iter_rows(header_outline, frame, frames.LENGTH_BYTES, part="header")
     valid_rows = [row for row in header_rows if row.end <= header_error.offset]
     rows = (length_row, *valid_rows)
@@ -82,7 +82,7 @@ def _explain_frame(
     """Explain the length prefix, the header and the body of a frame whose message and version are known."""
     header_schema, header_version = frames.header_of(definitions, schema, version)
     subject = f"{title}, version {version}, with header version {header_version}"
-    outlines = {"header": outline_of(header_schema, header_version), "body": outline_of(schema, version)}
+    outlines = {"header": get_outline(header_schema, header_version), "body": get_outline(schema, version)}
     hidden_from = _find_hidden_offset(schema)
 
     length_row, length_error = _explain_length(frame)

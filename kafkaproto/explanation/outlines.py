@@ -37,7 +37,7 @@ class Outline:
 
 
 @cache
-def outline_of(schema: MessageSchema, version: int) -> Outline:
+def get_outline(schema: MessageSchema, version: int) -> Outline:
     """Return the cached outline of a message. Raises ``UnsupportedVersionError`` if it doesn't have this version."""
     return build_outline(resolve(schema, version))
 
@@ -52,7 +52,7 @@ def build_outline(layout: nodes.Layout) -> Outline:
         return secret_of(layout.message, types.struct_at(parent_path), attribute, within=parent_attribute)
 
     def build_node(node: nodes.Node, path: str) -> Outline:
-        outline = Outline(layout.message, node, construct_of(node), types.type_at(path), find_secret(path))
+        outline = Outline(layout.message, node, construct_of(node), types.get_type(path), find_secret(path))
         if isinstance(node, nodes.Array):
             outline.element = build_node(node.element, f"{path}[]")
 

@@ -96,7 +96,7 @@ class _Tracer(Input):
         self._scopes: list[dict[str, Value]] = []
         """The field values of each struct being read, outermost first. They decide which later fields are secret."""
 
-    def seen(self, construct: object, path: str, start: int, value: Any, head: int = 0) -> None:
+    def observe_value(self, construct: object, path: str, start: int, value: Any, head: int = 0) -> None:
         """Remember the value that a construct has read, and the size of its length."""
         self._last_value = value
         self._last_head = head
@@ -161,7 +161,7 @@ class _Tracer(Input):
     def _read_field(self, outline: Outline, path: str, name: str, depth: int) -> Row:
         start = self.tell()
         construct = outline.construct
-        # The construct reports the value to ``seen``.
+        # The construct reports the value to ``observe_value``.
         parse_at(construct, self, path)
         value = self._last_value
         head = self._last_head

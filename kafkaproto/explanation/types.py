@@ -80,7 +80,7 @@ class TypeTable:
         self._struct_names = {path: nodes.find_struct_name(node) for path, node in nodes_by_path.items()}
         self._type_names = {path: type_name(node) for path, node in nodes_by_path.items()}
 
-    def type_at(self, path: str) -> str:
+    def get_type(self, path: str) -> str:
         """Return the type of the field with this path, as ``type_name`` writes it."""
         return self._type_names[_ARRAY_INDEX.sub("[]", path)]
 

@@ -74,7 +74,7 @@ class Input(io.BytesIO):
             raise Fault(f"{what} of {count} bytes, but only {self.left} are left", path, start)
         return self.read(count)
 
-    def seen(self, construct: ConstructBase, path: str, start: int, value: object, head: int = 0) -> None:
+    def observe_value(self, construct: ConstructBase, path: str, start: int, value: object, head: int = 0) -> None:
         """Observe that ``construct`` has read ``value``, whose bytes begin at ``start`` and end at this position.
 
         The first ``head`` of these bytes are the value's length. The calls come in the order of the bytes. This hook
@@ -145,7 +145,7 @@ class Value(Number):
     def _parse(self, stream: Stream, context: Any, path: str) -> Any:
         start = stream.tell()
         value = super()._parse(stream, context, path)
-        stream.seen(self, path, start, value)
+        stream.observe_value(self, path, start, value)
         return value
 
 
@@ -219,13 +219,13 @@ class Sized(ConstructBase):
         if length is None:
             if not self.nullable:
                 raise Fault(_NULL_IS_INVALID, path, start)
-            stream.seen(self, path, start, value=None)
+            stream.observe_value(self, path, start, value=None)
             return None
         if self.most is not None and length > self.most:
             raise Fault(f"{self.what} of {length} bytes, more than {self.most}", path, start)
         length_size = stream.tell() - start
         value = self.read(stream.take(length, self.what, path, start))
-        stream.seen(self, path, start, value, head=length_size)
+        stream.observe_value(self, path, start, value, head=length_size)
         return value
 
     def _build(self, obj: Any, stream: Stream, context: Any, path: str) -> Any:
@@ -295,13 +295,13 @@ class BoundedArray(_Subconstruct):
         if count is None:
             if not self.nullable:
                 raise Fault(_NULL_IS_INVALID, path, start)
-            stream.seen(self, path, start, value=None)
+            stream.observe_value(self, path, start, value=None)
             return None
         if count > stream.left:
             raise Fault(f"an array of {count} elements, but only {stream.left} bytes are left", path, start)
         if count > MAX_ELEMENTS:
             raise Fault(f"an array of {count} elements, more than {MAX_ELEMENTS}", path, start)
-        stream.seen(self, path, start, count)
+        stream.observe_value(self, path, start, count)
         return count
 
     def _build(self, obj: Any, stream: Stream, context: Any, path: str) -> Any:
@@ -336,7 +336,7 @@ class NullableStruct(_Subconstruct):
             is_present: bool = signed32(UVARINT._parse(stream, context=None, path=path)) > 0
         else:
             is_present = INT8._parse(stream, context=None, path=path) >= 0
-        stream.seen(self, path, start, is_present)
+        stream.observe_value(self, path, start, is_present)
         return is_present
 
     def _build(self, obj: Any, stream: Stream, context: Any, path: str) -> Any:

@@ -70,7 +70,7 @@ class TagSection(ConstructBase):
             raise Fault(f"{count} tagged fields, but only {stream.left} bytes are left", path, start)
         if count > MAX_TAGS:
             raise Fault(f"{count} tagged fields, more than {MAX_TAGS}", path, start)
-        stream.seen(self, path, start, count)
+        stream.observe_value(self, path, start, count)
         return count
 
     def read_tag(self, stream: Stream, history: TagHistory, path: str) -> Tag:
@@ -81,7 +81,7 @@ class TagSection(ConstructBase):
         tag = Tag(number, size)
         if number in self.fields:
             attribute, _ = self.fields[number]
-            stream.seen(self, f"{path} -> {attribute}", start, tag)
+            stream.observe_value(self, f"{path} -> {attribute}", start, tag)
             if number in history.known:
                 stream.remark(start, "this tag again; the last one counts")
             history.known.add(number)
@@ -102,7 +102,7 @@ class TagSection(ConstructBase):
                 stream.remark(start, f"but its value takes {actual_size}")
         else:
             value = stream.take(tag.size, f"tag {tag.number}", path, start)
-            stream.seen(self, path, start, (tag.number, value), head=value_start - start)
+            stream.observe_value(self, path, start, (tag.number, value), head=value_start - start)
         if tag.number <= history.highest:
             stream.remark(start, "tags are not ascending")
         history.highest = max(history.highest, tag.number)
