@@ -69,7 +69,7 @@ WEIGHTS: Mapping[int, int] = {
     ApiKey.ALTER_USER_SCRAM_CREDENTIALS: 6,
     ApiKey.ENVELOPE: 8,
 }
-"""The relative frequency of each API. Writes are more frequent than reads."""
+"""The relative frequency of each API. In total, writes are more frequent than reads."""
 
 _UNKNOWN_TAGS = range(40, 90)
 

@@ -112,4 +112,4 @@ def run_disk_failures(directory: Path, seed: int) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(run_rounds(run_disk_failures, name="disk-test", doc=__doc__, counted="failures"))
+    sys.exit(run_rounds(run_disk_failures, name="failing", doc=__doc__, counted="failures"))

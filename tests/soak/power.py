@@ -130,4 +130,4 @@ def run_power_cuts(directory: Path, seed: int) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(run_rounds(run_power_cuts, name="power-test", doc=__doc__, counted="power cuts"))
+    sys.exit(run_rounds(run_power_cuts, name="power", doc=__doc__, counted="power cuts"))

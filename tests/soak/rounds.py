@@ -16,8 +16,9 @@ def run_rounds(run_round: Callable[[Path, int], int], *, name: str, doc: str | N
     """Run each round with a new directory and seed. The directory is kept if the round fails.
 
     A round returns how many events it checked, and ``counted`` names them in the summary.
+    ``name`` is the name of the calling module in this package.
     """
-    parser = argparse.ArgumentParser(prog=f"make {name}", description=doc)
+    parser = argparse.ArgumentParser(prog=f"python -m tests.soak.{name}", description=doc)
     parser.add_argument("--rounds", type=int, default=100, metavar="N", help="default: %(default)s")
     parser.add_argument("--seed", type=int, default=random.randrange(2**32), metavar="N", help="of the first round")
     options = parser.parse_args()
