@@ -28,24 +28,24 @@ def array(reader: Reader, node: nodes.Array, store: Store, name: str) -> str:
     source = reader.source
     # A compact length is the count + 1.
     shift = int(node.compact)
-    length = reader.read_length(name, compact=node.compact, fixed_format="i", read_varint=runtime.long_count)
+    length = reader.length(node.compact, plain="i", name=name, of=runtime.long_count)
     count = plus(length, -shift)
     # A one-byte compact count needs no check: an invalid one fails at the end of the data. `long_count` checks larger
     # ones.
     if not node.compact:
-        remaining_bytes = plus(f"{reader.define_data_size()} - o", -reader.distance)
+        remaining_bytes = plus(f"{reader.size()} - o", -reader.distance)
         # Each element takes at least one byte.
-        reader.reject_if(f"{count} > {remaining_bytes} or {count} > {nodes.MAX_ELEMENTS}")
-    reader.advance()
+        reader.refuse_if(f"{count} > {remaining_bytes} or {count} > {nodes.MAX_ELEMENTS}")
+    reader.move()
 
     def read() -> None:
-        items = source.allocate_local(name)
+        items = source.fresh(name)
         if not isinstance(element, nodes.Struct):
-            source.add_line(f"{items} = []")
-            source.add_line(store(items))
-            with source.open_block(f"for _ in range({count}):"):
+            source.line(f"{items} = []")
+            source.line(store(items))
+            with source.block(f"for _ in range({count}):"):
                 _read_element(reader, element, items)
-                reader.flush_and_advance()
+                reader.settle()
         elif decoder_runs.is_fixed(element):
             decoder_runs.fixed_items(reader, element, count=count, items=items, store=store)
         elif decoder_runs.is_regular(element):
@@ -53,7 +53,7 @@ def array(reader: Reader, node: nodes.Array, store: Store, name: str) -> str:
         else:
             decoder_runs.plain_items(reader, element, count=count, items=items, store=store)
 
-    reader.read_unless_null(length, shift, nullable=node.nullable, store=store, read=read)
+    reader.null_or(length, shift, nullable=node.nullable, store=store, read=read)
     return length
 
 
@@ -62,18 +62,18 @@ def _read_numbers(reader: Reader, node: nodes.Array, scalar: nodes.Scalar, store
     source = reader.source
     shift = int(node.compact)
     code = CODES[scalar]
-    length = reader.read_length(name, compact=node.compact, fixed_format="i", read_varint=runtime.long_length)
+    length = reader.length(node.compact, plain="i", name=name, of=runtime.long_length)
     table_prefix = "NUMBERS_COMPACT" if node.compact else "NUMBERS"
-    table = source.define_global(f"{table_prefix}_{encode_format_as_name(code)}", lambda: runtime.Numbers(shift, code))
+    table = source.once(f"{table_prefix}_{encode_format_as_name(code)}", lambda: runtime.Numbers(shift, code))
 
     def read() -> None:
         # A starred target would take three times as long as this list.
-        source.add_line(store(f"[*{table}[{length}](data, {reader.run_offset})]"))
+        source.line(store(f"[*{table}[{length}](data, {reader.here})]"))
         byte_count = f"{scalar.size} * {length}" if scalar.size > 1 else length
-        source.add_line(f"o += {plus(byte_count, reader.distance - shift * scalar.size)}")
+        source.line(f"o += {plus(byte_count, reader.distance - shift * scalar.size)}")
 
     if node.nullable:
-        reader.read_unless_null(length, shift, nullable=True, store=store, read=read)
+        reader.null_or(length, shift, nullable=True, store=store, read=read)
     else:
         # Null needs no check, since the table rejects its length.
         read()
@@ -89,10 +89,10 @@ def _read_element(reader: Reader, element: nodes.Fixed | nodes.Text | nodes.Blob
 
     match element:
         case nodes.Text():
-            reader.read_text(element, store, singular(items))
+            reader.text(element, store, singular(items))
         case nodes.Blob():
-            reader.read_blob(element, store, singular(items))
+            reader.blob(element, store, singular(items))
         case nodes.Fixed():
-            raw = reader.source.allocate_local(f"raw_{singular(items)}")
-            reader.add_to_run(CODES[element.scalar], raw)
-            reader.call_after_run(lambda: reader.source.add_line(store(reader.format_uuid(raw))))
+            raw = reader.source.fresh(f"raw_{singular(items)}")
+            reader.run.append((CODES[element.scalar], raw))
+            reader.then(lambda: reader.source.line(store(reader.uuid(raw))))

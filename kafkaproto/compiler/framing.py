@@ -25,27 +25,27 @@ class Framed(NamedTuple):
 
 def write_frame_reader(source: Source, framed: Framed, holder: type) -> None:
     """Write ``decode_frame(data)``, which returns a ``holder``: a ``Request`` or a ``Response``."""
-    with source.open_function("decode_frame(data)"):
+    with source.function("decode_frame(data)"):
         reader = Reader(source, framed.classes)
-        with reader.collect_prologue():
-            source.add_line("o = 0")
-            length = source.allocate_local("frame_length")
-            header = source.allocate_local("header")
-            body = source.allocate_local("message")
+        with reader.measured():
+            source.line("o = 0")
+            length = source.fresh("frame_length")
+            header = source.fresh("header")
+            body = source.fresh("message")
 
-            reader.add_to_run("i", length)
-            reader.call_after_run(lambda: reader.reject_if(f"{length} != len(data) - 4"))
-            reader.read_struct(framed.header.root, header, reject_tags=True)
-            reader.read_struct(framed.body.root, body)
+            reader.run.append(("i", length))
+            reader.then(lambda: reader.refuse_if(f"{length} != len(data) - 4"))
+            reader.struct(framed.header.root, header, late_tags=True)
+            reader.struct(framed.body.root, body)
             reader.flush()
 
-            frame = source.allocate_local("frame")
-            source.add_line(f"{frame} = new({source.bind_global(holder)})")
-            source.add_line(f"{frame}.header = {header}")
-            source.add_line(f"{frame}.header_version = {framed.header.version}")
-            source.add_line(f"{frame}.body = {body}")
-            source.add_line(f"{frame}.trailing = {reader.remaining_bytes}")
-            source.add_line(f"return {frame}")
+            frame = source.fresh("frame")
+            source.line(f"{frame} = new({source.use(holder)})")
+            source.line(f"{frame}.header = {header}")
+            source.line(f"{frame}.header_version = {framed.header.version}")
+            source.line(f"{frame}.body = {body}")
+            source.line(f"{frame}.trailing = {reader.left}")
+            source.line(f"return {frame}")
 
 
 def write_frame_writer(source: Source, framed: Framed, values: Mapping[str, str]) -> None:
@@ -55,19 +55,19 @@ def write_frame_writer(source: Source, framed: Framed, values: Mapping[str, str]
     parameter of the function.
     """
     parameters = [value for value in values.values() if value.isidentifier()]
-    with source.open_function(f"encode_frame({', '.join(['message', *parameters])})"):
+    with source.function(f"encode_frame({', '.join(['message', *parameters])})"):
         # Reserve the names of the parameters, so that no local variable gets one.
         for name in parameters:
-            source.allocate_local(name)
-        message = source.allocate_local("message")
+            source.fresh(name)
+        message = source.fresh("message")
         writer = Writer(source, framed.classes)
-        with writer.collect_bytes():
-            writer.add_fixed("i", FRAME_LENGTH)
-            writer.write_fields(framed.header.root, lambda field: values[field.attribute])
-            writer.write_struct(framed.body.root, message)
-        if writer.has_frame_length:
-            source.add_line(f"return {writer.bytes_expression}")
+        with writer.joined():
+            writer.fixed("i", FRAME_LENGTH)
+            writer.fields(framed.header.root, lambda field: values[field.attribute])
+            writer.struct(framed.body.root, message)
+        if writer.framed:
+            source.line(f"return {writer.result}")
         else:
-            frame = source.allocate_local("frame")
-            source.add_line(f"{frame} = {writer.bytes_expression}")
-            source.add_line(f"return {source.define_pack('i')}(len({frame})) + {frame}")
+            frame = source.fresh("frame")
+            source.line(f"{frame} = {writer.result}")
+            source.line(f"return {source.packer('i')}(len({frame})) + {frame}")

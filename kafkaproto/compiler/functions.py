@@ -54,7 +54,7 @@ def source_of(layout: Layout, classes: Classes) -> str:
     for write in (write_reader, write_writer):
         source = Source()
         write(source, layout, classes)
-        parts.append(source.render())
+        parts.append(source.text())
     return "\n\n".join(parts)
 
 
@@ -62,7 +62,7 @@ def _compile(name: str, title: str, write: Callable[[Source], None]) -> Function
     source = Source()
     try:
         write(source)
-        return source.compile(title)[name]
+        return source.compiled(title)[name]
     except (TooDeep, SyntaxError):
         return None
 
