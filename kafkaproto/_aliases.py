@@ -66,6 +66,8 @@ MODULES = {
 NAMES = {
     "kafkaproto.tools.arguments": {
         "flush_output": "kafkaproto.tools.output_errors:flush_output",
+        "add_bootstrap": "kafkaproto.tools.connection_options:add_bootstrap",
+        "add_command_config": "kafkaproto.tools.connection_options:add_command_config",
         "add_format": "kafkaproto.tools.output_format:add_format",
         "one_line": "kafkaproto.tools.output_format:one_line",
     },

@@ -10,11 +10,8 @@ from contextlib import suppress
 from itertools import takewhile
 from typing import Any, NoReturn
 
+from kafkaproto._compat import alias_attribute
 from kafkaproto.tools.connection_options import CONNECT_TO, EXPECT_CLUSTER_ID, FALLBACK, attach_values
-
-# Released names.
-from kafkaproto.tools.connection_options import add_bootstrap as add_bootstrap  # noqa: PLC0414
-from kafkaproto.tools.connection_options import add_command_config as add_command_config  # noqa: PLC0414
 
 FAILURE = 1
 """The exit code of Kafka's tools for any failure. Some of them also use it after ``--help``."""
@@ -109,10 +106,10 @@ class DiscreetParser(argparse.ArgumentParser):
             self.error(self.describe_unrecognized(unknown))
         return parsed
 
-    def describe_unrecognized(self, arguments: Sequence[str]) -> str:
-        """Return the error message for the unexpected arguments."""
+    def describe_unrecognized(self, words: Sequence[str]) -> str:
+        """Return the error message for the unexpected arguments (``words``)."""
         return unrecognized(
-            arguments, self.collect_options(), in_front=(*self.parent_options, *self._option_string_actions)
+            words, self.collect_options(), in_front=(*self.parent_options, *self._option_string_actions)
         )
 
     def parse_known_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:  # type: ignore[override]
@@ -213,6 +210,12 @@ class DiscreetParser(argparse.ArgumentParser):
         """Exit with a usage error whose message is already redacted."""
         super().error(message)
 
+    # Released names.
+    in_front = alias_attribute("parent_options")
+    unrecognized = describe_unrecognized
+    options = collect_options
+    refuse = reject
+
 
 def _redact_values(message: str, arguments: Sequence[str]) -> str:
     """Hide the value of each ``name=value`` that the message quotes from the arguments."""
@@ -305,6 +308,9 @@ class OneLineParser(DiscreetParser):
 
         self.exit(USAGE, f"{self.program or self.prog}: {one_line(message)} (see {self.prog} --help)\n")
 
+    # Released names.
+    refuse = reject
+
 
 class ToolParser(DiscreetParser):
     """A parser for the equivalents of Kafka's tools, which exits with ``FAILURE`` after a usage error or help."""
@@ -336,6 +342,9 @@ class ToolParser(DiscreetParser):
             print(message, end="", file=sys.stderr)
         # argparse passes 0 after it has printed the help, where Kafka's tool fails.
         sys.exit(status or FAILURE)
+
+    # Released names.
+    refuse = reject
 
 
 class HelpfulToolParser(ToolParser):

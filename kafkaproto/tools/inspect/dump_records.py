@@ -283,6 +283,9 @@ class Renderer:
             return 0
         return self._hide_secrets(decoded.message, schemas.to_json(decoded.message, decoded.version))
 
+    # Released names.
+    plain_payloads = render_plain_payloads
+
 
 def with_static_configs() -> SchemaSet:
     """Return the bundled definitions, with the overlay for brokers that report their static configs."""

@@ -117,6 +117,9 @@ class Tap:
                 connection = CapturedConnection(self._connection_count, client_address, server_address)
                 await _Relay(self, connection, client, server).run()
 
+    # Released names.
+    door = ensure_listener
+
 
 async def _open_stream(node: Address) -> trio.SocketStream:
     return await trio.open_tcp_stream(node.host, node.port)

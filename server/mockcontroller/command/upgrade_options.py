@@ -11,7 +11,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from kafkaproto.protocol.addresses import parse_voter, parse_voter_id
-from kafkaproto.tools.arguments import USAGE, add_bootstrap, add_command_config
+from kafkaproto.tools.arguments import USAGE
+from kafkaproto.tools.connection_options import add_bootstrap, add_command_config
 from kafkaproto.tools.runner import ToolError, apply_connection_options, print_error, read_config
 from mockcontroller.command.arguments import add_options
 from mockcontroller.options.table import OPTIONS

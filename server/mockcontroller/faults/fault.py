@@ -142,3 +142,4 @@ class Fault:
 
     # Released names.
     words = alias_attribute("parameters")
+    until_released = wait_until_released

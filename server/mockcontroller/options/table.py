@@ -56,7 +56,7 @@ class Type(NamedTuple):
     items: tuple[type, ...] = ()
     """The types that the items of a list or tuple may have."""
 
-    def find_invalid_type(self, value: object) -> type | None:
+    def misfit(self, value: object) -> type | None:
         """Return the type of the value or of its first invalid item, or ``None`` if the value is valid."""
         if self.items and isinstance(value, list | tuple):
             return next((type(element) for element in value if not isinstance(element, self.items)), None)
@@ -619,7 +619,7 @@ def _check_prerequisites(option: Option, options: Mapping[str, Any]) -> None:
 
 
 def _check_value(option: Option, value: Any) -> None:
-    invalid_type = option.type.find_invalid_type(value)
+    invalid_type = option.type.misfit(value)
     if invalid_type is not None:
         # The message names only the type, because the value may be a secret.
         raise OptionError(f"{option.flag}: must be of type {option.type.annotation}, not {invalid_type.__name__}")

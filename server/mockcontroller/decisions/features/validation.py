@@ -141,6 +141,9 @@ class FeatureContext:
             if controller_id != self.node_id and not self.is_counted(controller_id)
         )
 
+    # Released names.
+    counts = is_counted
+
 
 @dataclass(frozen=True, slots=True)
 class Rejection:
