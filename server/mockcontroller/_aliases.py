@@ -293,6 +293,7 @@ NAMES = {
         "without_its_group": "mockcontroller.embedded.portal:unwrap_exception_group",
     },
     "mockcontroller.exchange.api_error": {"RefusedError": "ApiError", "Refusal": "Rejection"},
+    "mockcontroller.node.real_broker_config": {"USER": "mockcontroller.node.real_broker_security:USER"},
     "mockcontroller.exchange.errors": {
         "outcome_of": "mockcontroller.exchange.error_summary:summarize_errors",
         "summarize_errors": "mockcontroller.exchange.error_summary:summarize_errors",

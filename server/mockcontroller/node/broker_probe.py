@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from kafkaproto.messages import ListOffsetsRequest, ListOffsetsResponse
 from kafkaproto.messages.list_offsets_request import ListOffsetsPartition, ListOffsetsTopic
 from mockcontroller.node.peer_client import probe_api_versions, send_request
-from mockcontroller.node.real_broker_config import INTER_BROKER
+from mockcontroller.node.real_broker_security import INTER_BROKER
 
 if TYPE_CHECKING:
     from mockcontroller.metadata.brokers import BrokerRegistration

@@ -13,7 +13,7 @@ import trio
 
 from kafkaproto.messages import FindCoordinatorRequest, FindCoordinatorResponse
 from mockcontroller.node.peer_client import send_request
-from mockcontroller.node.real_broker_config import INTER_BROKER
+from mockcontroller.node.real_broker_security import INTER_BROKER
 
 if TYPE_CHECKING:
     from mockcontroller.metadata.registrations import Endpoint

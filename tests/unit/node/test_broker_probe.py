@@ -14,7 +14,7 @@ from kafkaproto.messages import ApiVersionsResponse, PartitionRecord, TopicRecor
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.topics import Topics
 from mockcontroller.node import broker_probe
-from mockcontroller.node.real_broker_config import INTER_BROKER
+from mockcontroller.node.real_broker_security import INTER_BROKER
 
 BROKER_ID = 1
 OTHER_BROKER_ID = 2
