@@ -1,4 +1,7 @@
-"""Fails some items of a batched request. They are removed before it is handled, so they change nothing."""
+"""Fails some items of a batched request. They are removed before it is handled, so they change nothing.
+
+Messages are edited in their *form*: the JSON object that Kafka's converters write for them.
+"""
 
 from __future__ import annotations
 
@@ -33,11 +36,18 @@ class _FailedResult(NamedTuple):
     position: int
     form: _JsonObject
 
+    @property
+    def is_partial(self) -> bool:
+        """Whether only children, such as partitions, fail. An item with its own error code fails as a whole."""
+        return not self.form.get("errorCode")
+
 
 class ItemErrors:
     """A request, split into the ``results`` of its failed items and the ``remainder`` to handle.
 
-    There are no results if the response has no error per item, or if no item matches any more. The caller then fails
+    ``pattern`` selects the items, and ``find_topic`` supplies the names of topics that the request gives by id.
+
+    There are no results if the response has no error per item, or if no item matches. The caller then fails
     the whole request. ``proxied`` says that a real broker handles the remainder.
     """
 
@@ -81,8 +91,7 @@ class ItemErrors:
             failed_part, rest = _split_nested(item, named_item, pattern)
             item_results = self._build_results(batch_name, failed_part, position)
             self.results += item_results
-            # An item with its own error code fails as a whole.
-            fails_in_part = bool(item_results) and not item_results[0].form.get("errorCode")
+            fails_in_part = bool(item_results) and item_results[0].is_partial
             if fails_in_part and rest is not None:
                 remaining_items.append(rest)
         return remaining_items
@@ -124,8 +133,7 @@ class ItemErrors:
 
 def _insert_failed_result(results: list[_JsonObject], failed: _FailedResult) -> None:
     """Add a failed item to a response's results. An item that failed in part joins the result of its handled part."""
-    fails_in_part = not failed.form.get("errorCode")
-    handled_part = _find_same_item(results, failed.form) if fails_in_part else None
+    handled_part = _find_same_item(results, failed.form) if failed.is_partial else None
     if handled_part is None:
         results.insert(failed.position, failed.form)
         return
@@ -158,10 +166,11 @@ def _list_arrays(form: Mapping[str, Any]) -> list[tuple[str, list[Any]]]:
     return [(name, value) for name, value in form.items() if isinstance(value, list)]
 
 
-def _split_nested(item: Any, named_item: Any, pattern: object) -> tuple[Any, Any]:
+def _split_nested(item: Any, named_item: Any, pattern: object) -> tuple[object, _JsonObject | None]:
     """Split an item into the selected part, such as some partitions of a topic, and the rest or ``None``.
 
-    ``named_item`` is the item with topic names added, against which the pattern is matched.
+    ``named_item`` is the item with topic names added, against which the pattern is matched. Only the first array that
+    the pattern divides is split, since one item could not describe the rest of two.
     """
     if not isinstance(pattern, Mapping):
         return item, None
