@@ -38,7 +38,8 @@ def load_object(text: str, file: str) -> dict[str, object]:
         value: object = json.loads(without_comments(text))
     except json.JSONDecodeError as error:
         before_error = without_comments(text)[: error.pos].rstrip()
-        if before_error.endswith(","):
+        next_character = error.doc[error.pos : error.pos + 1]
+        if before_error.endswith(",") and next_character in ("]", "}", ""):
             # The decoder may report the position of the next token, so the line of the comma is computed here.
             comma_line = before_error.count("\n") + 1
             raise SchemaError("not JSON: a comma with nothing after it", file=file, line=comma_line) from None

@@ -82,7 +82,8 @@ def _time_server_start(command: list[str], environment: dict[str, str]) -> float
     start = perf_counter()
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env=environment) as process:
         assert process.stdout is not None
-        process.stdout.readline()
+        first_line = process.stdout.readline()
         elapsed_s = perf_counter() - start
         process.kill()
+    assert first_line, f"{command} exited before it was ready"
     return elapsed_s * 1000

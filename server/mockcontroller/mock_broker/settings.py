@@ -1,6 +1,6 @@
 """The settings of a mock broker, from command options and an optional ``server.properties``.
 
-The value of a property may be a secret, so errors never quote a value, except for the values of listeners.
+A config provider may resolve a value to a secret, so errors about addresses show its placeholder instead.
 """
 
 from __future__ import annotations
@@ -216,7 +216,7 @@ def _require_broker_id(properties: Mapping[str, str]) -> int:
     return node_id
 
 
-def _parse_controllers(bootstrap_option: str | None, properties: Mapping[str, str]) -> tuple[Address, ...]:
+def _parse_controllers(bootstrap_option: str | None, properties: ResolvedProperties) -> tuple[Address, ...]:
     """Return the controllers' addresses from the option, or else from the first property that has any."""
     sources = {
         "--bootstrap-controller": bootstrap_option,
@@ -229,7 +229,7 @@ def _parse_controllers(bootstrap_option: str | None, properties: Mapping[str, st
         try:
             controllers = parse_addresses(text)
         except ValueError as error:
-            raise OptionError(f"{name}: {error}") from None
+            raise OptionError(properties.redact(f"{name}: {error}")) from None
 
         # The properties may be those of a real cluster: see ``mock_check``.
         if not bootstrap_option:
@@ -258,6 +258,7 @@ def _parse_listeners(properties: Mapping[str, str]) -> Iterator[Endpoint]:
         if name in controller_listener_names:
             continue
         protocol_name = protocols_by_listener.get(name, name)
+        # A mock broker only registers its listeners and serves none, so an unmapped name is not an error.
         protocol = SecurityProtocol.__members__.get(protocol_name, SecurityProtocol.PLAINTEXT)
         # As in Kafka, a wildcard listener is advertised with a name of this machine.
         yield Endpoint(name, host or "localhost", port, protocol)

@@ -58,7 +58,7 @@ def parse_seconds(value: object) -> float:
     reason = "expected a number of seconds"
     try:
         seconds = float(value)  # type: ignore[arg-type]
-    except (TypeError, ValueError):
+    except (TypeError, ValueError, OverflowError):
         raise ValueError(reason) from None
     if isinstance(value, bool) or not 0 <= seconds < math.inf:
         raise ValueError(reason)

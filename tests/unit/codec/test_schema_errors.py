@@ -11,6 +11,7 @@ import pytest
 
 from kafkaproto import SchemaError
 from kafkaproto.schema.parse import parse_message
+from kafkaproto.schema.text import load_object
 from tests.unit.codec.samples import Definition, build_definition, build_field, dump_definition
 
 FILE = "message/Sample.json"
@@ -32,6 +33,12 @@ def test_trailing_comma_is_reported_at_its_line() -> None:
     )
     assert error.line == 6
     assert "comma with nothing after it" in error.rule
+
+
+def test_invalid_key_after_a_comma_is_reported_at_its_own_line():
+    with pytest.raises(SchemaError, match="property name") as caught:
+        load_object('{"name": "Sample",\n type: "data"}', file="Sample.json")
+    assert caught.value.line == 2
 
 
 @pytest.mark.parametrize(

@@ -253,3 +253,15 @@ def test_unreadable_definitions_file_is_rejected(tmp_path: Path, name: str, mess
         write_and_load(
             tmp_path, "node.id=1\nacme.zones=north, south\n", **BOOTSTRAP, config_constraints=tmp_path / name
         )
+
+
+def test_invalid_voter_from_a_config_provider_is_not_quoted(tmp_path, monkeypatch):
+    monkeypatch.setenv("VOTERS", CANARY)
+    text = (
+        "config.providers=env\n"
+        "config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n"
+        "controller.quorum.voters=${env:VOTERS}\n"
+    )
+    with pytest.raises(ValueError, match=re.escape("${env:VOTERS}")) as caught:
+        write_and_load(tmp_path, text, broker_id=1)
+    assert CANARY not in str(caught.value)
