@@ -1,7 +1,18 @@
 """Generates the source of ``decode(data, o)``, which returns a message and the offset after it.
 
-Consecutive fields of fixed size are gathered in a *run*, which is unpacked in one call. A run ends at the next value
-that has its own length.
+The input is a *layout*: a tree of nodes that describes the bytes of one version. HeartbeatResponse v1 becomes::
+
+    def decode(data, o):
+        message = new(HeartbeatResponse)
+        message.unknown_tagged_fields = ()
+        message.throttle_time_ms, message.error_code = READ_ih(data, o)
+        return message, o + 6
+
+``new`` is ``object.__new__``, which skips ``__init__``, so the function must set every attribute. Formats are those of
+the module ``struct``: ``i`` is an int32, ``h`` an int16, ``b`` an int8, ``B`` an unsigned byte and ``?`` a boolean.
+
+Consecutive fields of fixed size are gathered in a *run*, which is unpacked in one call. A run ends with a value that
+determines what follows: a length, a number of tagged fields, or the byte that says whether a struct is null.
 
 The generated code addresses a run as ``o`` plus a constant distance, so most fields need not change the variable ``o``.
 
@@ -170,6 +181,7 @@ class Reader:
         def read() -> None:
             source.line(f"{format_targets([raw, *targets])} = {table}[{text.length}](data, {self.here})")
             source.line(f"o += {plus(text.length, distance_after_run - text.shift)}")
+            # The error handler MALFORMED replaces invalid UTF-8 as Java does.
             source.line(text.store(f'{raw}.decode("utf-8", MALFORMED)'))
 
         if text.nullable:
@@ -226,6 +238,10 @@ class Reader:
         return self.source.use(self.classes[name])
 
     def _format_default(self, default: nodes.Default, struct_name: str, name: str) -> str:
+        """Return the expression for a default. A list or struct is mutable, so each message gets its own.
+
+        ``name`` is the field's name, and ``struct_name`` that of its struct type, if it has one.
+        """
         if default is nodes.Blank.EMPTY_ARRAY:
             return "[]"
         if default is nodes.Blank.NEW_STRUCT:
@@ -298,7 +314,7 @@ class Reader:
             self.source.line(f"{first}, o = {self.source.use(of)}(data, o, {self.distance}, {first})")
 
     def text(self, node: nodes.Text, store: Store, name: str) -> str:
-        """Read a string. Returns the local variable with its length."""
+        """Read a string's length, and return its local variable. The next `flush` reads and stores the string."""
         length = self.length(node.compact, plain="h", name=name, of=runtime.long_length)
         self._pending_text = _PendingText(
             length, shift=int(node.compact), nullable=node.nullable, store=store, name=name
@@ -315,6 +331,7 @@ class Reader:
 
         def read() -> None:
             source.line(f"{end} = {plus(f'o + {length}', self.distance - shift)}")
+            # A slice past the end of the data would be truncated without an error.
             self.refuse_if(f"{end} > {self.size()}")
             source.line(store(f"data[{start}:{end}]"))
             source.line(f"o = {end}")
@@ -322,7 +339,10 @@ class Reader:
         self.null_or(length, shift, nullable=node.nullable, store=store, read=read)
 
     def null_or(self, length: str, shift: int, nullable: bool, store: Store, read: Callable[[], None]) -> None:
-        """Call ``read`` for a value that is not null. Store null as ``None`` if ``nullable``, or else reject it."""
+        """Call ``read`` for a value that is not null. Store null as ``None`` if ``nullable``, or else reject it.
+
+        ``read`` must leave ``o`` at the end of the value, since the distance is 0 after either branch.
+        """
         if nullable:
             with self.source.block(_format_if_not_null(length, shift)):
                 read()
@@ -336,6 +356,7 @@ class Reader:
         self.distance = 0
 
     def _read_nullable_struct(self, node: nodes.NullableStruct, store: Store, name: str) -> None:
+        """Read the marker that says whether the struct is null, and then the struct unless it is."""
         source = self.source
         marker = source.fresh(f"has_{name}")
         if node.tagged:
@@ -348,6 +369,7 @@ class Reader:
             self.run.append(("b", marker))
             self.flush()
             is_present = f"{marker} >= 0"
+        # Both branches must end with the same distance, so it is made 0 before them.
         self.move()
         inner = source.fresh(name)
         with source.block(f"if {is_present}:"):

@@ -3,6 +3,8 @@
 Numbers are unpacked in one call, and structs several at a time where possible. Other elements are read one by one.
 
 The generated code reads ``data`` at the offset ``o`` plus the constant ``reader.distance``.
+``reader.move`` adds that distance to ``o``. ``reader.run`` queues fixed-size values, which one call then unpacks, and
+``reader.then`` delays an action until after that call. ``reader.settle`` unpacks the queue and moves ``o`` past it.
 """
 
 from __future__ import annotations
@@ -28,6 +30,7 @@ def array(reader: Reader, node: nodes.Array, store: Store, name: str) -> str:
     source = reader.source
     # A compact length is the count + 1.
     shift = int(node.compact)
+    # A length that is not compact is an int32 ("i"). ``of`` reads the rest of a varint of several bytes.
     length = reader.length(node.compact, plain="i", name=name, of=runtime.long_count)
     count = plus(length, -shift)
     # A one-byte compact count needs no check: an invalid one fails at the end of the data. `long_count` checks larger
@@ -36,6 +39,7 @@ def array(reader: Reader, node: nodes.Array, store: Store, name: str) -> str:
         remaining_bytes = plus(f"{reader.size()} - o", -reader.distance)
         # Each element takes at least one byte.
         reader.refuse_if(f"{count} > {remaining_bytes} or {count} > {nodes.MAX_ELEMENTS}")
+    # Every iteration runs the same lines, so each element must start at ``o`` itself.
     reader.move()
 
     def read() -> None:
@@ -49,6 +53,7 @@ def array(reader: Reader, node: nodes.Array, store: Store, name: str) -> str:
         elif decoder_runs.is_fixed(element):
             decoder_runs.fixed_items(reader, element, count=count, items=items, store=store)
         elif decoder_runs.is_regular(element):
+            # The elements have only fixed-size fields and compact arrays of numbers, such as replica ids.
             decoder_runs.regular_items(reader, element, count=count, items=items, store=store)
         else:
             decoder_runs.plain_items(reader, element, count=count, items=items, store=store)
@@ -69,6 +74,7 @@ def _read_numbers(reader: Reader, node: nodes.Array, scalar: nodes.Scalar, store
     def read() -> None:
         # A starred target would take three times as long as this list.
         source.line(store(f"[*{table}[{length}](data, {reader.here})]"))
+        # A compact length counts one element too many, which the constant term subtracts.
         byte_count = f"{scalar.size} * {length}" if scalar.size > 1 else length
         source.line(f"o += {plus(byte_count, reader.distance - shift * scalar.size)}")
 

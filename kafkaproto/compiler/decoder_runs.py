@@ -2,7 +2,15 @@
 
 * Items of fixed size are read by one ``iter_unpack``, if none of them has tagged fields.
 * Other items contain lengths, which are often the same from one item to the next. Consecutive items with the same
-  lengths are read together (``runtime.Shape``).
+  lengths are read together if all those lengths belong to compact arrays of numbers (`is_regular`).
+* All remaining items are read one by one.
+
+A *shape* is one combination of lengths, such as 3 replicas and 2 in-sync replicas, with a function compiled for it. A
+*run* here is a sequence of consecutive items with the same shape.
+
+The generated code reads ``data`` at the offset ``o``, and leaves ``o`` after the array. Its ``new`` is
+``object.__new__``. The arguments ``count`` and ``items`` are pieces of that code, and ``store`` turns the expression
+for the list into the statement that stores it.
 """
 
 from __future__ import annotations
@@ -109,7 +117,8 @@ def regular_items(reader: Reader, node: nodes.Struct, count: str, items: str, st
     run_length = source.fresh(f"found_{items}")
     end = source.fresh(f"end_{items}")
 
-    # These are kept from one array to the next, since the arrays within an array are mostly alike.
+    # `needs` initializes these at the top of the function, so they are kept from one array to the next. The arrays
+    # within an array are mostly alike.
     reader.needs(f"{shape} = {previous_lengths} = None")
     reader.needs(f"{misses} = 0")
     source.line(f"{items} = []")
@@ -135,6 +144,7 @@ def regular_items(reader: Reader, node: nodes.Struct, count: str, items: str, st
         source.line(f"{lengths} = ({', '.join(length_variables)},)")
         source.line(f"{remaining} -= 1")
         with source.block(f"if {lengths} == {previous_lengths}:"):
+            # The table returns None for lengths that it has not compiled, such as rare ones.
             source.line(f"{shape} = {shapes}[{lengths}]")
             source.line(f"{misses} = 0")
         source.line(f"{previous_lengths} = {lengths}")
@@ -152,6 +162,7 @@ def _compile_shape(reader: Reader, node: nodes.Struct, lengths: tuple[int, ...])
             assert isinstance(field.node.element, nodes.Fixed)
             length = next(remaining_lengths)
             marks.append((size_of(item_format), runtime.repeated(length)))
+            # A pad byte skips the length, which ``Shape.count`` compares with the mark before the items are read.
             item_format += f"x{length - 1}{CODES[field.node.element.scalar]}"
             element_name = singular(field.attribute)
             array_variables[field.attribute] = [f"{element_name}_{number}" for number in range(1, length)]
@@ -211,6 +222,7 @@ def _unpack_items(
     source.line(f"{items} = [*map(new, {source.use(repeat)}({reader.class_name(node.name)}, {count}))]")
     unpacked_values = f"{source.each(item_format)}({chunk})"
     with source.block(f"for {item}, ({format_targets(targets)}) in zip({items}, {unpacked_values}):"):
+        # ``new`` skips ``__init__``, so set the defaults of tagged fields and of those that this version lacks.
         reader.fill(node, item)
         for line in conversions:
             source.line(line)

@@ -1,5 +1,7 @@
 """Generates the source that reads tag sections.
 
+A *tag section* ends each struct of a flexible version: a count, then the tag, size and value of each tagged field.
+
 If any version of the struct defines tags, its section gets a generated function. All others use one in ``runtime``.
 
 The generated code reads ``data`` at the offset ``o`` plus a constant distance. A section's function calls it ``d``.
@@ -24,6 +26,7 @@ def tag_section(reader: Reader, struct: str, section: nodes.TagSection, target: 
     and the first byte of the number of tagged fields.
     """
     source = reader.source
+    # ``elsewhere`` has the tags that only other versions define.
     has_tags_in_any_version = bool(section.fields or section.elsewhere)
     with source.block(f"if {count}:"):
         if not has_tags_in_any_version:
@@ -50,6 +53,7 @@ def _define_section_reader(reader: Reader, struct_name: str, section: nodes.TagS
         source.sections[name] = section
         with source.function(f"{name}(data, o, d, count, item)"):
             section_reader = reader.other(source)
+            # On exit, `measured` prepends the setup lines that the body needs, such as ``size = len(data)``.
             with section_reader.measured():
                 _write_section_body(section_reader, section)
     return name
@@ -76,6 +80,7 @@ def _write_section_body(reader: Reader, section: nodes.TagSection) -> None:
         for tagged in section.fields:
             with source.block(f"{branch} {tag} == {tagged.tag}:"):
                 reader.field(tagged.field, item)
+                # Move ``o`` past the value. The declared size of a known tag is not used.
                 reader.settle()
             branch = "elif"
         # Kafka rejects a tag that only other versions of the struct define.
@@ -87,4 +92,5 @@ def _write_section_body(reader: Reader, section: nodes.TagSection) -> None:
             source.line(f"{unknown}.append({source.use(runtime.unknown_tag)}(data, o, {tag}, {length}))")
             source.line(f"o += {length}")
     source.line(f"{item}.unknown_tagged_fields = tuple({unknown})")
+    # The caller goes on reading at ``o`` plus its distance, whether or not it called this function.
     source.line("return o - d")

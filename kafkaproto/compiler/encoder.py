@@ -1,11 +1,23 @@
 """Generates the source of ``encode(message)``, which returns the bytes of a message.
 
+The input is a *layout*: a tree of nodes that describes the bytes of one version. HeartbeatResponse v1 becomes::
+
+    def encode(message):
+        if type(message) is not HeartbeatResponse:
+            raise Refused
+        if message.unknown_tagged_fields is not NO_TAGS:
+            raise Refused
+        return PACK_ih(message.throttle_time_ms, message.error_code)
+
+Formats are those of the module ``struct``: ``i`` is an int32, ``h`` an int16, ``B`` an unsigned byte and ``s`` bytes.
+
 Values are gathered in a *segment*, which is packed by one call of ``pack``. It may have values of fixed size, and some
 with a length, for which a table keeps a ``Struct`` per length. The bytes of several segments are joined as *pieces*.
 
 The *shift* of a length is what its encoding adds to it: 1 in a compact length, and otherwise 0.
 
-The function rejects a value without the exact expected type. The reference codec then encodes it or reports the error.
+The function rejects invalid values and some valid ones, such as unknown tagged fields or a subclass of a struct. The
+slower reference codec then encodes the message or reports the error.
 """
 
 from __future__ import annotations
@@ -78,6 +90,7 @@ class Writer:
         If they are a single segment, this is the call that packs it. Otherwise the pieces are joined.
         """
         source = self.source
+        # Blocks nest: the value of a tagged field is encoded separately, because its size precedes it.
         outer_state = (self.segment, self._pieces_variable, self._piece_count)
         self.segment = []
         self._pieces_variable = source.fresh("parts")
@@ -95,6 +108,7 @@ class Writer:
             self.result = f'b"".join({self._pieces_variable})'
             self.framed = False
         else:
+            # A single segment needs no list of pieces.
             del lines[setup_start:setup_end]
             self.framed = self._fill_frame_length()
             self.result = self.packed() or 'b""'
@@ -185,7 +199,7 @@ class Writer:
         self.fields(node, lambda field: f"{target}.{field.attribute}")
 
     def check(self, node: nodes.Struct, target: str) -> None:
-        """Reject an object with unknown tagged fields, or with a set field that this version lacks."""
+        """Reject an object with unknown tagged fields, or with a set, non-ignorable field that this version lacks."""
         for condition in self.conditions(node, target):
             self.refuse_if(condition)
 
@@ -254,6 +268,7 @@ class Writer:
                 self.refuse_if(f"type({local}) is not {self.uuid_class()}")
                 self.fixed(CODES[nodes.Scalar.UUID], self.uuid_bytes(local))
             case nodes.Scalar.BOOL:
+                # ``struct`` would pack the truth value of any object.
                 self.refuse_if(f"type({expression}) is not bool")
                 self.fixed(CODES[nodes.Scalar.BOOL], expression)
             case scalar:
@@ -336,8 +351,10 @@ class Writer:
         self.flush()
 
     def _write_nullable_struct(self, node: nodes.NullableStruct, expression: str, name: str) -> None:
+        """Write the marker that says whether the struct is null, and then the struct unless it is."""
         source = self.source
         value = self.local(expression, name)
+        # The pending values precede both branches, so they must be written outside them.
         self.flush()
         # The marker of a tagged struct is an unsigned varint, and any other is a signed byte.
         null_marker = b"\0" if node.tagged else b"\xff"

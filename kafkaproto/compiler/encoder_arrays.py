@@ -3,7 +3,11 @@
 Numbers join the writer's *segment*: the consecutive values that one call of ``struct.pack`` encodes. Structs of fixed
 size are packed in one comprehension. All other arrays are written item by item.
 
-String arguments, such as ``value``, are pieces of the generated source.
+``writer.flush`` packs the segment and appends it to the output. ``writer.piece`` appends bytes directly. A segment
+cannot span a branch or a loop of the generated code, so it is flushed at their boundaries.
+
+String arguments, such as ``value``, are fragments of the generated source. A message that the generated code rejects is
+passed to the slower reference codec, which encodes it or reports the error.
 """
 
 from __future__ import annotations
@@ -66,11 +70,13 @@ def _write_numbers(writer: Writer, node: nodes.Array, code: str, value: str) -> 
     length_count, has_string = writer.lengths()
     if has_string or length_count >= _MAX_ARRAYS_PER_SEGMENT:
         writer.flush()
+    # An unsigned byte or an int32. The byte is replaced at run time if the varint needs more than one.
     length_format = "B" if node.compact else "i"
     writer.sized(length_format, length=(encoded_length, shift), element=code, value=f"*{value}")
 
 
 def _check_list(writer: Writer, value: str) -> None:
+    """Emit the check that rejects anything but a list or a tuple. A plain list passes without a call."""
     with writer.source.block(f"if type({value}) is not list:"):
         writer.source.line(f"{value} = {writer.source.use(runtime.sequence)}({value})")
 
@@ -104,7 +110,11 @@ def _has_constant_size(node: nodes.Struct) -> bool:
 
 
 def _pack_constant_size_items(writer: Writer, node: nodes.Struct, value: str, *, item: str, count: str) -> None:
-    """Pack all items in a comprehension that skips unusual ones, and reject the message if any is skipped."""
+    """Pack all items in a comprehension that skips unusual ones, and reject the message if any is skipped.
+
+    An item is unusual if it, a UUID or a boolean is not of the exact class, if it has unknown tagged fields, or if it
+    sets a non-ignorable field that this version lacks.
+    """
     source = writer.source
     packed = source.fresh(f"packed_{value}")
     requirements = [f"type({item}) is {writer.class_name(node.name)}"]

@@ -1,4 +1,10 @@
-"""Generates the source that writes tag sections, which have only the fields that differ from their defaults."""
+"""Generates the source that writes tag sections, which have only the fields that differ from their defaults.
+
+A *tag section* ends each struct of a flexible version: a count, then the tag, size and value of each tagged field.
+
+``writer.fixed`` queues a value with its ``struct`` format, and ``writer.flush`` packs the queue into the output.
+``writer.piece`` appends bytes directly, so the queue must be flushed before it.
+"""
 
 from __future__ import annotations
 
@@ -49,6 +55,7 @@ def _write_tagged_field(writer: Writer, tagged_field: nodes.TaggedField, value: 
     source = writer.source
     node = tagged_field.field.node
     head = runtime.varints[tagged_field.tag]
+    # The size precedes the value, so `joined` diverts the value from the output into the expression ``writer.result``.
     with writer.joined():
         writer.value(node, value, tagged_field.field.attribute)
     if isinstance(node, nodes.Fixed):

@@ -1,7 +1,34 @@
-"""Generates functions that read or write a whole frame, with its header and body.
+"""Generates functions that read or write a whole frame: its int32 length, its header and its body.
 
-They are ``decode_frame(data)`` and ``encode_frame(message, …)``. They reject invalid input and headers with tagged
-fields; the caller then handles header and body separately.
+For HeartbeatResponse v0 they are as follows, without the lines for defaults and unknown tagged fields::
+
+    def decode_frame(data):
+        o = 0
+        header = new(ResponseHeader)
+        message = new(HeartbeatResponse)
+        frame_length, header.correlation_id, message.error_code = READ_iih(data, o)
+        if frame_length != len(data) - 4:
+            raise Refused
+        frame = new(Response)
+        frame.header = header
+        frame.header_version = 0
+        frame.body = message
+        frame.trailing = len(data) - o - 10
+        return frame
+
+    def encode_frame(message, correlation_id):
+        if type(message) is not HeartbeatResponse:
+            raise Refused
+        return PACK_iih(6, correlation_id, message.error_code)
+
+``o`` is the offset in ``data``. ``new`` is ``object.__new__``, which skips ``__init__``. ``READ_iih`` and ``PACK_iih``
+unpack and pack the ``struct`` format ``>iih``, in which ``i`` is an int32 and ``h`` an int16.
+
+The functions raise an exception for invalid input, and the decoder also for a header with tagged fields. The caller
+then handles header and body separately.
+
+In the generators, ``source.line`` emits a line, ``source.fresh`` returns an unused name for a local variable, and
+``source.use`` makes an object a global of the generated function and returns its name.
 """
 
 from __future__ import annotations
@@ -16,7 +43,10 @@ from kafkaproto.layout import nodes
 
 
 class Framed(NamedTuple):
-    """The layouts of a frame's header and body, and the classes of both."""
+    """The layouts of a frame's header and body, and the classes of both.
+
+    A layout describes the bytes of one version of a message. Its ``root`` is the outermost struct.
+    """
 
     header: nodes.Layout
     body: nodes.Layout
@@ -27,16 +57,22 @@ def write_frame_reader(source: Source, framed: Framed, holder: type) -> None:
     """Write ``decode_frame(data)``, which returns a ``holder``: a ``Request`` or a ``Response``."""
     with source.function("decode_frame(data)"):
         reader = Reader(source, framed.classes)
+        # On exit, `measured` prepends the setup lines that the block turned out to need, such as ``size = len(data)``.
         with reader.measured():
             source.line("o = 0")
             length = source.fresh("frame_length")
             header = source.fresh("header")
             body = source.fresh("message")
 
+            # The run queues consecutive fixed-size fields, so that one call unpacks them. The int32 length is first.
             reader.run.append(("i", length))
+            # `then` delays the check until the run is unpacked. The length does not count its own 4 bytes.
             reader.then(lambda: reader.refuse_if(f"{length} != len(data) - 4"))
+            # `late_tags` assumes that the header has no tagged fields and checks that afterwards, so that the run can
+            # continue into the body.
             reader.struct(framed.header.root, header, late_tags=True)
             reader.struct(framed.body.root, body)
+            # Unpack the fields that are still queued.
             reader.flush()
 
             frame = source.fresh("frame")
@@ -61,13 +97,17 @@ def write_frame_writer(source: Source, framed: Framed, values: Mapping[str, str]
             source.fresh(name)
         message = source.fresh("message")
         writer = Writer(source, framed.classes)
+        # On exit, `joined` sets ``writer.result`` to the expression for all bytes that the block wrote.
         with writer.joined():
+            # A placeholder for the int32 length, which the writer either fills in or drops.
             writer.fixed("i", FRAME_LENGTH)
             writer.fields(framed.header.root, lambda field: values[field.attribute])
             writer.struct(framed.body.root, message)
         if writer.framed:
+            # The writer filled in the length: one call packs the frame, and its size is known before that call.
             source.line(f"return {writer.result}")
         else:
             frame = source.fresh("frame")
+            # The writer dropped the placeholder, so measure the encoded bytes and prepend their length.
             source.line(f"{frame} = {writer.result}")
             source.line(f"return {source.packer('i')}(len({frame})) + {frame}")

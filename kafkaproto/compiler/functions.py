@@ -1,7 +1,10 @@
 """Compiles the functions that read and write one version of a message.
 
-Each function here returns ``None`` for a layout that cannot be compiled, such as a very deeply nested one. The
-reference codec is used then.
+A *layout* describes the bytes of that version. ``classes`` has the class of the message and of each nested struct by
+name. For a frame it is a pair: the header's classes, then the body's.
+
+The functions that compile return ``None`` for a layout that cannot be compiled, such as a very deeply nested one. The
+caller then falls back to the slower reference codec, or for a frame to handling header and body separately.
 """
 
 from __future__ import annotations
@@ -40,7 +43,10 @@ def frame_reader(header: Layout, body: Layout, classes: tuple[Classes, Classes],
 def frame_writer(
     header: Layout, body: Layout, classes: tuple[Classes, Classes], values: Mapping[str, str]
 ) -> Function | None:
-    """Compile ``encode_frame(message, …)``, which returns the frame. ``write_frame_writer`` explains ``values``."""
+    """Compile ``encode_frame(message, …)``, which returns the frame.
+
+    ``values`` has a source expression for each attribute of the header. Each one that is a name becomes a parameter.
+    """
     return _compile(
         "encode_frame",
         f"frame of {_format_title(body)}",
@@ -49,7 +55,7 @@ def frame_writer(
 
 
 def source_of(layout: Layout, classes: Classes) -> str:
-    """Return the source of ``decode`` and ``encode``."""
+    """Return the source of ``decode`` and ``encode``. Raises `TooDeep` if it cannot be generated."""
     parts = [f"# {_format_title(layout)}"]
     for write in (write_reader, write_writer):
         source = Source()
@@ -63,6 +69,7 @@ def _compile(name: str, title: str, write: Callable[[Source], None]) -> Function
     try:
         write(source)
         return source.compiled(title)[name]
+    # Python raises SyntaxError for source that exceeds its own limit of nested blocks.
     except (TooDeep, SyntaxError):
         return None
 

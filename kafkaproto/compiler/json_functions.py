@@ -1,6 +1,13 @@
 """Compiles the conversion between one version of a message and Kafka's JSON form: one function per struct.
 
-The functions may raise any error for an unusual value. ``JsonForm`` then converts it, or reports what is invalid.
+The *JSON form* is what Kafka's generated ``*JsonConverter`` classes write, here as dicts and lists. A *layout*
+describes the fields of the version, and lists those of other versions as ``absent``.
+
+Each function is ``convert(value)``. Its global ``cls`` is the struct's class, and ``default`` an instance with every
+field at its default.
+
+The functions may raise any error for a value without a fast path, such as NaN. The caller, ``JsonForm``, then converts
+it, or reports what is invalid.
 """
 
 from __future__ import annotations

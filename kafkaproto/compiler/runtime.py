@@ -2,7 +2,10 @@
 
 Many functions take ``data``, an offset ``o``, and a distance ``d``. They read at ``o + d``, and return a new ``o`` for
 the same distance. The distance is a constant in compiled code: it counts the bytes of fixed size that were read since
-``o`` last changed. Every function rejects its input by raising `Refused`, and leaves the reason to the reference codec.
+``o`` last changed.
+
+Invalid input raises `Refused`, or ``IndexError`` or ``struct.error`` if the data ends early. These carry no location:
+the slower reference codec finds it, and the reason.
 
 The ``shift`` of a length is what its encoding adds to it: 1 in a compact length, and otherwise 0.
 """
@@ -21,7 +24,7 @@ from kafkaproto.layout.varints import write_varint
 from kafkaproto.messages.base import ZERO_UUID, UnknownTag
 
 _CACHED_LENGTH_LIMIT = 128
-"""Tables cache a ``Struct`` only for lengths below this, so that input cannot exhaust memory."""
+"""The tables for reading and `Varints` cache only lengths below this, so that input cannot exhaust memory."""
 
 _MAX_CACHED_PACKERS = 512
 """The maximum number of entries in a table for writing, whose keys may combine several lengths."""
@@ -102,7 +105,7 @@ def unknown_tag(data: bytes, o: int, tag: int, size: int) -> UnknownTag:
 
 
 def unknown_tags(data: bytes, o: int, d: int, count: int) -> tuple[tuple[UnknownTag, ...], int]:
-    """Read the tag section of a struct that defines no tagged fields."""
+    """Read the tag section of a struct that defines no tagged fields. ``count`` is its first byte, already read."""
     if count > _MAX_ONE_BYTE_VARINT:
         count, o = long_tag_count(data, o, d, count)
     o += d

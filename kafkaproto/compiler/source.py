@@ -1,4 +1,8 @@
-"""Builds the source of compiled functions: their lines, their variables, and the objects that they use as globals."""
+"""Builds the source of compiled functions: their lines, their variables, and the objects that they use as globals.
+
+A parameter named ``form`` is a format of the module ``struct`` without the byte order, which is always big endian. For
+example, ``ih`` is an int32 followed by an int16.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +50,7 @@ _RESERVED = frozenset(vars(builtins)) | frozenset(vars(runtime)) | {"data", "o",
 
 
 class TooDeep(Exception):  # noqa: N818 - a decision, not an error
-    """The layout cannot be compiled, usually for its nesting depth, so the reference codec is used."""
+    """A message version cannot be compiled, usually for its nesting depth, so the slower reference codec is used."""
 
 
 def plus(expression: str, number: int) -> str:
@@ -81,7 +85,11 @@ class Source:
     def __init__(self) -> None:
         self.lines: list[str] = []
         self.names: dict[str, object] = {"MALFORMED": JAVA_MALFORMED, "Refused": Refused, "new": object.__new__}
-        """The globals of the functions."""
+        """The globals of the functions.
+
+        ``MALFORMED`` names the error handler that replaces invalid UTF-8 as Java does. ``Refused`` is raised to reject
+        input. ``new`` creates an object without running its ``__init__``.
+        """
         self.functions: list[list[str]] = []
         """The lines of each finished function."""
         self.sections: dict[str, nodes.TagSection] = {}
