@@ -16,7 +16,7 @@ _ARGUMENTS_BY_FORM: Mapping[str, dict[str, Any]] = {
     "switch": {"action": "store_true"},
     "yes or no": {"action": argparse.BooleanOptionalAction},
 }
-"""The keyword arguments of ``add_argument`` for each form that an option can have."""
+"""The keyword arguments of ``add_argument`` for each ``form``, which is an option's syntax on the command line."""
 
 
 def add_all_options(parser: argparse.ArgumentParser) -> None:

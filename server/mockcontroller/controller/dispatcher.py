@@ -210,7 +210,7 @@ class RequestDispatcher:
             self._queue.put(finish_request)
 
         def finish_request() -> None:
-            # The marker is left alone if a voter change of a later epoch has replaced it.
+            # ``voter_change_epoch`` is left alone if a voter change of a later epoch has replaced it.
             if deferred.changes_voters and self._state.voter_change_epoch == epoch:
                 self._state.voter_change_epoch = _NO_VOTER_CHANGE
 

@@ -89,7 +89,7 @@ class Command:
     most_waiting = 6 * usual_jobs
 
     def __init__(self, words: Sequence[str], *, keeps_stdout: bool = False) -> None:
-        """Check the command line. Raises `OptionError` if it has no placeholder for an address of the cluster."""
+        """Check the command line ``words``. Raises `OptionError` if it has no placeholder for a cluster address."""
         self.words = words
         self._keeps_stdout = keeps_stdout
         placeholders = {match["name"] for argument in words for match in _PLACEHOLDER.finditer(argument)}

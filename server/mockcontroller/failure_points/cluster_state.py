@@ -1,4 +1,7 @@
-"""The state of a cluster, normalized so that equal client actions give equal states."""
+"""The state of a cluster, normalized so that equal client actions give equal states.
+
+A *run* is one execution of the client under test. A *form* is a record, or a part of one, in Kafka's JSON encoding.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Decides whether a client behaved correctly under a fault, by comparing its run with two runs without faults."""
+"""Decides whether a client behaved correctly under a fault, by comparing its run with two runs without faults.
+
+A *case* is one or more faults, each injected at a particular request. A *run* is one execution of the client under
+test.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The report as JUnit XML, for CI servers."""
+"""The report as JUnit XML, for CI servers.
+
+A *case* is one or more faults, each injected at a particular request of the client under test.
+"""
 
 import os
 from xml.etree import ElementTree

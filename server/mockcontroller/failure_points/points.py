@@ -1,4 +1,7 @@
-"""Injection points: a client's request, named by its API and ordinal, such as UnregisterController#1."""
+"""Injection points: a client's request, named by its API and ordinal, such as UnregisterController#1.
+
+A *run* is one execution of the client under test. The *baseline* run has no faults, and its requests are the points.
+"""
 
 from __future__ import annotations
 

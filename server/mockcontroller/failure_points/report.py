@@ -1,4 +1,8 @@
-"""The results of all cases, as JSON and as text."""
+"""The results of all cases, as JSON and as text.
+
+A *case* is one or more faults, each injected at a particular request. A *run* is one execution of the client under
+test.
+"""
 
 from __future__ import annotations
 

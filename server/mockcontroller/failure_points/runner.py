@@ -1,4 +1,8 @@
-"""Runs a client without faults, and then once for each fault at each of its requests, every time in a fresh cluster."""
+"""Runs a client without faults, and then once for each fault at each of its requests, every time in a fresh cluster.
+
+A *case* is one or more faults, each injected at a particular request. A *run* is one execution of the client under
+test. The *baseline* is the two runs without faults.
+"""
 
 from __future__ import annotations
 

@@ -26,7 +26,7 @@ class Fault:
     """
 
     def __init__(self, words: Mapping[str, Any]) -> None:
-        """Create a fault from parameters that are already parsed. For user input, call `parse`."""
+        """Create a fault from parameters (``words``) that are already parsed. For user input, call `parse`."""
         self.id = next(_ids)
         """Unique within the process."""
         self.parameters = words
@@ -138,6 +138,7 @@ class Fault:
         return matches(self._build_form(request), where)
 
     def _build_form(self, request: ReceivedRequest) -> Any:
+        """Return the request's body as JSON, with topic names added so that a pattern need not know topic ids."""
         return add_topic_names(request.json, self.find_topic)
 
     # Released names.

@@ -1,4 +1,7 @@
-"""Patterns over Kafka's JSON form, as in the fault parameters ``where`` and ``item``."""
+"""Patterns over Kafka's JSON form, as in the fault parameters ``where`` and ``item``.
+
+A *form* is a message, or a part of one, in Kafka's JSON encoding, held as dicts and lists.
+"""
 
 from __future__ import annotations
 

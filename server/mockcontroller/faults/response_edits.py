@@ -1,4 +1,7 @@
-"""Edits a response before it is sent: the fault parameter ``edit``."""
+"""Edits a response before it is sent: the fault parameter ``edit``.
+
+A *form* is a message, or a part of one, in Kafka's JSON encoding, held as dicts and lists.
+"""
 
 from __future__ import annotations
 

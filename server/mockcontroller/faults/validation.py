@@ -13,7 +13,7 @@ from mockcontroller.options.overlay import load_overlay
 
 
 def check_fault(words: Mapping[str, Any], nodes: Sequence[NodeConfig], proxied_ids: Collection[int] = ()) -> None:
-    """Raise `OptionError` if a fault names a node that this cluster lacks, or has an invalid edit."""
+    """Raise `OptionError` if a fault's parameters (``words``) name an unknown node, or have an invalid edit."""
     node_ids = [node.node_id for node in nodes]
     check_nodes(words, [*node_ids, *proxied_ids])
     edit = words.get("edit")

@@ -1,4 +1,7 @@
-"""Adds the responses of live nodes to the facts: which nodes run, and with which release and configs."""
+"""Adds the responses of live nodes to the facts: which nodes run, and with which release and configs.
+
+An unknown fact is *inherent* if the inspected source can never show it, as opposed to a read that failed.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Inspects a cluster without its metadata log: through a broker, without CLUSTER_ACTION, or without a leader."""
+"""Inspects a cluster without its metadata log: through a broker, without CLUSTER_ACTION, or without a leader.
+
+An unknown fact is *inherent* if the inspected source can never show it, as opposed to a read that failed.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Runs the check and plan stages on a cluster's facts, and holds their result for the render stage."""
+"""Runs the check and plan stages on a cluster's facts, and holds their result for the render stage.
+
+A *situation* is the cluster's facts together with the operator's goal.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The check stage, which selects the rules for the present cluster, for a stop, for a start and after a command."""
+"""The check stage, which selects the rules for the present cluster, for a stop, for a start and after a command.
+
+A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal.
+"""
 
 from __future__ import annotations
 

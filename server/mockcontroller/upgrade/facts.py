@@ -7,6 +7,8 @@ defaults instead, so a rule must check the fact that they belong to:
 * A broker's ``registered_configs`` belong to ``log``, and ``topic_names`` belong to ``partitions``.
 * ``has_reported_kraft_version`` is assumed unless the leader shows otherwise.
 * ``patched`` is inferred by ``planner.patch_detection`` where it cannot be observed.
+
+An unknown fact is *inherent* if the inspected source can never show it, as opposed to a read that failed.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
 """Converts a metadata image to facts.
 
 An image cannot show the state of the running nodes. That state is unknown here, and the inspectors add it.
+
+A *layout* is a partition's replicas, ISR and min.insync.replicas; partitions with equal layouts are handled together.
+An unknown fact is *inherent* if the inspected source can never show it, as opposed to a read that failed.
 """
 
 from __future__ import annotations

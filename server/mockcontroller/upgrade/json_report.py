@@ -1,4 +1,7 @@
-"""Renders an assessment as JSON."""
+"""Renders an assessment as JSON.
+
+An *assessment* holds the findings and planned steps for a *situation*: the cluster's facts and the operator's goal.
+"""
 
 from __future__ import annotations
 

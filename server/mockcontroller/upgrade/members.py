@@ -1,4 +1,7 @@
-"""The nodes that stay in the cluster, and the releases that their feature ranges indicate."""
+"""The nodes that stay in the cluster, and the releases that their feature ranges indicate.
+
+An unknown fact is *inherent* if the inspected source can never show it, as opposed to a read that failed.
+"""
 
 from __future__ import annotations
 

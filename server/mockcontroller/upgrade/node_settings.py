@@ -1,6 +1,8 @@
 """Reads the settings that the rules need from a node's static configs.
 
 Each reader returns an `Unknown` if the configs, or the value that it needs, are unknown.
+
+An unknown fact is *inherent* if the inspected source can never show it, as opposed to a read that failed.
 """
 
 from __future__ import annotations

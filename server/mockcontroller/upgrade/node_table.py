@@ -1,4 +1,7 @@
-"""Renders the nodes of a cluster: one JSON object per role, and one table row per node."""
+"""Renders the nodes of a cluster: one JSON object per role, and one table row per node.
+
+A *situation* is the cluster's facts together with the operator's goal.
+"""
 
 from __future__ import annotations
 

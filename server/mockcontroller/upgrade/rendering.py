@@ -1,4 +1,7 @@
-"""Renders an assessment as text or Markdown. All decisions are made by the earlier stages."""
+"""Renders an assessment as text or Markdown. All decisions are made by the earlier stages.
+
+An *assessment* holds the findings and planned steps for a *situation*: the cluster's facts and the operator's goal.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Orders the restarts of one step, so that the quorum keeps its majority wherever some order allows it."""
+"""Orders the restarts of one step, so that the quorum keeps its majority wherever some order allows it.
+
+A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,8 @@
 The records form one batch: the config changes that enabling eligible leader replicas implies, then a FeatureLevelRecord
 for each update. From 4.1 on, kraft.version is written in a preceding control batch. A NoOpRecord then replaces its
 FeatureLevelRecord, so that there is an offset to wait for.
+
+The parameter ``situation`` is the deciding controller's state: its metadata image, release and static voters.
 """
 
 from __future__ import annotations

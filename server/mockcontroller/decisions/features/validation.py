@@ -14,6 +14,8 @@ names the first reason, and a report names all. The checks for each feature are:
    known, and its dependencies are finalized or among the updates.
 
 A patched controller skips decommissioned registrations. A node without a feature supports only level 0 of it.
+
+The parameter ``situation`` is the deciding controller's state: its metadata image, release and static voters.
 """
 
 from __future__ import annotations

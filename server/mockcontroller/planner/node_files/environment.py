@@ -1,6 +1,8 @@
 """Reads the variables of an environment file, in the syntax that Docker Compose, systemd and a shell share.
 
 Nothing is substituted or run: the environment of this process is not the node's.
+
+An unknown fact is *inherent* if the inspected source can never show it, as opposed to a read that failed.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Decides whether the text of a config in a node's file is the value that the node will use."""
+"""Decides whether the text of a config in a node's file is the value that the node will use.
+
+An unknown fact is *inherent* if the inspected source can never show it, as opposed to a read that failed.
+"""
 
 from __future__ import annotations
 

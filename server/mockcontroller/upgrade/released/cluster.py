@@ -1,4 +1,7 @@
-"""The `Upgrade` class of earlier kafkaproto releases, and its conversion to and from a `Situation`."""
+"""The `Upgrade` class of earlier kafkaproto releases, and its conversion to and from a `Situation`.
+
+A *situation* is the cluster's facts together with the operator's goal.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
 """Rules about the voters: whether a leader exists, and whether a majority is available to elect the next leader.
 
+A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal. A *member* is a
+node that stays in the cluster.
+
 The docstring of a rule is output: reports quote it as the reason for the rule.
 """
 
@@ -88,6 +91,7 @@ def quorum_has_leader(situation: Situation) -> Iterator[Finding]:
     has_leader = situation.facts.quorum.has_leader
     if isinstance(has_leader, Unknown):
         yield report_unknown("whether the quorum has a leader", has_leader, hazard_depends=False)
+        # ``inherent`` means that the source is a copy of files, so no attempt to reach a leader has failed.
         if not has_leader.inherent and _list_responding_voters(situation):
             yield Finding(Severity.WARNING, f"No leader was reached. {_describe_responses(situation)}")
     elif not has_leader:
