@@ -70,12 +70,18 @@ def omit_partitions(state: State, partitions: Iterable[tuple[str, int]]) -> Stat
 
 
 async def wait_until_idle(cluster: Cluster) -> None:
-    """Return once there is a leader, the log is committed and all running nodes are registered."""
+    """Wait until there is a leader, the log is committed and all running nodes are registered.
+
+    It also returns, without an error, if no node can be elected or `SETTLED_WITHIN_S` has passed.
+    """
     await _wait_until(cluster, lambda: _is_settled(cluster), SETTLED_WITHIN_S)
 
 
 async def wait_until_fenced(cluster: Cluster) -> None:
-    """Return once the brokers of killed nodes are fenced, so that their partitions have new leaders."""
+    """Wait until the brokers of killed nodes are fenced, so that their partitions have new leaders.
+
+    It gives up, without an error, after the broker session timeout plus `SETTLED_WITHIN_S`.
+    """
 
     def are_fenced() -> bool:
         brokers = cluster.state.committed.brokers

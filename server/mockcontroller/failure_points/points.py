@@ -143,7 +143,7 @@ class _FaultSpec(NamedTuple):
 
 
 def _check_action(fault: str, text: str) -> None:
-    """Raise `OptionError` unless ``fault`` has only actions. ``text`` is the whole entry, for the message."""
+    """Raise `OptionError` unless ``fault`` has only actions and ``times``. The message quotes the entry ``text``."""
     # The fault syntax takes a bare word that is not an action for an API name. Here, an API belongs after the @.
     parameters = split_parameters(fault)
     if parameters.get("api") == BROKER_ERRORS:

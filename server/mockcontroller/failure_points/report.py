@@ -58,14 +58,17 @@ MEANINGS = {
 
 
 class Result(NamedTuple):
-    """The result of a case. The fields about one run describe the first incorrect run, or the first if all passed."""
+    """The result of a case.
+
+    The fields about one run describe the first incorrect run. Without one, a run that `is_counted` is preferred.
+    """
 
     case: Case
     outcome: Outcome
     wrong: int
     """The number of runs in which the client behaved incorrectly."""
     tries: int
-    """The number of runs."""
+    """The number of runs in which all faults triggered, or of all runs if there is no such run."""
     exit: int | None
     """The client's exit code, or ``None`` if it timed out."""
     output: str

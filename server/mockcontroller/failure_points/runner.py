@@ -1,4 +1,4 @@
-"""Runs a client without faults, and then once for each fault at each of its requests, every time in a fresh cluster.
+"""Runs a client without faults, and then with each fault at each of its requests, every time in a fresh cluster.
 
 A *case* is one or more faults, each injected at a particular request. A *run* is one execution of the client under
 test. The *baseline* is the two runs without faults.
@@ -51,7 +51,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 _RUNS_OF_FAILING_CASE = 3
-"""Runs of a failing case. Some clients pick a node at random, and fail only sometimes."""
+"""Runs of a case that fails or does not trigger. Some clients pick a node at random, and fail only sometimes."""
 _FOLLOWER_ERRORS = frozenset({ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER})
 
 

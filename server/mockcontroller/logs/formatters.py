@@ -4,7 +4,8 @@ The log uses the standard library's ``logging``, with loggers named ``mockcontro
 A program that embeds the mock configures these loggers itself.
 
 Control characters are escaped, so a client cannot break a line of text. Only a traceback takes several lines, after the
-line of its error. Values of configs and credentials are never logged. An unread log never blocks the server.
+line of its error. Values of configs and credentials are never logged. After `configure`, an unread log does not block
+the server, except on Windows.
 """
 
 from __future__ import annotations

@@ -11,7 +11,8 @@
 * ``disk_committer`` commits records once they are on the disk.
 * ``snapshot_generator`` writes snapshots and removes old files.
 
-This package is imported only for a data directory or a copy, so that a mock in memory starts faster.
+A mock imports the modules that read and write a log only for a data directory or a copy, so that a mock in memory
+starts faster. The upgrade planner also reads logs through this package.
 """
 
 from __future__ import annotations

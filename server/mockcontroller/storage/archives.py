@@ -44,7 +44,7 @@ class _Member(NamedTuple):
     path: PurePosixPath
     size: int
     open: Callable[[], IO[bytes] | None] | None
-    """Opens the content. It is ``None`` unless the member is a regular file, or a hard link to one in the archive."""
+    """Opens the content. It is ``None`` for a tar member that is neither a regular file nor a hard link to one."""
 
 
 class Unpacked:

@@ -1,6 +1,6 @@
 """Reads a metadata directory into an image: first the newest snapshot, then the log after it.
 
-Only one batch is in memory at a time, so a long log needs no more memory than a short one. Nothing on the disk is
+Only one batch is in memory at a time, so memory grows with the image, not with the log. Nothing in the directory is
 changed or locked, so the directory of a running node can be read too.
 
 All complete batches count as committed. If a crash interrupted the last write, the incomplete tail is skipped, and

@@ -1,6 +1,6 @@
 """Replays a snapshot and the log after it into an image, batch by batch, wherever the batches come from.
 
-The image is the only state that grows, so a long log needs no more memory than a short one.
+Applied batches are not kept, so memory grows with the image and the number of epochs, not with the length of the log.
 """
 
 from __future__ import annotations
