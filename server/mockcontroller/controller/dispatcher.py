@@ -216,6 +216,7 @@ class RequestDispatcher:
 
             response: Reply | Promise[Reply]
             try:
+                # The node may have lost its leadership while the step ran.
                 if needs_leader and not self._state.is_active:
                     response = self._build_not_controller_reply(context)
                 else:

@@ -120,6 +120,7 @@ class Judge:
             return Outcome.HUNG
         if run.result.exit == 0:
             return Outcome.SAME if ended_in(self._expected_state) else Outcome.FALSE_SUCCESS
+        # This comes first, because for a client that only reads, the initial state is also the expected one.
         if ended_in(self._initial_state):
             return Outcome.CLEAN_FAILURE
         return Outcome.FALSE_FAILURE if ended_in(self._expected_state) else Outcome.HALF_DONE

@@ -28,6 +28,7 @@ _REPLICA_APIS = LEADER_APIS | _LISTING_APIS | {"AlterPartitionReassignments", "A
 def list_offline_partitions(cluster: Cluster, requests: Iterable[ReceivedRequest]) -> list[tuple[str, int]]:
     """Return the topic and index of each partition that a fault took offline, among the topics of these requests."""
     dead_ids = cluster.raft.dead
+    # Nodes that were dead before the client started are not the effect of a fault.
     initially_dead_ids = set() if cluster.plan.beginning is None else cluster.plan.beginning.dead
     killed_ids = dead_ids - initially_dead_ids
     if not killed_ids:

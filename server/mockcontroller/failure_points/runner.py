@@ -210,6 +210,7 @@ class _Trial:
         """Run the client twice without faults. Returns its requests, and the judge that compares with these runs."""
         runs: list[ClientRun] = []
         requests: list[BaselineRequest] = []
+        # The second run shows which fields and output differ even without a fault, so that the judge ignores them.
         for _ in range(2):
             async with self._start_cluster() as cluster:
                 run = await self._runner.run(cluster)

@@ -148,6 +148,7 @@ class FaultActions:
     async def _interfere_with_commit(self, fault: Fault, context: RequestContext) -> Reply:
         """Hold or fail the next commit, if one precedes the response."""
         committer = self._quorum.committer_of(self._controller.node_id)
+        # A hold that the user or another fault has already placed must outlast this fault.
         was_holding = committer.holding
 
         async def interfere() -> None:

@@ -56,6 +56,7 @@ def alter_partition(node: NodeState, context: RequestContext) -> ControllerResul
         partitions = node.pending.topics.partitions(topic.topic_id)
         for requested in topic.partitions:
             if context.request.api_version < FIRST_VERSION_WITH_EPOCHS:
+                # The request is changed in place, so that the code below reads one field in every version.
                 requested.new_isr_with_epochs = [BrokerState(broker_id=replica) for replica in requested.new_isr]
 
             partition = partitions.get(requested.partition_index)

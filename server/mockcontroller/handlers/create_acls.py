@@ -89,6 +89,7 @@ def create_acls(node: NodeState, context: RequestContext) -> ControllerResult:
 
     records = [acl.record(acl_id) for acl, acl_id in new_acl_ids.items()]
     batches = (PendingBatch.data(*records),) if records else ()
+    # A success waits even without a new record, since the record of an existing ACL may be uncommitted.
     has_success = None in rejections
     return ControllerResult(_build_response(rejections), batches, waits=has_success, lost=not_controller_response)
 

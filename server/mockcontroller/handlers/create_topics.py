@@ -68,6 +68,7 @@ def create_topics(node: NodeState, context: RequestContext) -> ControllerResult:
     """Create the valid topics."""
     request = context.request.body
     assert isinstance(request, CreateTopicsRequest)
+    # A denial is not logged, since permission on the topic itself may still allow the creation.
     may_create_any = node.permits(context, AclOperation.CREATE, quietly=True)
     topics = {topic.name: topic for topic in request.topics}
     duplicates = _find_duplicates(request) if len(topics) < len(request.topics) else ()
@@ -98,6 +99,7 @@ def create_topics(node: NodeState, context: RequestContext) -> ControllerResult:
         results.append(_build_success_result(node, context, topic.name, new_topic, defaults))
 
     batches = (data_batch(node, *records),) if records and not request.validate_only else ()
+    # A success depends on records that may be uncommitted, so it waits for the commit. Errors alone are sent at once.
     has_success = any(not result.error_code for result in results)
     not_controller_response = _build_error_response(request, node.not_controller())
     response = CreateTopicsResponse(topics=results)

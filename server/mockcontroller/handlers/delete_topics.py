@@ -54,6 +54,7 @@ def delete_topics(node: NodeState, context: RequestContext) -> ControllerResult:
         references = [TopicReference(topic.name, topic.topic_id) for topic in request.topics]
     else:
         references = [TopicReference(name, ZERO_UUID) for name in request.topic_names]
+    # A denial is not logged, since permission on the topic itself may still allow the deletion.
     may_delete_any = node.permits(context, AclOperation.DELETE, quietly=True)
 
     valid_references, results = _validate_references(node, references)
@@ -132,6 +133,7 @@ def _resolve_topic(
         rejection = (ErrorCode.TOPIC_AUTHORIZATION_FAILED, "the principal may not delete the topic")
         return _build_error_result(reference, rejection)
 
+    # This follows authorization, so that the error does not show an unauthorized client whether the name exists.
     topic_id = topics.id_of(name)
     if topic_id is None:
         return _build_error_result(reference, (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"there is no topic {name}"))

@@ -99,6 +99,7 @@ def metadata(node: NodeState, context: RequestContext) -> ReadResult | DeferredR
         response.cluster_authorized_operations = authorized_operations(node, context)
 
     def finish(_: NodeState, results: Iterable[MetadataResponseTopic | None]) -> ReadResult:
+        # The results are lazy, so ``names_to_create`` is complete only after they have been consumed.
         response.topics = list(filter(None, results))
         if describer.names_to_create:
             return ReadResult(response, beside=_build_creation_request(context, describer.names_to_create))
@@ -184,6 +185,7 @@ class _TopicDescriber:
         return self._add_operations(result)
 
     def _may_create(self, name: str) -> bool:
+        # A denial on the cluster is not logged, since permission on the topic is enough.
         if self._node.permits(self._context, AclOperation.CREATE, quietly=True):
             return True
         return self._node.permits(self._context, AclOperation.CREATE, AclPattern(AclResourceType.TOPIC, name))

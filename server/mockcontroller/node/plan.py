@@ -147,6 +147,7 @@ class Plan(NamedTuple):
             killed=killed,
         )
         try:
+            # The brokers are added first, because faults and replica counts are checked against them.
             plan = _add_real_brokers(plan, options)
             _check_against_nodes(plan)
         except OptionError:

@@ -88,6 +88,7 @@ async def watch_fetches(before: QuorumInfo, describe: Callable[[], Awaitable[Quo
             before = after
 
         activity = FetchActivity(before, after)
+        # After a leader change both descriptions are the same, so another is needed to show any fetch.
         is_conclusive = activity.is_settled and before is not after
         if is_conclusive or trio.current_time() >= deadline:
             return activity

@@ -154,6 +154,7 @@ def _observe_follower(
     as_observer = activity.find_fetching(activity.after.observers, node_id)
     if as_observer is None:
         return replace(controller, running=has_responded, caught_up=False)
+    # Brokers also fetch as observers, so the fetches alone do not show that this controller runs.
     if not has_responded:
         running = _is_fetching_as_controller(facts, node_id)
         if running is not True:

@@ -159,6 +159,7 @@ def _is_segment_or_snapshot(path: PurePosixPath) -> bool:
 
 def _iter_zip_members(archive: zipfile.ZipFile) -> Iterator[_Member]:
     for info in archive.infolist():
+        # Some Windows tools write backslashes as path separators.
         path = PurePosixPath(info.filename.replace("\\", "/"))
         yield _Member(path, info.file_size, partial(archive.open, info))
 

@@ -100,6 +100,7 @@ def _load_directory(builder: StoreBuilder, source: MetadataDirectory, unknown_re
     target = builder.options.data_dir
     try:
         if target is not None:
+            # This precedes the lock, which would otherwise create a file inside the source.
             _check_target_is_outside(source, target)
             builder.acquire_lock(target, copying=True)
         return builder.load(source, unknown_records)

@@ -157,6 +157,7 @@ def _locate(path: Path) -> tuple[Path, Path]:
     if (path / METADATA_PARTITION).is_dir():
         return path, path / METADATA_PARTITION
     if path.name == METADATA_PARTITION or snapshots(path) or log_segments(path):
+        # The path is resolved first, because the parent of "." is "." again.
         return path.resolve().parent, path
 
     log_directories = sorted(child for child in path.iterdir() if (child / METADATA_PARTITION).is_dir())

@@ -96,6 +96,7 @@ _DOWNGRADE_RULES = (
 def list_present_rules(situation: Situation) -> list[Rule]:
     """Return the rules for the present cluster, in the order in which their findings should be resolved."""
     rules = [completeness.facts_were_readable, startup.migration_is_finalized, *INVARIANTS]
+    # Without the finalized levels the direction is unknown, so a target is checked as an upgrade.
     if not isinstance(situation.facts.levels, Unknown) and situation.is_downgrade:
         rules += _DOWNGRADE_RULES
     elif situation.goal.updates:

@@ -41,6 +41,7 @@ class Goal:
     """Whether the verdict only predicts that ``upgrade --release-version`` succeeds now and every node survives it."""
 
     def __post_init__(self) -> None:
+        # The set is copied, so that a later change to the caller's set does not change the goal.
         object.__setattr__(self, "gone", frozenset(self.gone))
         if self.release_version is None or self.explicit_updates is not None:
             return
