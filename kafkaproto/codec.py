@@ -1,6 +1,6 @@
 """The codec for one version of a message, which uses the fastest implementation that accepts the input.
 
-There are three implementations, each built from the layout of the version:
+There are three implementations, each built from the *layout* of the version, which describes its bytes:
 
 * The C codec, if available. It rejects unusual values and invalid bytes.
 * Compiled Python. It takes several times as long, and also accepts some unusual values.

@@ -5,6 +5,8 @@
 * Numbers that JSON lacks are the strings NaN, Infinity and -Infinity.
 * Fields that the version lacks and tagged fields with their default are omitted. All other fields are present.
 * Unknown tagged fields are omitted.
+
+A *layout* describes the bytes of one version of a message, as a tree with a *node* for the type of each field.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Reads the Kafka traffic on one captured TCP connection, whose start, end or one direction may be missing."""
+"""Reads the Kafka traffic on one captured TCP connection, whose start, end or one direction may be missing.
+
+An *exchange* is a request with its response (``answer``). A *horizon* is the packet number up to which one direction is
+read. A *route* is a source, a destination and a tunnel. A connection that was captured at several points, as before and
+after NAT, has several routes in each direction.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Formats requests and their responses, as a summary line or as complete JSON."""
+"""Formats requests and their responses, as a summary line or as complete JSON.
+
+An *exchange* is a request frame with its response frame (``answer``). Either may be missing from a capture. An
+*explanation* is the table of a frame's fields, with one row for each.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,8 @@
 
 Later versions often replace a field: DeleteTopics 6 has ``topics`` where earlier ones have ``topic_names``. The codec
 omits an ignorable field that a version lacks, as Kafka does, so in the highest version a request may do nothing.
+
+A *layout* has the fields of one version of a message, with their order and encoding.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """Hides secret values, such as sensitive configs, in protocol messages.
 
 ``kafkaproto.secrets`` defines the secret names and fields. This module applies them to message objects.
+
+A ``form`` is the same message in Kafka's JSON form, as dicts and lists. `hide_in_form` changes it in place.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Recognizes and explains record batches without a message around them: a test fixture, or a log segment."""
+"""Recognizes and explains record batches without a message around them: a test fixture, or a log segment.
+
+An *explanation* is the table that ``kafkaproto explain`` prints. Each *row* has the offset, bytes and value of one
+field, or of a structural element such as an array's count.
+"""
 
 from __future__ import annotations
 

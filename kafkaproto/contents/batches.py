@@ -1,4 +1,8 @@
-"""Builds the explanation rows of record batches and of their records, which may be compressed."""
+"""Builds the explanation rows of record batches and of their records, which may be compressed.
+
+An *explanation* is the table that ``kafkaproto explain`` prints. Each *row* has the offset, bytes and value of one
+field, or of a structural element such as an array's count.
+"""
 
 from __future__ import annotations
 

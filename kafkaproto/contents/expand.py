@@ -1,4 +1,8 @@
-"""Expands the fields of an explanation that hold record batches or embedded messages."""
+"""Expands the fields of an explanation that hold record batches or embedded messages.
+
+An *explanation* is the table that ``kafkaproto explain`` prints. Each *row* has the offset, bytes and value of one
+field, or of a structural element such as an array's count.
+"""
 
 from __future__ import annotations
 

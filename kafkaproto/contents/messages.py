@@ -1,6 +1,9 @@
 """Builds the rows of embedded messages, most of which have a type or version prefix.
 
 Each function reads all of the bytes, or raises ``DecodeError``. Row offsets count from the start of those bytes.
+
+An *explanation* is the table that ``kafkaproto explain`` prints. Each *row* has the offset, bytes and value of one
+field, or of a structural element such as an array's count.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Builds the explanations of messages and of whole frames."""
+"""Builds the explanations of messages and of whole frames.
+
+An *explanation* is the table that ``kafkaproto explain`` prints. Each *row* has the offset, bytes and value of one
+field, or of a structural element such as an array's count.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Precomputes the parts of an explanation that depend only on the layout: names, types, constructs and secrets."""
+"""Precomputes the parts of an explanation that depend only on the layout: names, types, constructs and secrets.
+
+An *explanation* is the table of fields that ``kafkaproto explain`` prints. A *layout* describes the bytes of one
+version of a message. A *construct* is a parser of the library ``construct``.
+"""
 
 from __future__ import annotations
 

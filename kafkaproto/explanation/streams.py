@@ -1,5 +1,7 @@
 """Sequences of rows in bounded memory.
 
+A *row* is one entry of the table that ``kafkaproto explain`` prints: a field with its offset, bytes and value.
+
 A row takes a hundred times the memory of its bytes. So ``gather_rows`` keeps only short sequences. For a long sequence
 it keeps the function that produces the rows, and each iteration calls the function again.
 """

@@ -1,6 +1,9 @@
 """Renders an explanation as lines of text. Each line has segments, which a terminal may show in colours.
 
 Unprintable characters are escaped, so that the text can't control the terminal.
+
+An *explanation* is the table that ``kafkaproto explain`` prints. Each *row* has the offset, bytes and value of one
+field, or of a structural element such as an array's count.
 """
 
 from __future__ import annotations

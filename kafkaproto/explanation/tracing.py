@@ -1,6 +1,9 @@
 """Reads a message with the constructs of the reference codec, and produces a row for each value as it is read.
 
 Rows are built with positional arguments, which are faster than keywords, because a message may have millions of rows.
+
+An *explanation* is the table that ``kafkaproto explain`` prints. Each *row* has the offset, bytes and value of one
+field, or of a structural element such as an array's count.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Names the types of fields in Kafka's terms, and finds the fields of a layout by their paths."""
+"""Names the types of fields in Kafka's terms, and finds the fields of a layout by their paths.
+
+A *layout* describes the bytes of one version of a message, as a tree with a *node* for the type of each field.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Derives the layout of one version from a message's schema."""
+"""Derives the layout of one version from a message's schema.
+
+A *layout* describes the bytes of one version of a message, as a tree with a *node* for the type of each field.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Converts a layout into the tuples from which the C codec builds its own. ``layout.c`` reads them by position."""
+"""Converts a layout into the tuples from which the C codec builds its own. ``layout.c`` reads them by position.
+
+A *layout* describes the bytes of one version of a message, as a tree with a *node* for the type of each field.
+"""
 
 from __future__ import annotations
 

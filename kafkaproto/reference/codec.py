@@ -1,4 +1,8 @@
-"""The reference codec for one version of a message."""
+"""The reference codec for one version of a message.
+
+It is slow, but reports where and why input is invalid. It is built with the library ``construct`` from the version's
+*layout*, which describes its bytes.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,8 @@
 
 A field that the version lacks decodes as its default, and is omitted or rejected when encoding. A tagged field with its
 default value is omitted.
+
+A *layout* describes the bytes of one version of a message, as a tree with a *node* for the type of each field.
 """
 
 from __future__ import annotations

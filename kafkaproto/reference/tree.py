@@ -1,4 +1,7 @@
-"""Builds the construct tree of a layout, with one construct for each node."""
+"""Builds the construct tree of a layout, with one construct for each node.
+
+A *layout* describes the bytes of one version of a message, as a tree with a *node* for the type of each field.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
 """The import of one release, from its jars to the files in ``schemas``.
 
 ``Import.prepare`` computes the changes and ``Import.write`` applies them. A dry run only prepares.
+
+A release's *facts* are its APIs, metadata versions, features and error codes. The *texts* are the ``about``
+descriptions in its message definitions, which this project writes itself.
 """
 
 from __future__ import annotations

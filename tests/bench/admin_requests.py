@@ -1,4 +1,7 @@
-"""Compares the CPU time that the mock and a baseline server need for common admin requests."""
+"""Compares the CPU time that the mock and a baseline server need for common admin requests.
+
+A `Row` is one measurement, together with its baseline from the same benchmark run.
+"""
 
 import itertools
 from dataclasses import dataclass

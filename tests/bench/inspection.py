@@ -1,4 +1,7 @@
-"""Compares each inspection tool (JSON conversion, dump-log, explain and tap) with its usual alternative."""
+"""Compares each inspection tool (JSON conversion, dump-log, explain and tap) with its usual alternative.
+
+A `Row` is one measurement, together with its baseline from the same benchmark run.
+"""
 
 import json
 import os

@@ -1,4 +1,7 @@
-"""Measures how the mock's CPU time and memory grow with the size of the cluster that it has loaded."""
+"""Measures how the mock's CPU time and memory grow with the size of the cluster that it has loaded.
+
+A `Row` is one measurement, together with its baseline from the same benchmark run.
+"""
 
 import subprocess
 import sys

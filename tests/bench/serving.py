@@ -3,6 +3,8 @@
 Each server is a separate process. One load generator drives them in turn, and reports the CPU time per request of the
 server and of itself. The mock runs both with its default of one log line per request, written to a file, and without
 logging, like kfake. The bare listener responds without parsing.
+
+A `Row` is one measurement, together with its baseline from the same benchmark run.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 Each target bounds a ratio within one run. ``must`` is the required bound, and ``aim`` a stretch goal that pure Python
 may not reach.
+
+A `Row` is one measurement, together with its baseline from the same benchmark run.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Loads the corpora recorded from Kafka 4.4.0, and helps to compare messages with their rows."""
+"""Loads the corpora recorded from Kafka 4.4.0, and helps to compare messages with their rows.
+
+A corpus is a compressed JSON Lines file, and a *row* is one of its lines: a recorded case with Kafka's result.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,8 @@
 
 Values favour the boundaries of the encoding: integer limits, lengths around 127, 128 and 16,384, null and empty, tagged
 fields with and without their default, and unknown tags in every struct that has a tag section.
+
+A *layout* describes the bytes of one version of a message, as a tree with a *node* for the type of each field.
 """
 
 from __future__ import annotations

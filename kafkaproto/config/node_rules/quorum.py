@@ -1,4 +1,8 @@
-"""Rules about a node's id, its roles, and the voters."""
+"""Rules about a node's id, its roles, and the voters.
+
+Each rule yields pairs of a config name and the requirement that it fails. Reading an unknown or invalid value raises
+``UndecidedError``, which ends the rule. In `RULES`, the release ``since`` is inclusive and ``before`` exclusive.
+"""
 
 from __future__ import annotations
 

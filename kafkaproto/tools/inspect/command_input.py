@@ -1,4 +1,7 @@
-"""Reads the input of the ``kafkaproto`` command: bytes or JSON, from an argument, a file or stdin."""
+"""Reads the input of the ``kafkaproto`` command: bytes or JSON, from an argument, a file or stdin.
+
+The input's *form* is its encoding, as an option such as ``--hex`` or ``--raw`` selects it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""``kafkaproto schemas``: list, show and compare message definitions."""
+"""``kafkaproto schemas``: list, show and compare message definitions.
+
+A *layout* has the fields of one version of a message, with their order and encoding.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The arguments of ``explain``, ``decode`` and ``encode`` that select the message and version."""
+"""The arguments of ``explain``, ``decode`` and ``encode`` that select the message and version.
+
+``words`` are the positional arguments, ``NAME VERSION [DATA]``. With a frame option, they are only the data.
+"""
 
 from __future__ import annotations
 

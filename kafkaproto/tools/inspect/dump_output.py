@@ -1,4 +1,7 @@
-"""The two output formats of ``dump-log``: text lines like those of Kafka's tool, and JSON."""
+"""The two output formats of ``dump-log``: text lines like those of Kafka's tool, and JSON.
+
+A record's ``marker`` is the feature entry that identifies the registration of a decommissioned controller.
+"""
 
 from __future__ import annotations
 

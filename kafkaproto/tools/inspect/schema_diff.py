@@ -3,6 +3,9 @@
 The type, API key, versions and listeners of each message are compared, and so is the layout of each version that both
 sets have. A version that only the second set has is compared with the previous version in that set. Descriptions are
 not compared, and neither are details that only this library's objects have, such as fields that a version lacks.
+
+A *layout* has the fields of one version of a message, with their order and encoding. A message's *facts* are its
+top-level properties, such as the API key.
 """
 
 from __future__ import annotations

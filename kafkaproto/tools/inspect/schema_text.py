@@ -1,4 +1,7 @@
-"""Formats message definitions: a list of all messages, one message with all its versions, or one version's layout."""
+"""Formats message definitions: a list of all messages, one message with all its versions, or one version's layout.
+
+A *layout* has the fields of one version of a message, with their order and encoding.
+"""
 
 from __future__ import annotations
 

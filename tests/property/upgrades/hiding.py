@@ -1,4 +1,7 @@
-"""Copies of a cluster's facts in which one fact is unknown. The type annotations say which facts can be."""
+"""Copies of a cluster's facts in which one fact is unknown. The type annotations say which facts can be.
+
+A `Layout` has a partition's replicas and their state, such as the ISR.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,8 @@
 The ``cluster`` fixture is an in-memory cluster whose only broker is BROKER_ID at BROKER_ADDRESS. ``cluster.script``
 sets its successive responses to an API. A `Gap` is something that the planner could not read.
 A topic is hidden if a broker stores it, but Metadata omits it.
+
+A `Layout` has a partition's replicas and their state, such as the ISR.
 """
 
 from dataclasses import replace

@@ -1,4 +1,7 @@
-"""Builds and modifies the facts of a cluster for planner tests, and summarizes the resulting plans."""
+"""Builds and modifies the facts of a cluster for planner tests, and summarizes the resulting plans.
+
+A `Layout` has a partition's replicas and their state, such as the ISR.
+"""
 
 import uuid
 from dataclasses import replace

@@ -1,4 +1,9 @@
-"""Applies a single rule to a cluster's facts, and changes or hides individual facts."""
+"""Applies a single rule to a cluster's facts, and changes or hides individual facts.
+
+A `Situation` is the input of a rule: a cluster's facts together with the operator's goal. A `Layout` has a partition's
+replicas and their state, such as the ISR. An `Unknown` fact is ``inherent`` if the planner's input can never show it,
+as opposed to a failed read.
+"""
 
 from dataclasses import replace
 

@@ -4,6 +4,8 @@ An outage is unavoidable if it would also occur with all replicas in sync. A `To
 replicas are in sync by default. With ``min_isr=None``, the leader's default min.insync.replicas applies.
 
 By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum of voters 1, 2 and 3, led by node 1.
+
+An `Unknown` fact is ``inherent`` if the planner's input can never show it, as opposed to a failed read.
 """
 
 from dataclasses import replace

@@ -8,6 +8,7 @@ By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum 
 * `edit_file` changes a node's server.properties but not its running configs; ``None`` removes a line.
 * An `UNOBSERVABLE` fact is one that the planner's input can never show.
 * A node is "gone" if the operator has declared it permanently lost with ``--gone``.
+* A `Situation` is the input of a rule: a cluster's facts together with the operator's goal.
 """
 
 from dataclasses import replace

@@ -5,6 +5,7 @@ Voter N listens on cN:9093.
 
 * An `UNREADABLE` fact is one that the planner failed to read.
 * A "copy" is a copied metadata directory, which cannot show which controllers are running.
+* A `Situation` is the input of a rule: a cluster's facts together with the operator's goal.
 """
 
 import pytest

@@ -9,6 +9,7 @@ By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum 
 * An "operator" step is one that the operator must resolve manually.
 * A step's ``is_safe`` is ``None`` if it could not be verified.
 * A "legacy level" is a metadata.version that Kafka 4.0 cannot read.
+* A `Situation` is the input of a rule: a cluster's facts together with the operator's goal.
 """
 
 from dataclasses import replace

@@ -8,6 +8,7 @@ By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum 
 * An `UNOBSERVABLE` fact is one that the planner's input can never show.
 * A node is "gone" if the operator has declared it permanently lost with ``--gone``.
 * A step's ``is_safe`` is ``None`` if it could not be verified.
+* A `Situation` is the input of a rule: a cluster's facts together with the operator's goal.
 """
 
 import uuid
