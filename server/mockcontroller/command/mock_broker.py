@@ -6,8 +6,8 @@ It prints exactly one line on stdout, when it is ready. Everything else goes to 
 * 1 if registration failed or the controlled shutdown timed out.
 * 2 for invalid options.
 
-Exit codes 1 and 2 come with a one-line reason. It quotes no property value except listeners, since a value may be a
-secret.
+Exit codes 1 and 2 come with a one-line reason. A property value may be a secret, so the reason quotes only addresses,
+directories and ids.
 """
 
 from __future__ import annotations

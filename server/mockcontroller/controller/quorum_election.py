@@ -1,6 +1,6 @@
 """Leader discovery and elections in a quorum with remote voters.
 
-The node leads only with a majority of votes, so never at the same time as a remote leader. It polls for the current
+The node leads only with a majority of votes, so never in the same epoch as a remote leader. It polls for the current
 leader, since non-voters are not notified and brokers may still connect here. It never fetches a remote leader's log, so
 after a remote node has led, this node wins no more votes.
 """

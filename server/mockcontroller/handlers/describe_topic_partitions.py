@@ -81,6 +81,7 @@ def describe_topic_partitions(node: NodeState, context: RequestContext) -> ReadR
         if result.error_code or topic is None:
             continue
 
+        # ``Topic.derive`` caches the list for all clients, so it must not be modified.
         all_partitions = topic.derive(_describe_partitions, live_brokers)
         partitions = [partition for partition in all_partitions if partition.partition_index >= start_index]
         result.partitions = partitions[:remaining_count]

@@ -1,7 +1,7 @@
 """Reads a metadata directory into an image: first the newest snapshot, then the log after it.
 
-Only one batch is in memory at a time, so memory grows with the image, not with the log. Nothing in the directory is
-changed or locked, so the directory of a running node can be read too.
+Batches are read one at a time, so unless the caller asks for a ``copy``, the log need not fit in memory. Nothing in the
+directory is changed or locked, so the directory of a running node can be read too.
 
 All complete batches count as committed. If a crash interrupted the last write, the incomplete tail is skipped, and
 `LoadResult.dropped` describes it.

@@ -1,6 +1,7 @@
 """Replays a snapshot and the log after it into an image, batch by batch, wherever the batches come from.
 
 Applied batches are not kept, so memory grows with the image and the number of epochs, not with the length of the log.
+The exception is a `RecordCopy`, in which a caller collects the records.
 """
 
 from __future__ import annotations

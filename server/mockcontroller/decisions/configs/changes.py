@@ -106,6 +106,7 @@ def build_result(
     If the commit fails, every resource gets NOT_CONTROLLER.
     """
     decision_if_lost = Decision([node.not_controller()] * len(resources))
+    # An accepted change waits for the commit even without records, since it was compared with uncommitted values.
     is_any_accepted = None in decision.refusals
     response = respond(_iter_results(resources, decision))
     response_if_lost = respond(_iter_results(resources, decision_if_lost))
@@ -147,6 +148,7 @@ def decide(
     remaining_indexes: list[int] = []
     for index, resource in enumerate(resources):
         if loggers is not None and resource.type == ConfigResourceType.BROKER_LOGGER:
+            # Logger levels are not in the metadata log, so they change at once, even on an inactive node.
             rejections.append(loggers(index))
             continue
         rejection = _precheck_resource(node, context, resource, counts[resource])

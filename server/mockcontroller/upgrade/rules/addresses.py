@@ -1,7 +1,7 @@
 """Rules about how voters find and recognize each other: addresses, node ids and the cluster id.
 
 A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal. A *member* is a
-node that stays in the cluster.
+node that stays in the cluster. It runs with ``config.current``, and starts with ``config.next`` after a restart.
 
 The docstring of a rule is output: reports quote it as the reason for the rule.
 """
@@ -174,7 +174,7 @@ def _is_listed_address_edited(situation: Situation, voter_id: int) -> bool:
 def _find_recorded_address(situation: Situation, member: Member) -> Address | None:
     """Return the member's address in the voter set, preferring that of its controller listener.
 
-    Returns ``None`` if the voter set has no address for the member, as in a rehearsal, which redacts addresses.
+    Returns ``None`` if the voter set has no address for the member, as in a mock's copy, which redacts addresses.
     """
     voter = situation.voters.get(member.node_id)
     if voter is None:
