@@ -1,7 +1,7 @@
 """Reads the text files that users supply: properties, TOML, JSON, PEM and hex dumps.
 
-A byte order mark (BOM), UTF-16 and CRLF line endings give the same text as the clean file. Errors never quote the
-content, which may be secret, and the caller adds the file name.
+A byte order mark (BOM), UTF-16 and CRLF line endings give the same text as the clean file. Errors do not quote
+values, which may be secret, but a TOML error may name a key or an invalid character. The caller adds the file name.
 """
 
 from __future__ import annotations

@@ -65,6 +65,7 @@ class Flow:
         if conversation.preamble.is_tls and not self._has_requests:
             self._is_tls = True
             self.conversation = None
+            # With TLS this yields nothing, but it consumes the buffered bytes and counts them as skipped.
             return list(self._read_lone_responses(response_horizon))
 
         self._has_requests |= bool(exchanges)
@@ -199,6 +200,8 @@ class Flow:
         has_handshake = self.connection.client is not None
         client = self.connection.client
         if client is None:
+            # Without a TCP handshake, the payload must identify the client. The correlation id is tried last, since it
+            # also accepts bytes that only may be a request.
             client = self._find_request_sender() or self._find_proxy() or self._find_client_by_correlation_id()
 
         # A client that was recognized by its Kafka or PROXY protocol bytes rules out TLS.

@@ -134,6 +134,7 @@ class Summarizer:
             elements: Any = (value,) if isinstance(value, Struct) else value
             has_only_error_code = not (child_search.children or child_search.names_topic)
             for element in elements:
+                # Such an element has nothing to report or learn, so save the recursive call.
                 if has_only_error_code and not element.error_code:
                     continue
                 element_errors = self._find_errors_and_learn_topics(child_search, element)

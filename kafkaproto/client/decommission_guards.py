@@ -2,7 +2,10 @@
 
 Kafka makes no such checks, so the client must. Evidence that the controller is a voter or is running always rejects
 the change. If the controller may be paused or may be a combined node, the change is rejected unless the operator
-passes ``assume_stopped``. Any other check that can't be made is reported as not checked.
+passes ``assume_stopped``.
+
+A failure to read the quorum or a reachable voter's ``controller.quorum.voters`` also rejects the change. An unreachable
+follower, or an inconclusive probe with no sign of a paused controller, is only reported as not checked.
 """
 
 from __future__ import annotations

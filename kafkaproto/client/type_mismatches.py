@@ -1,6 +1,7 @@
 """Compares values with type annotations.
 
-No value is changed or consumed. A mismatch describes only the value's type, since the value may be secret.
+No value is changed or consumed. A mismatch describes only the value's type, since the value may be secret. Its path
+does include the keys of mappings.
 """
 
 from __future__ import annotations

@@ -116,6 +116,7 @@ class ConfigKey:
     mv_validators: Mapping[int, Validator] = field(default_factory=lambda: _NO_VALIDATORS)
 
     def __post_init__(self) -> None:
+        # `mv_validator_at` bisects the levels, so they must be sorted.
         ordered = MappingProxyType(dict(sorted(self.mv_validators.items())))
         object.__setattr__(self, "mv_validators", ordered)
         object.__setattr__(self, "display_name", self.display_name or self.name)

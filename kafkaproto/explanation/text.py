@@ -214,6 +214,7 @@ def _wrap_segments(segments: Sequence[tuple[str, str]], width: int | None) -> It
         start = 0
         while width is not None and line_length + len(text) - start > width:
             limit = start + width - line_length
+            # The search skips the first character, since a break there would consume no text.
             last_space = text.rfind(" ", start + 1, limit + 1)
             end = last_space if last_space > 0 else limit
             yield [*line, Segment(style, text[start:end])]
@@ -316,6 +317,7 @@ def _render_rest(explanation: Explanation, *, full: bool, show_secrets: bool, wi
         title = f"from offset {explanation.end} on"
     yield [Segment("title", f"{title}: {_format_count(len(rest), 'byte')}")]
 
+    # ``open_rest`` ends where the remaining bytes may hold a secret.
     shown = rest if show_secrets else explanation.open_rest
     yield from _render_hex_dump(shown, explanation.end, full=full, width=width)
     hidden_size = len(rest) - len(shown)

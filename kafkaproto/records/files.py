@@ -1,6 +1,7 @@
 """Creates the files and directories of a log privately and durably.
 
-Only their owner may read them, because a log holds secrets. After a power failure, each file is complete or absent.
+Only their owner may read them, because a log holds secrets. After a power failure, a file that was written
+atomically has its old or its new content, and an incomplete ``.part`` file may remain beside it.
 
 On Windows, a file inherits its directory's permissions, and directories cannot be synced, so a power failure may lose
 the newest files. On macOS, it may lose the last synced data, which the drive may still hold in its cache.
@@ -40,6 +41,7 @@ def open_atomically(path: Path) -> Iterator[BinaryIO]:
         with open(temporary_path, "xb", opener=open_private) as file:
             yield file
             file.flush()
+            # Sync before the rename, or a power failure could leave the new name without its content.
             os.fsync(file.fileno())
         temporary_path.replace(path)
     except BaseException:
@@ -47,6 +49,7 @@ def open_atomically(path: Path) -> Iterator[BinaryIO]:
         with suppress(OSError):
             temporary_path.unlink()
         raise
+    # The rename is durable only once the directory is synced.
     sync_directory(path.parent)
 
 

@@ -1,13 +1,13 @@
 """Reads and writes the small state files that accompany a log, in Kafka's formats.
 
-Errors name the file and the line. Files are written atomically.
+Errors name the file, and the line if it is known. Files are written atomically.
 
-| file | location | content |
-| --- | --- | --- |
-| ``meta.properties`` | root of a log directory | ids of cluster, node and directory |
-| ``quorum-state`` | partition | leader, epoch and vote: JSON, data version 0 (static quorum) or 1 (dynamic, KIP-853) |
-| ``partition.metadata`` | partition | the topic's id |
-| ``leader-epoch-checkpoint`` | partition | the first offset of each epoch |
+``meta.properties`` is in the root of a log directory, and has the ids of the cluster, the node and the directory. The
+other files are in a partition's directory:
+
+* ``quorum-state`` has the leader, epoch and vote as JSON, in data version 0 (static quorum) or 1 (dynamic, KIP-853).
+* ``partition.metadata`` has the topic's id.
+* ``leader-epoch-checkpoint`` has the first offset of each epoch.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Reads and writes the tagged fields at the end of a flexible struct (KIP-482)."""
+"""Reads and writes the tagged fields at the end of a flexible struct (KIP-482).
+
+``stream.observe_value`` and ``stream.remark`` are hooks through which ``kafkaproto explain`` collects values and notes.
+They do not affect decoding. ``Fault`` is the error for invalid input, with its field path and offset.
+"""
 
 from __future__ import annotations
 
@@ -109,6 +113,7 @@ class TagSection(ConstructBase):
         return value
 
     def _build(self, obj: dict[str, Any], stream: Stream, context: Any, path: str) -> Any:
+        # Encode the values first: each is preceded by its size, and known and unknown tags are sorted together.
         encoded_fields: dict[int, bytes] = {}
         for number, (attribute, construct) in self.fields.items():
             if attribute in obj["known"]:

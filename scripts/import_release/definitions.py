@@ -80,6 +80,7 @@ def replace_abouts(definition: Definition, texts: Mapping[str, str], path: str =
     about = {"about": texts[path]} if path in texts else {}
     for key, value in definition.items():
         if key in _LIST_KEYS:
+            # A dict keeps the position of a key's first insertion, so the later merges do not move ``about``.
             result |= about
             result[key] = [
                 replace_abouts(part, texts, _extend_path(path, part)) for part in get_nested(definition, key)

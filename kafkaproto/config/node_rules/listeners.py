@@ -226,6 +226,7 @@ def check_no_control_plane(config: NodeConfig) -> RuleViolations:
         yield "control.plane.listener.name", "must not be set in KRaft mode"
 
 
+# The order matters: only the first violation of each config is reported.
 RULES = (
     NodeRule(check_syntax),
     NodeRule(check_names_differ),

@@ -115,7 +115,7 @@ class NodeConfig:
     def find_invalid_values(self) -> Iterator[Violation]:
         """Yield a violation for each value that its config definition rejects.
 
-        An unknown value is added to ``undecided`` if its definition could reject it.
+        An unknown value is added to ``undecided`` if its definition could reject it. Sensitive configs are not checked.
         """
         for name in sorted(self._values):
             key = self.find_key(name)

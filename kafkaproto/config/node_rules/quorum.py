@@ -138,6 +138,7 @@ def check_auto_join(config: NodeConfig) -> RuleViolations:
         yield name, f"must be false, since {PROCESS_ROLES} has no controller"
 
 
+# The order matters: only the first violation of each config is reported.
 RULES = (
     NodeRule(check_required),
     NodeRule(check_roles),

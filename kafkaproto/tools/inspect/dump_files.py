@@ -101,6 +101,7 @@ def list_files(path: Path, omissions: Omissions) -> Iterator[Path]:
         yield path
         return
 
+    # File names begin with a zero-padded offset, so their order is the offset order.
     entries = sorted(path.iterdir())
     batch_files = []
     for suffix in BATCH_SUFFIXES:

@@ -131,6 +131,7 @@ def _compare_fields(before: MessageSchema, after: MessageSchema) -> tuple[FieldC
         elif version - 1 in after.valid_versions:
             base_layout = resolve(after, version - 1)
         else:
+            # A new version without a predecessor has nothing to be compared with.
             continue
         for difference in _compare_layouts(base_layout, resolve(after, version)):
             versions_by_difference.setdefault((difference, is_new), []).append(version)

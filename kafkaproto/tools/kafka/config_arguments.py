@@ -84,6 +84,7 @@ class _Parser(ToolParser):
         for argument in args:
             has_single_dash = re.match("-[^-]", argument) is not None
             if has_single_dash and normalized and self._takes_one_value(normalized[-1]):
+                # argparse would take a separate value that begins with a dash for an option.
                 normalized[-1] += f"={argument}"
             elif self._is_long_option_with_one_dash(argument):
                 normalized.append(f"-{argument}")

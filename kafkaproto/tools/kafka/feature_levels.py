@@ -81,7 +81,7 @@ def default_levels(version: MetadataVersionFacts) -> dict[str, int]:
 
 
 def mapping_lines(text: str | None) -> Iterable[str]:
-    """Yield the output of ``version-mapping``: the levels of the release ``text``, or of the latest release."""
+    """Yield the output of ``version-mapping``: the levels of the release ``text``, or the latest production ones."""
     if text is None:
         version = latest()
         label = version.version

@@ -1,7 +1,7 @@
 """``kafka-cluster`` with the options, output and exit codes of Kafka 4.4.0, plus ``decommission-controller``.
 
-As in Kafka, a command that the cluster does not support prints a line on stdout and exits with 0.
-``decommission-controller`` exits with 1 after every rejection.
+As in Kafka, ``unregister``, ``unregister-controller`` and ``list-endpoints`` print a line on stdout and exit with 0 if
+the cluster does not support them. ``decommission-controller`` exits with 1 after every rejection.
 """
 
 from __future__ import annotations
@@ -182,6 +182,7 @@ async def _complete_unregistration(call: Awaitable[None], *, confirmation: str, 
     try:
         await call
     except ClientError as error:
+        # If an earlier attempt may have taken effect, reporting only "not supported" would hide that.
         if error.outcome_unknown or not _is_unsupported(error):
             raise
         print(one_line(f"The target cluster does not support {operation}: {error}"))
@@ -245,6 +246,7 @@ def _describe_with_advice(error: ClientError) -> str:
     from kafkaproto.client import AdminError, DeadlineError, NotReadyError, UnsupportedByServerError
     from kafkaproto.protocol.error_codes import ErrorCode
 
+    # After a timeout, the error of the last attempt determines the advice.
     cause = error.last if isinstance(error, DeadlineError) else error
     if isinstance(cause, UnsupportedByServerError):
         advice = f"; {_REREGISTER_ADVICE}" if cause.api == "UnregisterController" else ""

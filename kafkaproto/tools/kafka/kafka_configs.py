@@ -1,6 +1,7 @@
 """``kafka-configs`` with the options, output and exit codes of Kafka 4.4.0.
 
-Unlike in Kafka's tool, an error never echoes the arguments, which may hold a password.
+Unlike in Kafka's tool, an error does not echo the command line, which may hold a password. It may quote a single
+argument, such as an invalid entity name.
 """
 
 from __future__ import annotations

@@ -141,6 +141,7 @@ def write(planned: Format, source: random.Random) -> None:
         try:
             if is_metadata and properties.is_controller:
                 _write_bootstrap_records(planned, directory)
+            # This writes meta.properties, which marks the directory as formatted, so it comes last.
             format_directory(directory, MetaProperties(planned.cluster_id, properties.node_id, directory_id))
         except OSError as error:
             raise ToolError(f"{directory}: {error.strerror or error}") from None
@@ -237,6 +238,7 @@ def _plan_quorum(
         voters = parse_voters(arguments.initial_controllers, properties.controller_listener)
         for voter in voters:
             if voter.voter_id == properties.node_id:
+                # A voter is identified by its node id and directory id, so the directory must get the listed id.
                 return voter.voter_directory_id, voters
         return random_uuid(source), voters
 
