@@ -3,6 +3,9 @@
 Packets are read in windows. Requests are parsed one window late and responses two windows late, so that packets that
 were captured out of order can be sorted first. Every packet is counted under one outcome, and each outcome that may
 hide a request gets a note.
+
+An *exchange* is a request with its response. A *flow* reads the exchanges of one TCP connection. A *horizon* is the
+packet number up to which requests or responses are parsed.
 """
 
 from __future__ import annotations
@@ -149,6 +152,7 @@ def _read_frames(schemas: SchemaSet, blocks: Sequence[bytes]) -> Capture:
 
     conversation = Conversation(schemas, from_begin=True)
     exchanges: list[Exchange] = []
+    # All requests come first, so that a response is matched even if its block precedes that of its request.
     for piece in client_pieces:
         exchanges += conversation.add_client_piece(piece)
     for piece in server_pieces:
@@ -182,6 +186,7 @@ def read_capture(schemas: SchemaSet, packets: Iterable[Packet], *, is_whole: boo
     capture = Capture()
     for part in stream_capture(schemas, packets, is_whole=is_whole):
         capture.extend(part)
+    # The stream yields an exchange out of order if it waited too long for its response.
     capture.exchanges.sort(key=_get_exchange_number)
     return capture
 

@@ -1,7 +1,8 @@
 """Verifies that all of a client's connections lead to one cluster.
 
-The intended cluster is the one with the expected id, or else the cluster of the first bootstrap node that responds. The
-client asks for that id only when it uses a second address, so a client that stays at one node sends no extra request.
+The intended cluster is the one with the expected id, or else the cluster of the first bootstrap node that responds.
+Without an expected id, the client asks for the id only when it uses a second address, so a client that stays at one
+node sends no extra request. With an expected id, the first connection is verified too.
 """
 
 from __future__ import annotations

@@ -289,6 +289,7 @@ def _read_claims(options: Mapping[str, str]) -> dict[str, object]:
         elif kind == "NumberClaim":
             claims[claim] = _parse_number(name, value)
         elif kind == "ListClaim":
+            # The first character is the separator, as in "|read|write".
             separator = value[:1]
             items = value[1:]
             claims[claim] = items.split(separator) if items else []

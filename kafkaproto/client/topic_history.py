@@ -3,6 +3,9 @@
 The end of the log is recorded before the change, and the log is read only if a result is in doubt. With bootstrap
 servers the outcome stays unknown: a broker's metadata may lag by any amount, so it proves neither the earlier state nor
 the current state.
+
+A result is *in doubt* if an earlier attempt may have made the change. For example, a retry of CreateTopics after a lost
+response gets TOPIC_ALREADY_EXISTS, whether the first attempt or another client created the topic.
 """
 
 from __future__ import annotations

@@ -54,6 +54,7 @@ class ResolvedProperties(Mapping[str, str]):
         return _PLACEHOLDER.sub(lambda match: self._resolve(name, match), value)
 
     def __contains__(self, name: object) -> bool:
+        # The inherited method would resolve the value, which may read a file or raise ConfigError.
         return name in self.raw
 
     def __iter__(self) -> Iterator[str]:
@@ -148,6 +149,7 @@ def _validate_path(path: str, allowed_paths: str | None) -> Path:
         raise ValueError("expected ${ALIAS:PATH:KEY}")
 
     roots = [root.strip() for root in (allowed_paths or "").split(",")]
+    # Compare real paths, since ".." or a symbolic link in the path could lead outside a root.
     real_roots = [os.path.realpath(root) for root in roots if root]
     if real_roots:
         real_path = Path(os.path.realpath(path))

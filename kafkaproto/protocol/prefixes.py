@@ -9,6 +9,8 @@
 
 The functions look messages up in a ``Codec``, such as a ``SchemaSet``. Invalid bytes raise ``DecodeError``, whose
 offset counts from the start of the prefix. Invalid messages raise the errors of ``encode``.
+
+A name that ends in ``_at`` is a byte offset in the data.
 """
 
 from __future__ import annotations

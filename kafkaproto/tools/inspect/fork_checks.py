@@ -4,9 +4,9 @@ API key 94 removes a controller's registration, so that a controller that no lon
 upgrades. Stock Kafka (KIP-1312) deletes the registration. The fork (KAFKA-20295) "marks" it instead: it writes the
 registration again, with the additional feature ``DECOMMISSION_MARKER``.
 
-A response alone proves nothing, so each check also reads the metadata log. The checks run in order, and those that
-change the cluster come last. Each check returns a description of its success, or raises an error that determines its
-status.
+A response alone proves nothing, so each removal is also verified in the metadata log. The checks run in order, and
+those that change the cluster come last. Each check returns a description of its success, or raises an error that
+determines its status.
 """
 
 from __future__ import annotations
@@ -238,6 +238,7 @@ class ForkChecks:
         supported = (await self._probe.read_versions()).supported_features
         finalized = (await self._probe.read_log()).finalized
         self._supported_ranges = supported
+        # Choose the upgrade first, because the stale registration makes every candidate fail validation.
         await self._choose_upgrade(supported, finalized)
 
         stale_ranges = {}
