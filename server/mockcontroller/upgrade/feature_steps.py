@@ -17,13 +17,9 @@ from kafkaproto.tools.kafka.feature_levels import upgrade_levels
 from mockcontroller.decisions.features.validation import Update, can_downgrade
 from mockcontroller.decisions.release_changes import FEATURE_EFFECTS
 from mockcontroller.upgrade import remedies
-from mockcontroller.upgrade.advice import Advice
-from mockcontroller.upgrade.blocker_report import Blocker, Role
 from mockcontroller.upgrade.finalization import find_obstacles, select_downgrades
-from mockcontroller.upgrade.rules.partitions import list_copy_holders
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.steps import Phase, Step
-from mockcontroller.upgrade.unknown import Unknown
 
 
 def plan_finalization(situation: Situation, updates: Sequence[Update]) -> Step:
@@ -97,27 +93,10 @@ def _build_step(situation: Situation, command: str, about: str, updates: Sequenc
         about=about,
         update=updates[0],
         before=situation.get_level(updates[0].feature),
-        obstacles=_protect_copy_holders(situation, find_obstacles(situation, updates)),
+        obstacles=find_obstacles(situation, updates),
         phase=Phase.FINALIZE,
         updates=tuple(updates),
     )
-
-
-def _protect_copy_holders(situation: Situation, obstacles: tuple[Blocker, ...]) -> tuple[Blocker, ...]:
-    """Replace the advice to unregister a broker that the plan keeps, since it may hold a partition's only copy."""
-    if not obstacles or isinstance(situation.facts.partitions, Unknown):
-        return obstacles
-    holder_ids = list_copy_holders(situation)
-    advice = Advice.of("it may hold the only copy of a partition: resolve that first, and make a new plan")
-
-    protected = []
-    for blocker in obstacles:
-        is_broker = blocker.role in (Role.BROKER, Role.FENCED_BROKER)
-        if is_broker and blocker.node_id in holder_ids:
-            protected.append(Blocker.of(blocker.update, blocker.found, blocker.role, advice))
-        else:
-            protected.append(blocker)
-    return tuple(protected)
 
 
 def _get_levels_by_feature(updates: Sequence[Update]) -> dict[str, int]:

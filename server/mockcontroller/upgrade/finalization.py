@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 
 from kafkaproto.constants import UpgradeType
@@ -23,12 +24,14 @@ from mockcontroller.metadata.features import FinalizedFeatures
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.registrations import ControllerRegistration, FeatureRange, Registrations
 from mockcontroller.options.behaviour import VANILLA, Behaviour
-from mockcontroller.upgrade.blocker_report import Blocker, Report
+from mockcontroller.upgrade.advice import Advice
+from mockcontroller.upgrade.blocker_report import Blocker, Report, Role
 from mockcontroller.upgrade.blockers import UpgradeContext, find_blockers
 from mockcontroller.upgrade.facts import ClusterFacts, Ranges
 from mockcontroller.upgrade.members import find_release
 from mockcontroller.upgrade.rules.conversion import converts_quorum
 from mockcontroller.upgrade.rules.min_isr import compare_min_isr
+from mockcontroller.upgrade.rules.partitions import list_copy_holders
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.unknown import Unknown
 
@@ -83,7 +86,8 @@ def list_judged_updates(situation: Situation) -> Sequence[Update]:
 def validate_under_leader(situation: Situation, updates: Sequence[Update], leader_id: int | None) -> Report:
     """Report what blocks the updates while this controller leads, and which nodes would not survive them."""
     features, context = build_contexts(situation, leader_id)
-    return find_blockers(features, updates, context)
+    report = find_blockers(features, updates, context)
+    return replace(report, obstacles=_protect_copy_holders(situation, report.obstacles))
 
 
 def build_contexts(situation: Situation, leader_id: int | None) -> tuple[FeatureContext, UpgradeContext]:
@@ -160,6 +164,23 @@ def find_obstacles(situation: Situation, updates: Sequence[Update]) -> tuple[Blo
         for blocker in report.obstacles:
             unique_blockers.setdefault((blocker.update, blocker.found.reason), blocker)
     return tuple(unique_blockers.values())
+
+
+def _protect_copy_holders(situation: Situation, obstacles: tuple[Blocker, ...]) -> tuple[Blocker, ...]:
+    """Replace the advice to unregister a broker that the plan keeps, since it may hold a partition's only copy."""
+    if not obstacles or isinstance(situation.facts.partitions, Unknown):
+        return obstacles
+    holder_ids = list_copy_holders(situation)
+    advice = Advice.of("it may hold the only copy of a partition: resolve that first, and make a new plan")
+
+    protected = []
+    for blocker in obstacles:
+        is_broker = blocker.role in (Role.BROKER, Role.FENCED_BROKER)
+        if is_broker and blocker.node_id in holder_ids:
+            protected.append(Blocker.of(blocker.update, blocker.found, blocker.role, advice))
+        else:
+            protected.append(blocker)
+    return tuple(protected)
 
 
 def _find_known_release(ranges: Ranges | Unknown) -> str | None:

@@ -79,7 +79,7 @@ def test_gone_broker_stays_registered_if_no_replica_is_known_to_be_complete():
     assessment = plan(facts, version="4.2", gone={100})
     assert "no_only_copy_is_given_up" in list_failed_rules(assessment)
     assert "unregister" not in summarize(assessment)
-    assert "kafka-cluster unregister" not in str(render_json(assessment)["plan"])
+    assert "--id 100" not in str(render_json(assessment)), "no remedy may unregister the broker"
 
 
 def test_plan_ends_before_unregistering_a_broker_if_the_partitions_are_unknown():
