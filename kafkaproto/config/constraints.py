@@ -269,7 +269,8 @@ class _TableReader:
 
         value = self._remaining.pop(key)
         # bool is a subclass of int, so isinstance alone would accept true as a number.
-        is_unexpected_bool = isinstance(value, bool) and expected_type is not bool
+        expected_types = expected_type if isinstance(expected_type, tuple) else (expected_type,)
+        is_unexpected_bool = isinstance(value, bool) and bool not in expected_types
         if is_unexpected_bool or not isinstance(value, expected_type):
             raise self.build_error(f"{key} has an invalid type")
         return value

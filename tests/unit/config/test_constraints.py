@@ -294,3 +294,10 @@ def test_constraint_object_applies_from_its_level() -> None:
     assert configs.violations("node.id", "4", metadata_version=7) == []
     assert len(configs.violations("node.id", "4", metadata_version=8)) == 1
     assert describe(rules.constraints) == ["broker node.id from metadata.version 8: must be at least 5"]
+
+
+def test_boolean_config_accepts_a_toml_boolean_as_its_default(tmp_path):
+    path = tmp_path / "constraints.toml"
+    path.write_text('[[config]]\nname = "acme.enable"\ntype = "BOOLEAN"\ndefault = true\n')
+    definitions = load_constraints(str(path)).broker(broker_configs())
+    assert definitions.keys["acme.enable"].default_value is True

@@ -219,3 +219,11 @@ def test_scram_secrets_are_not_printed(node: Node) -> None:
     assert code == 0
     assert "canary" not in out + err
     assert "storedKey=[hidden]" in out
+
+
+def test_initial_controller_keeps_the_zone_of_its_ipv6_address(node):
+    voters = f"1@[fe80::1%eth0]:19093:{OWN_DIRECTORY_ID}"
+    code, _, _ = run_storage_tool(*node.format_arguments("--initial-controllers", voters))
+    assert code == 0
+    (record,) = (record for record in node.read_snapshot() if isinstance(record, VotersRecord))
+    assert record.voters[0].endpoints[0].host == "fe80::1%eth0"
