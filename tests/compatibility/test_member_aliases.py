@@ -3,7 +3,6 @@
 import pytest
 
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.controller.leadership import Leadership
 from mockcontroller.controller.promise import Promise
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
@@ -20,9 +19,6 @@ from mockcontroller.state.raft import Raft
         (ControllerResult, "refuses", "reject"),
         (FaultRegistry, "whose_turn", "find_due_fault"),
         (FetchWaiters, "happened", "notify"),
-        (Leadership, "heard_of", "handle_voter_contact"),
-        (Leadership, "lost_broker", "reschedule_broker_fencing"),
-        (Leadership, "miss_leader", "schedule_election"),
         (Notifier, "happened", "notify"),
         (Promise, "keep", "set_result"),
         (Raft, "becomes_voter", "record_new_voter"),

@@ -13,11 +13,12 @@ from typing import TYPE_CHECKING
 
 from starlette.exceptions import HTTPException
 
+from mockcontroller.options.table import OptionError
+
 if TYPE_CHECKING:
     from starlette.requests import Request
 
     from kafkaproto.protocol.addresses import Address
-from mockcontroller.options.table import OptionError
 
 _LOOPBACK_HOSTS = ("127.0.0.1", "localhost", "[::1]")
 

@@ -97,7 +97,7 @@ class Leadership:
     def voters(self) -> Sequence[Voter]:
         return self._state.live_voters()
 
-    def reschedule_broker_fencing(self) -> None:
+    def lost_broker(self) -> None:
         # Timers are re-evaluated by the commit callbacks.
         self._queue.put(self._queue.notify_commit)
 
@@ -112,7 +112,7 @@ class Leadership:
             # Callers waiting for this node to lead must check the leader themselves.
             self._notify_election_waiters()
 
-    def schedule_election(self) -> None:
+    def miss_leader(self) -> None:
         raft = self._state.raft
         former_leader_id = self._state.leader_id
         epoch = raft.epoch
@@ -131,7 +131,7 @@ class Leadership:
 
         self._queue.put_later(self._state.config.fetch_timeout_s, on_fetch_timeout)
 
-    def handle_voter_contact(self, voter_id: int) -> None:
+    def heard_of(self, voter_id: int) -> None:
         self._ensure_quorum_check().record_contact(voter_id)
         self._queue.put(self._pipeline.commit_acknowledged)
 
@@ -147,7 +147,7 @@ class Leadership:
         elif not node.may_lead:
             if node.raft.leader_id == NO_LEADER and node.raft.has_majority(node.voter_ids):
                 # One of the voters that were never started can lead.
-                self.schedule_election()
+                self.miss_leader()
             self._notify_election_waiters()
         else:
             self._begin_epoch(node.raft.epoch + 1)
@@ -415,6 +415,3 @@ class Leadership:
 
     # Released names.
     want = try_to_lead
-    heard_of = handle_voter_contact
-    lost_broker = reschedule_broker_fencing
-    miss_leader = schedule_election

@@ -67,7 +67,7 @@ class Member(Protocol):
         """Discover the leader after a remote node has led or stood for election, and lead if there is none."""
         ...
 
-    def reschedule_broker_fencing(self) -> None:
+    def lost_broker(self) -> None:
         """Let the broker session of a killed combined node start to expire. Called for the leader only."""
         ...
 
@@ -79,11 +79,11 @@ class Member(Protocol):
         """Record the new leader. Called for the leader too."""
         ...
 
-    def schedule_election(self) -> None:
+    def miss_leader(self) -> None:
         """Start an election after the fetch timeout, because there is no leader."""
         ...
 
-    def handle_voter_contact(self, voter_id: int) -> None:
+    def heard_of(self, voter_id: int) -> None:
         """Restart a remote voter's CheckQuorum timeout, and advance the high watermark. Called for the leader only."""
         ...
 
@@ -282,7 +282,7 @@ class Raft:
         member = self._members[node_id]
         member.advance(self.high_watermark)
         if self.leader_id == NO_LEADER:
-            member.schedule_election()
+            member.miss_leader()
 
     def record_fetch(
         self, replica_id: int, directory_id: uuid.UUID, offset: int, voters: Iterable[Voter], now_ms: int
@@ -306,7 +306,7 @@ class Raft:
             self.remote_voter_ids.add(replica_id)
             self.persist_remote_voters(self.remote_voter_ids)
         if self.leader is not None:
-            self.leader.handle_voter_contact(replica_id)
+            self.leader.heard_of(replica_id)
 
     def record_new_voter(self, voter: Voter) -> None:
         """Record a new voter. It is remote if it has fetched, regardless of any former voter with the same id."""
@@ -373,7 +373,7 @@ class Raft:
 
         if self.leader_id == NO_LEADER:
             for member in self._members.values():
-                member.schedule_election()
+                member.miss_leader()
         else:
             # If the leader is not a local member, the killed node supplies the voter set.
             leader_or_killed = self.leader or killed
@@ -382,7 +382,7 @@ class Raft:
 
         broker_endpoints = self.broker_state.endpoints.pop(node_id, None)
         if broker_endpoints is not None and self.leader is not None:
-            self.leader.reschedule_broker_fencing()
+            self.leader.lost_broker()
 
     def begin_epoch(self, leader_id: int, epoch: int | None = None) -> None:
         """Begin an epoch, by default the next one, with this leader or with `NO_LEADER`."""

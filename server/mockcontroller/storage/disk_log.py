@@ -5,7 +5,7 @@ Only ``flush`` writes batches to the disk:
 * ``append`` encodes a batch and keeps it in memory. The batch is *volatile* until a flush has written it.
 * ``truncate`` drops batches from memory. If some of them may be on the disk, the next flush first removes them there.
 
-So when the disk fails, only flushes fail. A commit waits for its flush (see ``disk_committer``).
+So a failed write shows up only in a flush. A commit waits for its flush (see ``disk_committer``).
 
 Flushed batches survive a crash of the process and of the machine. Batches appended after the last flush may be lost in
 part or entirely. The quorum state of an epoch is on the disk before the epoch's first record.
@@ -295,7 +295,7 @@ class DiskLog(InMemoryLog):
             return truncation_offset, batches
 
     def _schedule_repair(self, truncation_offset: int | None = None) -> None:
-        """Make the next flush first truncate the files to the durable end, or to ``truncation`` if that is lower."""
+        """Make the next flush first truncate the files to the durable end, or to ``truncation_offset`` if lower."""
         with self._state_lock:
             offsets = (truncation_offset, self._pending_truncation, self._durable_end)
             self._pending_truncation = min(offset for offset in offsets if offset is not None)

@@ -82,13 +82,13 @@ class EffectiveOptions:
             self.image.registrations.unregister(UnregisterControllerRecord(controller_id=voter_id))
         return replace(self, voters=(node_id,))
 
-    def build_config(self, node_options: Mapping[str, Any]) -> NodeConfig:
-        """Build the config of a node that starts on this directory, which supplies the omitted options.
+    def build_config(self, given: Mapping[str, Any]) -> NodeConfig:
+        """Build the config of a node that starts on this directory, which supplies the options not ``given``.
 
         ``FIRST_START_OPTIONS`` are ignored if the log determines them. Raises ``OptionError`` if the options do not fit
         the directory.
         """
-        options = dict(node_options)
+        options = dict(given)
         options.setdefault("release", self.newest_release())
         default_node_id = _choose_node_id(self.directory, self.voters)
         if default_node_id is not None:
@@ -99,7 +99,7 @@ class EffectiveOptions:
         config = NodeConfig.of(**options)
 
         # The options may name other voters than the directory does.
-        if "node_id" not in node_options and config.node_id not in config.voters:
+        if "node_id" not in given and config.node_id not in config.voters:
             voter_id = _choose_node_id(self.directory, config.voters)
             assert voter_id is not None, "no voter set is empty"
             config = config._replace(node_id=voter_id)
