@@ -168,9 +168,12 @@ def find_obstacles(situation: Situation, updates: Sequence[Update]) -> tuple[Blo
 
 def _protect_copy_holders(situation: Situation, obstacles: tuple[Blocker, ...]) -> tuple[Blocker, ...]:
     """Replace the advice to unregister a broker that the plan keeps, since it may hold a partition's only copy."""
-    if not obstacles or isinstance(situation.facts.partitions, Unknown):
+    if not obstacles:
         return obstacles
-    holder_ids = list_copy_holders(situation)
+    if isinstance(situation.facts.partitions, Unknown):
+        holder_ids = situation.goal.gone
+    else:
+        holder_ids = frozenset(list_copy_holders(situation))
     advice = Advice.of("it may hold the only copy of a partition: resolve that first, and make a new plan")
 
     protected = []

@@ -1,6 +1,6 @@
 """Tests the conversion of a metadata image to the planner's facts.
 
-A layout has the replicas of a partition and their state. Its complete copies have every acknowledged record.
+A layout has the replicas of a partition and their state. Its complete copies are the replicas that may lead it next.
 """
 
 import uuid

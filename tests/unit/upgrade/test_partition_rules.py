@@ -87,6 +87,7 @@ def test_plan_ends_before_unregistering_a_broker_if_the_partitions_are_unknown()
     assessment = plan(facts, version="4.2", gone={100})
     assert "unregister" not in summarize(assessment)
     assert assessment.steps[-1].about.startswith("The plan ends here, since it needs the partitions.")
+    assert "--id 100" not in str(render_json(assessment)), "no remedy may unregister the broker"
 
 
 def test_last_in_sync_replica_is_an_only_copy_although_others_exist():
