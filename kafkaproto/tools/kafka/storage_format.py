@@ -291,11 +291,11 @@ def _normalize_host(text: str) -> str:
         address = ipaddress.IPv6Address(host)
     except ValueError:
         return host
+    if address.ipv4_mapped is not None:
+        return str(address.ipv4_mapped)
     if address.scope_id is not None:
         # Python cannot expand an address with a zone, so it stays as written.
         return host
-    if address.ipv4_mapped is not None:
-        return str(address.ipv4_mapped)
     groups = [int(group, 16) for group in address.exploded.split(":")]
     return ":".join(f"{group:x}" for group in groups)
 
