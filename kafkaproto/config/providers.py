@@ -72,13 +72,8 @@ class ResolvedProperties(Mapping[str, str]):
         This covers the property ``about`` and every property that the message names.
         """
         for (name, placeholder), value in self._resolved.items():
-            value = value.strip(TRIMMED)
-            if value and (name == about or name in message):
-                # The message may quote the value with repr(), which escapes some characters.
-                escaped_value = repr(value)[1:-1]
-                as_whole_word = rf"(?<![\w.])(?:{re.escape(value)}|{re.escape(escaped_value)})(?!\w)"
-                surrounding_texts = re.split(as_whole_word, message, flags=re.IGNORECASE)
-                message = placeholder.join(surrounding_texts)
+            if name == about or name in message:
+                message = _replace_value(message, value, placeholder)
         return message
 
     def _resolve(self, name: str, match: re.Match[str]) -> str:
@@ -173,3 +168,19 @@ _PROVIDERS_BY_CLASS = {
     f"{_PACKAGE}.FileConfigProvider": _Provider(_read_from_file, "allowed.paths"),
     f"{_PACKAGE}.DirectoryConfigProvider": _Provider(_read_from_directory, "allowed.paths"),
 }
+
+
+def _replace_value(message: str, value: str, placeholder: str) -> str:
+    """Replace a value in a message. The parser of a list may quote a single entry, so each entry is replaced too."""
+    parts = [part.strip(TRIMMED) for part in (value, *value.split(","))]
+    spellings = []
+    for part in sorted(filter(None, parts), key=len, reverse=True):
+        # The message may quote the text with repr(), which escapes some characters.
+        spellings += [part, repr(part)[1:-1]]
+    if not spellings:
+        return message
+
+    alternatives = "|".join(map(re.escape, spellings))
+    as_whole_word = rf"(?<![\w.])(?:{alternatives})(?!\w)"
+    surrounding_texts = re.split(as_whole_word, message, flags=re.IGNORECASE)
+    return placeholder.join(surrounding_texts)

@@ -1,6 +1,6 @@
 """The settings of a mock broker, from command options and an optional ``server.properties``.
 
-A config provider may resolve a value to a secret, so errors about addresses show its placeholder instead.
+A config provider may resolve a value to a secret, so the error for a malformed address shows its placeholder.
 """
 
 from __future__ import annotations

@@ -255,8 +255,9 @@ def test_unreadable_definitions_file_is_rejected(tmp_path: Path, name: str, mess
         )
 
 
-def test_invalid_voter_from_a_config_provider_is_not_quoted(tmp_path, monkeypatch):
-    monkeypatch.setenv("VOTERS", CANARY)
+@pytest.mark.parametrize("value", [CANARY, f"{CANARY},second-entry"])
+def test_invalid_voter_from_a_config_provider_is_not_quoted(tmp_path, monkeypatch, value):
+    monkeypatch.setenv("VOTERS", value)
     text = (
         "config.providers=env\n"
         "config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n"
