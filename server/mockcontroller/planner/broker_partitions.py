@@ -310,8 +310,10 @@ def _group_partitions(
         partition = confirmed.get(key, bootstrap_partition)
         configs = topic_configs.get(topic_name, {})
         min_isr = configs if isinstance(configs, Unknown) else parse_min_isr(configs.get(MIN_INSYNC_REPLICAS, ""))
-        # A partition stays leaderless while none of its in-sync replicas runs, so it needs no confirmation.
-        is_offline = partition.leader_id < 0 and running_ids.isdisjoint(partition.isr_nodes)
+        # Metadata omits the eligible replicas (KIP-966), so with an empty ISR any replica may be one.
+        possible_leader_ids = partition.isr_nodes or partition.replica_nodes
+        # A partition stays leaderless while none of them runs, so it needs no confirmation.
+        is_offline = partition.leader_id < 0 and running_ids.isdisjoint(possible_leader_ids)
         layout = Layout(
             replicas=frozenset(partition.replica_nodes),
             isr=frozenset(partition.isr_nodes),

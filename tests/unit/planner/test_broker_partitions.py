@@ -86,9 +86,10 @@ async def test_isr_is_unconfirmed_if_the_leader_does_not_respond(cluster):
     [
         pytest.param([OTHER_BROKER_ID], True, id="in-sync replica is stopped"),
         pytest.param([BROKER_ID], False, id="in-sync replica runs"),
+        pytest.param([], False, id="a replica that may be eligible runs"),
     ],
 )
-async def test_leaderless_partition_is_confirmed_only_if_no_in_sync_replica_runs(cluster, isr, is_confirmed):
+async def test_leaderless_partition_is_confirmed_only_if_no_possible_leader_runs(cluster, isr, is_confirmed):
     cluster.script(BROKER_ADDRESS, ApiKey.METADATA, build_metadata(leader_id=NO_LEADER, isr=isr))
     facts = await read_partitions(cluster)
     (layout,) = facts.partitions.layouts
