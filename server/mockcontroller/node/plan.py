@@ -122,7 +122,7 @@ class Plan(NamedTuple):
         properties = _read_applied_properties(options, listeners)
         killed = ids_of(options.get("killed", ()), "--killed")
 
-        # A store locks its directory, so any later rejection of an option must close the store.
+        # A store locks its directory, so any later failure must close the store.
         store = None
         if STORED & options.keys():
             nodes, store = _load_nodes(options, listeners[0].name)
@@ -150,7 +150,7 @@ class Plan(NamedTuple):
             # The brokers are added first, because faults and replica counts are checked against them.
             plan = _add_real_brokers(plan, options)
             _check_against_nodes(plan)
-        except OptionError:
+        except BaseException:
             if store is not None:
                 store.close()
             raise

@@ -1,4 +1,6 @@
-"""Tests that building a mock's plan from invalid options leaves its data directory usable."""
+"""Tests that a failure to build a mock's plan leaves its data directory usable."""
+
+from unittest.mock import patch
 
 import pytest
 
@@ -20,6 +22,17 @@ def test_rejected_options_release_the_lock_of_the_data_directory(tmp_path, inval
 
     with pytest.raises(OptionError):
         Plan.of({"data_dir": tmp_path, **invalid_options})
+
+    with running(data_dir=tmp_path) as second:
+        assert second.cluster_id == cluster_id
+
+
+def test_interrupted_validation_releases_the_lock_of_the_data_directory(tmp_path):
+    with running(data_dir=tmp_path) as first:
+        cluster_id = first.cluster_id
+
+    with patch.object(Plan, "check_fault", side_effect=KeyboardInterrupt), pytest.raises(KeyboardInterrupt):
+        Plan.of({"data_dir": tmp_path, "fault": ["Metadata drop=before"]})
 
     with running(data_dir=tmp_path) as second:
         assert second.cluster_id == cluster_id
