@@ -37,7 +37,7 @@ def load_object(text: str, file: str) -> dict[str, object]:
     try:
         value: object = json.loads(without_comments(text))
     except json.JSONDecodeError as error:
-        before_error = without_comments(text)[: error.pos].rstrip()
+        before_error = error.doc[: error.pos].rstrip()
         next_character = error.doc[error.pos : error.pos + 1]
         if before_error.endswith(",") and next_character in ("]", "}", ""):
             # The decoder may report the position of the next token, so the line of the comma is computed here.
