@@ -13,7 +13,7 @@ from kafkaproto.protocol.error_fields import (
 _ERROR_NAMES = {code.value: code.name for code in ErrorCode}
 
 _HAS_SINGLE_CODE: dict[type[Message], bool] = {}
-"""Caches ``_has_single_error_code`` by response type."""
+"""Caches ``_has_single_error_code`` by response type. mypy rejects a message class as a key of ``functools.cache``."""
 
 
 def summarize_errors(response: Message) -> str:
