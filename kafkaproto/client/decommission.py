@@ -10,8 +10,7 @@ The *marker* is an entry among a registration's features that identifies a decom
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Iterable, Mapping
-from typing import Any, Self
+from collections.abc import Callable, Mapping
 
 import trio
 
@@ -78,20 +77,8 @@ def open_registration(old: RegisterControllerRecord, cluster_features: set[str])
     )
 
 
-class Decommissioner:
-    """Implements ``decommission_controller(..., reregister=True)``.
-
-    The constructor takes the arguments of an admin client.
-    """
-
-    def __init__(self, bootstrap_controllers: str | Iterable[str], **options: Any) -> None:
-        self._reader = RegistrationReader(bootstrap_controllers, **options)
-
-    async def __aenter__(self) -> Self:
-        return self
-
-    async def __aexit__(self, *_: object) -> None:
-        await self._reader.discovery.aclose()
+class Decommissioner(RegistrationReader):
+    """An admin client that implements ``decommission_controller(..., reregister=True)``."""
 
     async def run(
         self,
@@ -102,24 +89,23 @@ class Decommissioner:
         on_progress: Callable[[str], object] | None = None,
     ) -> Decommission:
         """Check the guards, write the registration and read it back."""
-        reader = self._reader
         report = on_progress or (lambda line: None)
-        reader.discovery.retired_ids.add(target)
+        self.discovery.retired_ids.add(target)
 
         with raise_as_guard_error("the registration", permission="ALTER and CLUSTER_ACTION"):
-            cluster = await reader.describe_cluster()
+            cluster = await self.describe_cluster()
             report(f"Cluster ID: {cluster.cluster_id}")
-            state = await reader.catch_up(Registrations())
+            state = await self.catch_up(Registrations())
 
         report(f"Checks of controller {target}:")
-        guards = Guards(reader, state, target, silence_s=SILENCE_S, assume_stopped=assume_stopped, report=report)
+        guards = Guards(self, state, target, silence_s=SILENCE_S, assume_stopped=assume_stopped, report=report)
         quorum = await guards.check()
 
         # The checks take several seconds, in which the target may have registered again.
         old = state.controllers[target]
         with raise_as_guard_error("the registration", permission="ALTER and CLUSTER_ACTION"):
-            state = await reader.catch_up(state)
-            leader_versions = await reader.ask_leader(_get_versions)
+            state = await self.catch_up(state)
+            leader_versions = await self.ask_leader(_get_versions)
         if state.controllers.get(target) != old:
             raise GuardError("its registration changed during the checks, so it may be running")
 
@@ -167,7 +153,7 @@ class Decommissioner:
                 return None, stored
             return "UnregisterController", stored
 
-        await self._reader.request(_build_registration_request(new), ControllerRegistrationResponse)
+        await self.request(_build_registration_request(new), ControllerRegistrationResponse)
         stored = await self._read_back(target, state)
         is_deleted_or_replaced = stored is None or get_feature_ranges(stored) == get_feature_ranges(new)
         if not is_deleted_or_replaced:
@@ -177,7 +163,7 @@ class Decommissioner:
     async def _try_unregister(self, target: int) -> bool:
         """Send UnregisterController, and return whether the cluster can serve it."""
         try:
-            await self._reader.request(UnregisterControllerRequest(controller_id=target), UnregisterControllerResponse)
+            await self.request(UnregisterControllerRequest(controller_id=target), UnregisterControllerResponse)
         except UnsupportedByServerError:
             return False
         except AdminError as error:
@@ -193,7 +179,7 @@ class Decommissioner:
         """Return the target's registration, after giving a running controller time to register again."""
         await trio.sleep(READ_BACK_S)
         try:
-            state = await self._reader.catch_up(state)
+            state = await self.catch_up(state)
         except ClientError as error:
             raise OutcomeUnknownError(f"cannot read the registration back: {error}") from error
         return state.controllers.get(target)

@@ -1,4 +1,4 @@
-"""The surface of the importable checkout: definitions, constants, signatures, flags, routes and JSON keys."""
+"""The surface of the importable checkout: definitions, attributes, constants, signatures, flags, routes and JSON keys."""
 
 import argparse
 import ast
@@ -6,13 +6,13 @@ import inspect
 import json
 import logging
 import tomllib
+from functools import cache
 from importlib import import_module
 from pathlib import Path
 from typing import NamedTuple, TypeVar
 
 ROOT = Path(__file__).resolve().parents[2]
-PACKAGES = ("kafkaproto", "kafkaproto.client", "kafkaproto.config", "kafkaproto.records", "mockcontroller")
-CLASSES_WITH_PINNED_MEMBERS = ("AdminClient", "MockController", "KafkaTools")
+PACKAGES = ("kafkaproto", "mockcontroller")
 
 
 class CommandParser(NamedTuple):
@@ -90,32 +90,72 @@ def iter_defined_names(module):
             yield name
 
 
+def list_project_bases(cls):
+    """The class and its base classes, as far as this project defines them."""
+    return [base for base in cls.__mro__ if base.__module__.startswith(PACKAGES)]
+
+
 def list_class_members(cls):
     """The public members of a class, including those that it inherits within this project."""
     names = set()
-    for base in cls.__mro__:
-        if base.__module__.startswith(PACKAGES):
-            names.update(name for name in vars(base) if not name.startswith("_"))
+    for base in list_project_bases(cls):
+        names.update(name for name in vars(base) if not name.startswith("_"))
     return sorted(names)
 
 
 def list_module_definitions(name):
-    """Return the parameters of a module's public definitions and pinned class members, by name."""
+    """Return the parameters of a module's public definitions and of their class members, by name."""
     module = import_module(name)
     exported = vars(module).get("__all__", ())
     members = {}
     for key in sorted({*exported, *iter_defined_names(module)}):
         value = getattr(module, key)
         members[key] = list_parameters(value)
-        if inspect.isclass(value) and (name in PACKAGES or key in CLASSES_WITH_PINNED_MEMBERS):
+        if inspect.isclass(value):
             for member in list_class_members(value):
                 members[f"{key}.{member}"] = list_parameters(getattr(value, member))
     return members
 
 
 def list_definitions(modules):
-    """Every public class and function by module, and the members of the classes that a package exports."""
+    """Every public class, class member and function, by module."""
     return {name: list_module_definitions(name) for name, _ in modules}
+
+
+def is_assigned_to_self(node):
+    """Return whether a syntax node is the target of an assignment such as ``self.name = value``."""
+    return isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store) and ast.unparse(node.value) == "self"
+
+
+@cache
+def find_assigned_attributes(path):
+    """The attributes that each class of a source file assigns to ``self``, by class name."""
+    attributes = {}
+    for statement in ast.parse(Path(path).read_bytes()).body:
+        if isinstance(statement, ast.ClassDef):
+            attributes[statement.name] = {node.attr for node in ast.walk(statement) if is_assigned_to_self(node)}
+    return attributes
+
+
+def list_instance_attributes(cls):
+    """The public attributes that only the instances of a class have, according to its source."""
+    names = set(getattr(cls, "__dataclass_fields__", ()))
+    for base in list_project_bases(cls):
+        attributes_by_class = find_assigned_attributes(inspect.getfile(base))
+        names.update(attributes_by_class.get(base.__name__, ()))
+    return sorted(name for name in names if not name.startswith("_") and not hasattr(cls, name))
+
+
+def list_attributes(modules):
+    """The instance attributes of each public class that has any, by ``module:class``."""
+    attributes = {}
+    for module_name, _ in modules:
+        module = import_module(module_name)
+        for name in sorted(iter_defined_names(module)):
+            value = getattr(module, name)
+            if inspect.isclass(value) and (names := list_instance_attributes(value)):
+                attributes[f"{module_name}:{name}"] = " ".join(names)
+    return attributes
 
 
 def read_scripts(root):
@@ -176,6 +216,7 @@ if __name__ == "__main__":
     modules = [(name, path) for name, path in iter_modules(ROOT) if name in public]
     surface = {
         "definitions": list_definitions(modules),
+        "attributes": list_attributes(modules),
         "constants": list_constants(modules),
         "exports": list_exports(modules),
         "flags": list_flags(ROOT),

@@ -4,6 +4,7 @@ import subprocess
 import sys
 from importlib import import_module
 from operator import attrgetter
+from pkgutil import resolve_name
 from typing import NamedTuple
 
 import pytest
@@ -14,7 +15,7 @@ from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.messages import ApiVersionsRequest
 from kafkaproto.tools.inspect import dump_log
 from tests.compatibility.released_surfaces import SURFACES
-from tests.compatibility.surface import ROOT, list_flags, list_http, list_parameters
+from tests.compatibility.surface import ROOT, list_flags, list_http, list_instance_attributes, list_parameters
 
 
 class Signature(NamedTuple):
@@ -63,6 +64,16 @@ def test_definitions_import_and_accept_the_same_calls(release):
     for module, members in SURFACES[release]["definitions"].items():
         broken += iter_broken_definitions(module, members)
     assert not broken, "\n".join(broken)
+
+
+@pytest.mark.parametrize("release", sorted(SURFACES))
+def test_instances_keep_their_attributes(release):
+    missing = []
+    for class_path, released_names in SURFACES[release]["attributes"].items():
+        cls = resolve_name(class_path)
+        current_names = {*dir(cls), *list_instance_attributes(cls)}
+        missing += [f"{class_path}.{name}" for name in released_names.split() if name not in current_names]
+    assert not missing, "\n".join(missing)
 
 
 @pytest.mark.parametrize("release", sorted(SURFACES))

@@ -143,7 +143,7 @@ def test_target_that_registers_again_is_a_failure(monkeypatch, behaviour):
     read_back = decommission.Decommissioner._read_back
 
     async def register_first(self, target, state):
-        await self._reader.request(ControllerRegistrationRequest(controller_id=target), ControllerRegistrationResponse)
+        await self.request(ControllerRegistrationRequest(controller_id=target), ControllerRegistrationResponse)
         return await read_back(self, target, state)
 
     monkeypatch.setattr(decommission.Decommissioner, "_read_back", register_first)
