@@ -100,9 +100,10 @@ class Blocker:
             return self.update, self.role, self.remedy
         if isinstance(self.found, Rejection):
             return self.update, self.role, self.advice.action, self.advice.text
-        # All static configs share one remedy, whereas the command for a dynamic config names that config.
         if self.found.static:
-            return self.update, self.role, self.found.static
+            # The remedies for static configs differ only in whether they offer to unregister the broker.
+            return self.update, self.role, bool(self.advice.commands)
+        # The command for a dynamic config names that config.
         return self.update, self.role, self.found.violation.config
 
     def as_json(self) -> dict[str, object]:

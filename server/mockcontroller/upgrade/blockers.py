@@ -41,6 +41,8 @@ class UpgradeContext:
     * ``rules`` are the config validation rules. They are ``None`` if a metadata.version change does not audit configs.
     * ``connection`` has the options for the suggested command lines.
     * ``topic_names``, if set, replace the topic names of the image.
+    * ``may_hold_only_copy`` returns whether a broker may have a partition's only complete copy. The mock does not set
+      it, because scanning all partitions for one request would delay its other clients.
     """
 
     voters: frozenset[int]
@@ -49,6 +51,7 @@ class UpgradeContext:
     rules: ConfigRules | None = None
     connection: remedies.Connection = field(default_factory=remedies.Connection)
     topic_names: Sequence[str] | None = None
+    may_hold_only_copy: Callable[[int], bool] | None = None
 
     def is_running(self, controller_id: int) -> bool | None:
         """Return whether the controller is running, or ``None`` if that is unknown."""
@@ -123,7 +126,7 @@ def _audit_configs(
     blockers = []
     for finding in result.findings:
         role = _find_broker_role(image, finding.broker_id)
-        advice = _advise_on_config(image, finding, context.connection)
+        advice = _advise_on_config(image, finding, context)
         blockers.append(Blocker.of(version_update, finding, role, advice))
     return blockers, result.omissions
 
@@ -164,8 +167,8 @@ def _advise_on_rejection(
         return Advice.of("run a release that supports the level on the controllers", action=Action.UPGRADE_CONTROLLERS)
 
     if role in (Role.BROKER, Role.FENCED_BROKER):
-        command = remedies.unregister_broker(node_id, context.connection)
-        return Advice.of(f"{_UPGRADE_NODE}, or if it is gone", command, action=Action.UPGRADE_OR_UNREGISTER)
+        advice = _advise_on_broker(node_id, _UPGRADE_NODE, context)
+        return advice._replace(action=Action.UPGRADE_OR_UNREGISTER)
 
     if role is Role.STATIC:
         text = f"start it, so that it registers, or {_REMOVE_FROM_LISTS}"
@@ -174,6 +177,27 @@ def _advise_on_rejection(
         return Advice.of(text, action=Action.START_OR_UNLIST)
 
     return _advise_on_registered_controller(features, node_id, role, context)
+
+
+def _advise_on_broker(broker_id: int | None, repair: str, context: UpgradeContext) -> Advice:
+    """Advise the ``repair`` of a broker, or else its removal."""
+    assert broker_id is not None
+    may_hold_only_copy = context.may_hold_only_copy is not None and context.may_hold_only_copy(broker_id)
+    return advise_unregistering(
+        f"{repair}, or if it is gone", broker_id, context.connection, may_hold_only_copy=may_hold_only_copy
+    )
+
+
+def advise_unregistering(
+    condition: str, broker_id: int, connection: remedies.Connection, *, may_hold_only_copy: bool
+) -> Advice:
+    """Build the advice to unregister a broker. ``condition`` begins the sentence, as in ``if it is gone``.
+
+    The advice has no command if data may be at stake, because scripts run the commands of a report.
+    """
+    if may_hold_only_copy:
+        return Advice.of(f"{condition}, do not unregister it until each of its partitions has another complete copy")
+    return Advice.of(condition, remedies.unregister_broker(broker_id, connection))
 
 
 def _advise_on_registered_controller(
@@ -199,13 +223,14 @@ def _advise_on_registered_controller(
     return Advice((removal, Clause(", then", retire_command)), Action.UPGRADE_OR_REMOVE_VOTER)
 
 
-def _advise_on_config(image: Image, finding: Finding, connection: remedies.Connection) -> Advice:
+def _advise_on_config(image: Image, finding: Finding, context: UpgradeContext) -> Advice:
     """Choose the remedy for an invalid config."""
     broker_id = finding.broker_id
     if finding.static:
-        text = f"change it in server.properties of broker {broker_id} and restart the broker, or if it is gone"
-        return Advice.of(text, remedies.unregister_broker(broker_id, connection))
+        repair = f"change it in server.properties of broker {broker_id} and restart the broker"
+        return _advise_on_broker(broker_id, repair, context)
 
+    connection = context.connection
     resource = finding.resource
     config_name = finding.violation.config
     is_cluster_wide_min_isr = not resource.name and config_name == MIN_INSYNC_REPLICAS

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from functools import partial
 
 from kafkaproto.constants import UpgradeType
@@ -24,14 +23,12 @@ from mockcontroller.metadata.features import FinalizedFeatures
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.registrations import ControllerRegistration, FeatureRange, Registrations
 from mockcontroller.options.behaviour import VANILLA, Behaviour
-from mockcontroller.upgrade.advice import Advice
-from mockcontroller.upgrade.blocker_report import Blocker, Report, Role
+from mockcontroller.upgrade.blocker_report import Blocker, Report
 from mockcontroller.upgrade.blockers import UpgradeContext, find_blockers
 from mockcontroller.upgrade.facts import ClusterFacts, Ranges
 from mockcontroller.upgrade.members import find_release
 from mockcontroller.upgrade.rules.conversion import converts_quorum
 from mockcontroller.upgrade.rules.min_isr import compare_min_isr
-from mockcontroller.upgrade.rules.partitions import list_copy_holders
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.unknown import Unknown
 
@@ -86,8 +83,7 @@ def list_judged_updates(situation: Situation) -> Sequence[Update]:
 def validate_under_leader(situation: Situation, updates: Sequence[Update], leader_id: int | None) -> Report:
     """Report what blocks the updates while this controller leads, and which nodes would not survive them."""
     features, context = build_contexts(situation, leader_id)
-    report = find_blockers(features, updates, context)
-    return replace(report, obstacles=_protect_copy_holders(situation, report.obstacles))
+    return find_blockers(features, updates, context)
 
 
 def build_contexts(situation: Situation, leader_id: int | None) -> tuple[FeatureContext, UpgradeContext]:
@@ -127,6 +123,7 @@ def build_contexts(situation: Situation, leader_id: int | None) -> tuple[Feature
         rules=situation.goal.config_rules,
         connection=situation.connection,
         topic_names=facts.topic_names,
+        may_hold_only_copy=situation.may_hold_only_copy,
     )
     return features, context
 
@@ -164,26 +161,6 @@ def find_obstacles(situation: Situation, updates: Sequence[Update]) -> tuple[Blo
         for blocker in report.obstacles:
             unique_blockers.setdefault((blocker.update, blocker.found.reason), blocker)
     return tuple(unique_blockers.values())
-
-
-def _protect_copy_holders(situation: Situation, obstacles: tuple[Blocker, ...]) -> tuple[Blocker, ...]:
-    """Replace the advice to unregister a broker that the plan keeps, since it may hold a partition's only copy."""
-    if not obstacles:
-        return obstacles
-    if isinstance(situation.facts.partitions, Unknown):
-        holder_ids = situation.goal.gone
-    else:
-        holder_ids = frozenset(list_copy_holders(situation))
-    advice = Advice.of("it may hold the only copy of a partition: resolve that first, and make a new plan")
-
-    protected = []
-    for blocker in obstacles:
-        is_broker = blocker.role in (Role.BROKER, Role.FENCED_BROKER)
-        if is_broker and blocker.node_id in holder_ids:
-            protected.append(Blocker.of(blocker.update, blocker.found, blocker.role, advice))
-        else:
-            protected.append(blocker)
-    return tuple(protected)
 
 
 def _find_known_release(ranges: Ranges | Unknown) -> str | None:

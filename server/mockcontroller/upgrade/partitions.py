@@ -49,6 +49,18 @@ class Layout(NamedTuple):
         minimum = self.min_isr if isinstance(self.min_isr, int) else default_min_isr
         return self.has_leader and in_sync_count >= minimum
 
+    def find_indispensable_brokers(self, running_ids: frozenset[int]) -> frozenset[int]:
+        """Return the brokers that may have a complete copy, while no other running broker is known to have one."""
+        if self.unplaced:
+            return NO_BROKERS
+        if not self.is_confirmed or not self.complete_copies:
+            return self.replicas
+        running_copies = self.complete_copies & running_ids
+        if not running_copies:
+            # Any of the stopped brokers may be the only one that can be started again.
+            return self.complete_copies
+        return running_copies if len(running_copies) == 1 else NO_BROKERS
+
 
 class Partitions:
     """Maps each layout to the names of the topics that have a partition with that layout."""

@@ -211,6 +211,26 @@ class Situation:
         """The distinct releases of the brokers, which rules consult for every topic."""
         return frozenset(member.release for member in self.broker_members)
 
+    def may_hold_only_copy(self, broker_id: int) -> bool:
+        """Return whether a partition may have no complete copy without this broker. Any unseen partition may."""
+        return not self._sees_all_partitions or broker_id in self._indispensable_broker_ids
+
+    @cached_property
+    def _sees_all_partitions(self) -> bool:
+        """Whether the partitions were read, and no broker that may be running shows signs of hidden topics."""
+        if isinstance(self.facts.partitions, Unknown):
+            return False
+        brokers = [broker for broker in self.facts.brokers.values() if broker.running is not False]
+        return not any(isinstance(broker.hidden_topics, Unknown) or broker.hidden_topics for broker in brokers)
+
+    @cached_property
+    def _indispensable_broker_ids(self) -> set[int]:
+        running_ids = frozenset(node_id for node_id, broker in self.facts.brokers.items() if broker.running is True)
+        broker_ids: set[int] = set()
+        for layout in self.partitions.layouts:
+            broker_ids |= layout.find_indispensable_brokers(running_ids)
+        return broker_ids
+
     @property
     def is_strimzi(self) -> bool:
         """Whether Strimzi manages the cluster, judging by the names of the voters' listeners."""

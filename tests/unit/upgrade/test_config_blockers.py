@@ -175,3 +175,19 @@ def test_c5_config_obstacles_follow_node_obstacles() -> None:
     assert len(config_obstacles) == 7, "one static and six dynamic configs are invalid"
     assert all(obstacle.is_config for obstacle in config_obstacles)
     assert [omission.broker_id for omission in report.omissions] == [1, 2, 5]
+
+
+def test_static_config_remedy_is_not_shared_with_a_broker_that_may_hold_an_only_copy():
+    image = build_image(build_broker(1, RANGES_4_4), build_broker(2, RANGES_4_4))
+    static_configs = (("num.io.threads", "6"),)
+    image.brokers = Brokers(
+        {node_id: broker._replace(static_configs=static_configs) for node_id, broker in image.brokers.items()}
+    )
+    rules = rules_of(ConfigSettings(validation=True, constraints=RULES))
+    context = UpgradeContext(frozenset({ACTIVE}), rules=rules, may_hold_only_copy=lambda broker_id: broker_id == 2)
+
+    report = find_blockers(build_context(image), TO_4_2, context)
+
+    first_text, second_text = [text for text in report.texts() if "num.io.threads" in text]
+    assert first_text.endswith("--id 1")
+    assert "do not unregister it" in second_text

@@ -18,6 +18,7 @@ from mockcontroller.decisions.features.validation import LACKS_IT, Cause, Reject
 from mockcontroller.upgrade import remedies
 from mockcontroller.upgrade.advice import Action, Advice
 from mockcontroller.upgrade.blocker_report import Blocker, Report
+from mockcontroller.upgrade.blockers import advise_unregistering
 from mockcontroller.upgrade.config_hazards import find_all_hazards
 from mockcontroller.upgrade.finalization import (
     find_obstacles,
@@ -143,17 +144,20 @@ def _report_rejected_dry_run(situation: Situation, error_message: str) -> Findin
 
     node_id = int(match["node_id"])
     member = situation.members.get(node_id)
+    condition = "upgrade that node or, if it is permanently gone"
     if match["role"].lower() == "broker":
         stays_in_cluster = member is not None and member.broker is not None
-        command = remedies.unregister_broker(node_id, situation.connection)
+        may_hold_only_copy = situation.may_hold_only_copy(node_id)
+        advice = advise_unregistering(condition, node_id, situation.connection, may_hold_only_copy=may_hold_only_copy)
     else:
         stays_in_cluster = member is not None and member.controller is not None
-        command = remedies.decommission(node_id, situation.connection)
+        advice = Advice.of(
+            f"{condition}, remove its registration", remedies.decommission(node_id, situation.connection)
+        )
 
     if stays_in_cluster:
         # The plan restarts this node, so the operator has nothing to decide.
         return Finding(Severity.BLOCKER, text, node_ids=(node_id,))
-    advice = Advice.of("upgrade that node or, if it is permanently gone, remove its registration", command)
     return Finding(Severity.BLOCKER, text, advice, node_ids=(node_id,), needs_operator=True)
 
 

@@ -15,8 +15,8 @@ from kafkaproto.config import node_listeners
 from kafkaproto.config.node_rules.endpoints import INTER_BROKER_LISTENER, INTER_BROKER_PROTOCOL
 from kafkaproto.constants import PROCESS_ROLES, QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.protocol.addresses import Address
-from mockcontroller.upgrade import remedies
 from mockcontroller.upgrade.advice import Advice
+from mockcontroller.upgrade.blockers import advise_unregistering
 from mockcontroller.upgrade.facts import Properties
 from mockcontroller.upgrade.findings import Finding, Severity, report_unknown, report_unknown_setting, rule
 from mockcontroller.upgrade.members import Member
@@ -133,8 +133,12 @@ def _report_missing_broker_role(situation: Situation, member: Member) -> Finding
     text = (
         f"Node {member.node_id} runs without the role broker, but is still registered as one. No restart changes that."
     )
-    command = remedies.unregister_broker(member.node_id, situation.connection)
-    advice = Advice.of("if that broker is retired, reassign its replicas and unregister it", command)
+    advice = advise_unregistering(
+        "reassign its replicas; then, if that broker is retired",
+        member.node_id,
+        situation.connection,
+        may_hold_only_copy=situation.may_hold_only_copy(member.node_id),
+    )
     # The plan ends at this finding, so none of an upgrade's steps would be checked.
     is_upgrade = any(situation.raises(update.feature) for update in situation.goal.updates)
     severity = Severity.HAZARD if is_upgrade else Severity.WARNING

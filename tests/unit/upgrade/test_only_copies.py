@@ -1,0 +1,94 @@
+"""Tests that no remedy has the command to unregister a broker that may hold the only complete copy of a partition."""
+
+from dataclasses import replace
+from uuid import UUID
+
+import pytest
+
+from kafkaproto.messages import PartitionRecord, TopicRecord
+from kafkaproto.protocol.releases import METADATA_VERSION
+from mockcontroller.decisions.features.validation import Update
+from mockcontroller.planner import check_cluster, render_json
+from mockcontroller.upgrade.blockers import UpgradeContext
+from mockcontroller.upgrade.facts import DryRun
+from mockcontroller.upgrade.released.plans import plan_upgrade
+from mockcontroller.upgrade.rules.features import kafka_accepts_dry_run
+from tests.unit.decisions.features import contexts
+from tests.unit.upgrade.clusters import build_cluster, configure, plan, stop
+from tests.unit.upgrade.situations import UNREADABLE, apply_rule, change_broker, with_layout
+
+LEVEL_4_2 = 29
+UNLISTED_BROKER = 7
+# The brokers run Kafka 4.1, so each of them blocks an upgrade to 4.2.
+CLUSTER = build_cluster(brokers=(4, 5, 6))
+
+
+def find_protected_brokers(facts):
+    """Return the ids of the brokers that the JSON report has no command to unregister."""
+    report = str(render_json(plan(facts, version="4.2")))
+    return {broker_id for broker_id in facts.brokers if f"--id {broker_id}" not in report}
+
+
+@pytest.mark.parametrize(
+    ("stopped_ids", "partition_state", "protected_ids"),
+    [
+        pytest.param((), {"isr": (4, 5)}, set(), id="two running copies"),
+        pytest.param((), {"isr": (4,)}, {4}, id="one running copy"),
+        pytest.param((4,), {"isr": (4,)}, {4}, id="one stopped copy"),
+        pytest.param((4,), {"isr": (4, 5)}, {5}, id="a stopped and a running copy"),
+        pytest.param((4, 5), {"isr": (), "eligible": frozenset({4, 5})}, {4, 5}, id="two stopped copies"),
+        pytest.param((4,), {"isr": ()}, {4, 5}, id="no known copy"),
+        pytest.param((), {"isr": (4, 5), "is_confirmed": False}, {4, 5}, id="unconfirmed ISR"),
+    ],
+)
+def test_broker_is_protected_unless_another_running_broker_has_its_copy(stopped_ids, partition_state, protected_ids):
+    facts = with_layout(stop(CLUSTER, *stopped_ids), replicas=(4, 5), **partition_state)
+    assert find_protected_brokers(facts) == protected_ids
+
+
+def test_copy_on_a_broker_in_an_unknown_state_does_not_count():
+    facts = with_layout(change_broker(CLUSTER, node_id=5, running=UNREADABLE), replicas=(4, 5))
+    assert find_protected_brokers(facts) == {4}
+
+
+def test_all_brokers_are_protected_if_the_partitions_are_unknown():
+    assert find_protected_brokers(replace(CLUSTER, partitions=UNREADABLE)) == {4, 5, 6}
+
+
+@pytest.mark.parametrize("hidden_topics", [frozenset({"payments"}), UNREADABLE])
+def test_all_brokers_are_protected_if_acls_may_hide_topics(hidden_topics):
+    facts = change_broker(CLUSTER, node_id=4, hidden_topics=hidden_topics)
+    assert find_protected_brokers(facts) == {4, 5, 6}
+
+
+@pytest.mark.parametrize(("isr", "has_command"), [((UNLISTED_BROKER,), False), ((4,), True)])
+def test_rejected_dry_run_offers_to_unregister_only_a_broker_without_an_only_copy(isr, has_command):
+    dry_run = DryRun(LEVEL_4_2, rejection=f"Broker {UNLISTED_BROKER} lacks the level")
+    facts = with_layout(replace(CLUSTER, dry_run=dry_run), replicas=(4, UNLISTED_BROKER), isr=isr)
+    [finding] = apply_rule(kafka_accepts_dry_run, facts, "4.2")
+    assert bool(finding.advice.commands) == has_command
+
+
+def test_removed_broker_role_with_an_only_copy_is_protected():
+    facts = configure(build_cluster(brokers=(2,)), node_id=2, values={"process.roles": "controller"})
+    facts = change_broker(facts, node_id=2, fenced=True, running=False)
+    assessment = check_cluster(with_layout(facts, replicas=(2,)))
+    [finding] = [finding for finding in assessment.findings if finding.rule == "files_keep_roles"]
+    assert finding.advice.commands == ()
+
+
+def test_released_plan_upgrade_protects_only_the_broker_with_an_only_copy():
+    topic_id = UUID(int=2)
+    image = contexts.build_image(
+        contexts.build_broker(1, contexts.RANGES_4_0),
+        contexts.build_broker(2, contexts.RANGES_4_0),
+        TopicRecord(name="orders", topic_id=topic_id),
+        PartitionRecord(topic_id=topic_id, partition_id=0, replicas=[1], isr=[1], leader=-1),
+    )
+    updates = [Update(METADATA_VERSION, LEVEL_4_2)]
+    context = UpgradeContext(voters=frozenset({contexts.ACTIVE}))
+
+    report = str(plan_upgrade(contexts.build_context(image), updates, context).as_json())
+
+    assert "--id 1" not in report
+    assert "--id 2" in report
