@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from contextlib import AsyncExitStack, aclosing
+from contextlib import AbstractAsyncContextManager, aclosing, nullcontext
 from dataclasses import replace
 from pathlib import Path
 
@@ -76,7 +76,7 @@ class LogInspection:
         )
         log = await consumer.catch_up(observer)
         quorum = await describe_quorum_if_permitted(observer)
-        controller_responses, broker_responses = await self._query_nodes(log.image, quorum)
+        controller_responses, broker_responses = await self._probe_nodes(log.image, quorum)
 
         activity: FetchActivity | Unknown = NEEDS_DESCRIBE
         voter_ids = log.announced_voters
@@ -102,7 +102,7 @@ class LogInspection:
             facts,
             inputs,
             controllers=[probe.address for probe in controller_responses.probes.values()],
-            brokers=self._list_broker_addresses(log.image, broker_responses),
+            brokers=self._choose_bootstrap_brokers(log.image, broker_responses),
             needed_files=needed_files,
         )
 
@@ -126,7 +126,7 @@ class LogInspection:
         facts = add_patch_state(facts, self._inputs.patched, controller_responses.probes)
         return facts, needed_files
 
-    async def _query_nodes(self, image: Image, quorum: QuorumInfo | None) -> tuple[Responses, Responses]:
+    async def _probe_nodes(self, image: Image, quorum: QuorumInfo | None) -> tuple[Responses, Responses]:
         """Probe the leader and the nodes that fetch from it, and return the responses of controllers and of brokers.
 
         A node that does not fetch is not probed, because another process may have its address by now.
@@ -138,8 +138,8 @@ class LogInspection:
 
         broker_responses = Responses()
         if quorum is not None:
-            broker_responses = await self._query_brokers(image, quorum)
-            addresses = self._list_controller_addresses(image, quorum, controller_responses, broker_responses)
+            broker_responses = await self._probe_brokers(image, quorum)
+            addresses = self._list_controller_candidates(image, quorum, controller_responses, broker_responses)
             addresses.pop(leader_id, None)
             followers = await self._prober.ask(discovery, CONTROLLER, addresses)
             controller_responses = Responses(
@@ -148,26 +148,30 @@ class LogInspection:
             )
 
         if leader_address in discovery.identity.unverified:
-            await self._recheck_leader(leader_address)
+            await self._verify_leader_cluster(leader_address)
         self._unverified_addresses |= discovery.identity.unverified
         return controller_responses, broker_responses
 
-    async def _query_brokers(self, image: Image, quorum: QuorumInfo) -> Responses:
+    async def _probe_brokers(self, image: Image, quorum: QuorumInfo) -> Responses:
         """Probe the unfenced brokers that have fetched from the leader."""
         addresses = self._list_broker_candidates(image, quorum)
-        discovery = self._broker_discovery or self._observer.discovery
-        has_separate_settings = self._inputs.for_brokers is not self._inputs.for_controllers
-        async with AsyncExitStack() as stack:
-            if self._broker_discovery is None and has_separate_settings:
-                # The observer's connections use the controllers' credentials, so the brokers need their own.
-                config = replace(self._inputs.for_brokers, expect_cluster_id=discovery.identity.cluster_id)
-                discovery = Discovery(bootstrap=(), role=BROKER, config=config, connect=self._inputs.connect)
-                await stack.enter_async_context(aclosing(discovery))
+        async with self._open_broker_discovery() as discovery:
             responses = await self._prober.ask(discovery, BROKER, addresses)
 
+        # The observer's addresses are collected later, because further probes may still verify them.
         if discovery is not self._observer.discovery:
             self._unverified_addresses |= discovery.identity.unverified
         return responses
+
+    def _open_broker_discovery(self) -> AbstractAsyncContextManager[Discovery]:
+        """Return a context with a discovery that has the brokers' credentials. Only a new one is closed on exit."""
+        if self._broker_discovery is not None:
+            return nullcontext(self._broker_discovery)
+        if self._inputs.for_brokers is self._inputs.for_controllers:
+            return nullcontext(self._observer.discovery)
+        cluster_id = self._observer.discovery.identity.cluster_id
+        config = replace(self._inputs.for_brokers, expect_cluster_id=cluster_id)
+        return aclosing(Discovery(bootstrap=(), role=BROKER, config=config, connect=self._inputs.connect))
 
     def _list_broker_candidates(self, image: Image, quorum: QuorumInfo) -> dict[int, list[Address]]:
         """Return the addresses to try for each broker that is to be probed."""
@@ -186,7 +190,7 @@ class LogInspection:
                 addresses[node_id] = list_matching_addresses(broker.endpoints, self._inputs.for_brokers)
         return addresses
 
-    def _list_controller_addresses(
+    def _list_controller_candidates(
         self, image: Image, quorum: QuorumInfo, controller_responses: Responses, broker_responses: Responses
     ) -> dict[int, Sequence[Address]]:
         """Return the addresses to try for each controller that fetches from the leader.
@@ -210,19 +214,22 @@ class LogInspection:
             and (node_id in voter_ids or _may_be_controller(node_id, image, broker_responses))
         }
 
-    async def _recheck_leader(self, address: Address) -> None:
+    async def _verify_leader_cluster(self, address: Address) -> None:
         """Raise ``ClusterIdError`` if the leader seems to belong to another cluster than the nodes that its log names.
 
         The log was read before any cluster id was known, but the probes of those nodes may since have revealed one.
         """
         discovery = self._observer.discovery
-        if discovery.identity.cluster_id is not None:
+        is_cluster_id_known = discovery.identity.cluster_id is not None
+        if is_cluster_id_known:
+            # Connecting compares the leader's cluster id with the known id. A match removes it from ``unverified``.
             deadline = discovery.pool.make_node_deadline()
             await discovery.connect_to_advertised(CONTROLLER, self._observer.leader_id, [address], deadline)
         if address not in discovery.identity.unverified:
             return
 
-        if discovery.identity.cluster_id is not None or self._prober.found_other_node:
+        # Without either sign of a second cluster, the report only lists the leader as unverified.
+        if is_cluster_id_known or self._prober.found_other_node:
             reason = f"seems to belong to another cluster (pass {EXPECT_CLUSTER_ID} to verify it)"
             error = ClusterIdError(address, reason)
             discovery.book.explain(error)
@@ -250,7 +257,7 @@ class LogInspection:
             raise DirectoryError(self._source, reason)
         return leader.versions.finalized_features
 
-    def _list_broker_addresses(self, image: Image, broker_responses: Responses) -> list[Address]:
+    def _choose_bootstrap_brokers(self, image: Image, broker_responses: Responses) -> list[Address]:
         """Return the addresses at which brokers responded, or their registered addresses if none did."""
         if broker_responses.probes:
             return [probe.address for probe in broker_responses.probes.values()]
