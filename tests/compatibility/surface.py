@@ -1,4 +1,4 @@
-"""The surface of the importable checkout: definitions, attributes, constants, signatures, flags, routes and JSON keys."""
+"""The surface of a checkout: definitions, attributes, constants, signatures, flags, routes and JSON keys."""
 
 import argparse
 import ast
