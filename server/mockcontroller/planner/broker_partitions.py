@@ -3,8 +3,7 @@
 A broker's view may be stale, and ACLs may hide topics from it. So each ISR is confirmed at its partition's leader, and
 the topics are compared with those in the log directories.
 
-A *layout* is a partition's replicas, ISR and min.insync.replicas; partitions with equal layouts are handled together.
-An unknown fact is *inherent* if the inspected source can never show it, as opposed to a read that failed.
+``mockcontroller.upgrade`` defines the terms *layout* and *inherent*.
 """
 
 from __future__ import annotations

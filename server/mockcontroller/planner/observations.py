@@ -1,6 +1,6 @@
 """Adds the responses of live nodes to the facts: which nodes run, and with which release and configs.
 
-An unknown fact is *inherent* if the inspected source can never show it, as opposed to a read that failed.
+``mockcontroller.upgrade`` defines the term *inherent*.
 """
 
 from __future__ import annotations

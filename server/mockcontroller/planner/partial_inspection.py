@@ -1,6 +1,6 @@
 """Inspects a cluster without its metadata log: through a broker, without CLUSTER_ACTION, or without a leader.
 
-An unknown fact is *inherent* if the inspected source can never show it, as opposed to a read that failed.
+``mockcontroller.upgrade`` defines the term *inherent*.
 """
 
 from __future__ import annotations

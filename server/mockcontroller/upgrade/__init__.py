@@ -7,4 +7,12 @@
 * ``rendering`` and ``json_report`` present the resulting ``assessment``.
 
 ``blockers`` finds everything that blocks a feature update. The mock's UpdateFeatures handler uses that module too.
+
+The modules of both packages share these terms:
+
+* A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal.
+* An *assessment* holds the findings and the planned steps for a situation.
+* A *member* is a node that stays in the cluster.
+* A *layout* is a partition's replicas, ISR and min.insync.replicas. Partitions with equal layouts are handled together.
+* An unknown fact is *inherent* if no read failed: the source does not show the fact, or was not asked for it.
 """

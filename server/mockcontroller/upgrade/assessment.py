@@ -1,6 +1,6 @@
 """Runs the check and plan stages on a cluster's facts, and holds their result for the render stage.
 
-A *situation* is the cluster's facts together with the operator's goal.
+``mockcontroller.upgrade`` defines the term *situation*.
 """
 
 from __future__ import annotations

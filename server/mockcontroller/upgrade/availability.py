@@ -3,7 +3,7 @@
 Partitions with the same replicas, ISR and min.insync.replicas are evaluated together, as one `Layout`. An unplaced
 replica is a replica that a planned reassignment adds on a broker that the operator has yet to choose.
 
-A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal.
+``mockcontroller.upgrade`` defines the term *situation*.
 """
 
 from __future__ import annotations

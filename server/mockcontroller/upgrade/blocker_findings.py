@@ -1,6 +1,6 @@
 """Converts the blockers of a feature update to findings, with advice for an operator who follows a plan.
 
-A *situation* is the cluster's facts together with the operator's goal. A *member* is a node that stays in the cluster.
+``mockcontroller.upgrade`` defines the terms *situation* and *member*.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The check stage, which selects the rules for the present cluster, for a stop, for a start and after a command.
 
-A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal.
+``mockcontroller.upgrade`` defines the term *situation*.
 """
 
 from __future__ import annotations

@@ -5,8 +5,7 @@ The sources are the config rules that were measured on each release, and the tab
 The ``owner`` of a config is the resource that sets it: a topic, one node, or all brokers. The successors of a removed
 config are the configs that replace it.
 
-A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal. A *member* is a
-node that stays in the cluster.
+``mockcontroller.upgrade`` defines the terms *situation* and *member*.
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@ defaults instead, so a rule must check the fact that they belong to:
 * ``has_reported_kraft_version`` is assumed unless the leader shows otherwise.
 * ``patched`` is inferred by ``planner.patch_detection`` where it cannot be observed.
 
-An unknown fact is *inherent* if the inspected source can never show it, as opposed to a read that failed.
+``mockcontroller.upgrade`` defines the term *inherent*.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 A rule is a function that takes a situation and yields findings. A rule that yields nothing has passed.
 
-A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal.
+``mockcontroller.upgrade`` defines the term *situation*.
 """
 
 from __future__ import annotations

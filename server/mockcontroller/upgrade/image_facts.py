@@ -2,8 +2,7 @@
 
 An image cannot show the state of the running nodes. That state is unknown here, and the inspectors add it.
 
-A *layout* is a partition's replicas, ISR and min.insync.replicas; partitions with equal layouts are handled together.
-An unknown fact is *inherent* if the inspected source can never show it, as opposed to a read that failed.
+``mockcontroller.upgrade`` defines the terms *layout* and *inherent*.
 """
 
 from __future__ import annotations

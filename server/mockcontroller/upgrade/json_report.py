@@ -1,6 +1,6 @@
 """Renders an assessment as JSON.
 
-An *assessment* holds the findings and planned steps for a *situation*: the cluster's facts and the operator's goal.
+``mockcontroller.upgrade`` defines the terms *assessment* and *situation*.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The nodes that stay in the cluster, and the releases that their feature ranges indicate.
 
-An unknown fact is *inherent* if the inspected source can never show it, as opposed to a read that failed.
+``mockcontroller.upgrade`` defines the term *inherent*.
 """
 
 from __future__ import annotations

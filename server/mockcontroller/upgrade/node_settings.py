@@ -2,7 +2,7 @@
 
 Each reader returns an `Unknown` if the configs, or the value that it needs, are unknown.
 
-An unknown fact is *inherent* if the inspected source can never show it, as opposed to a read that failed.
+``mockcontroller.upgrade`` defines the term *inherent*.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Renders the nodes of a cluster: one JSON object per role, and one table row per node.
 
-A *situation* is the cluster's facts together with the operator's goal.
+``mockcontroller.upgrade`` defines the term *situation*.
 """
 
 from __future__ import annotations

@@ -3,8 +3,7 @@
 Steps that add redundancy come before the first stop: voters are removed and repaired, nodes that are down are started,
 and replicas are reassigned. Steps that cannot be undone come last.
 
-A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal. A *layout* is a
-partition's replicas, ISR and min.insync.replicas; partitions with equal layouts are handled together.
+``mockcontroller.upgrade`` defines the terms *situation* and *layout*.
 """
 
 from __future__ import annotations

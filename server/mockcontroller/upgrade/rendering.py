@@ -1,6 +1,6 @@
 """Renders an assessment as text or Markdown. All decisions are made by the earlier stages.
 
-An *assessment* holds the findings and planned steps for a *situation*: the cluster's facts and the operator's goal.
+``mockcontroller.upgrade`` defines the terms *assessment* and *situation*.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Orders the restarts of one step, so that the quorum keeps its majority wherever some order allows it.
 
-A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal.
+``mockcontroller.upgrade`` defines the term *situation*.
 """
 
 from __future__ import annotations

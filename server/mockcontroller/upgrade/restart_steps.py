@@ -1,7 +1,6 @@
 """Plans the restart steps: which nodes to restart, and with which changes.
 
-A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal. A *member* is a
-node that stays in the cluster.
+``mockcontroller.upgrade`` defines the terms *situation* and *member*.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """Computes the facts that result from each kind of step. The plan stage checks the invariants on those results.
 
-A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal. A *layout* is a
-partition's replicas, ISR and min.insync.replicas; partitions with equal layouts are handled together.
+``mockcontroller.upgrade`` defines the terms *situation* and *layout*.
 """
 
 from __future__ import annotations

@@ -15,7 +15,7 @@ class Unknown:
 
     ``reason`` says why the fact is unknown and how to supply it, as a clause without a full stop.
 
-    ``inherent`` is true if the source can never show the fact. A report then lists the fact as an assumption, unless a
+    ``inherent`` is true if no read of the fact has failed. A report then lists the fact as an assumption, unless a
     hazard depends on it. Any other unknown fact should have been readable, and makes the report incomplete.
     """
 

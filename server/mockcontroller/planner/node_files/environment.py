@@ -2,7 +2,7 @@
 
 Nothing is substituted or run: the environment of this process is not the node's.
 
-An unknown fact is *inherent* if the inspected source can never show it, as opposed to a read that failed.
+``mockcontroller.upgrade`` defines the term *inherent*.
 """
 
 from __future__ import annotations

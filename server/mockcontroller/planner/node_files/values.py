@@ -1,6 +1,6 @@
 """Decides whether the text of a config in a node's file is the value that the node will use.
 
-An unknown fact is *inherent* if the inspected source can never show it, as opposed to a read that failed.
+``mockcontroller.upgrade`` defines the term *inherent*.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The `Upgrade` class of earlier kafkaproto releases, and its conversion to and from a `Situation`.
 
-A *situation* is the cluster's facts together with the operator's goal.
+``mockcontroller.upgrade`` defines the term *situation*.
 """
 
 from __future__ import annotations

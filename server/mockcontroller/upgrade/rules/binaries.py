@@ -1,7 +1,6 @@
 """The rule that reports what the target release's own binaries reject.
 
-A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal. An unknown fact
-is *inherent* if the inspected source can never show it, as opposed to a read that failed.
+``mockcontroller.upgrade`` defines the terms *situation* and *inherent*.
 
 The docstring of a rule is output: reports quote it as the reason for the rule.
 """

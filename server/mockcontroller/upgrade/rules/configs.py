@@ -1,7 +1,7 @@
 """Rules about configs that a release rejects, ignores or reads differently.
 
-A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal. A *member* is a
-node that stays in the cluster. It runs with ``config.current``, and starts with ``config.next`` after a restart.
+``mockcontroller.upgrade`` defines the terms *situation* and *member*. A member runs with ``config.current``, and starts
+with ``config.next`` after a restart.
 
 The docstring of a rule is output: reports quote it as the reason for the rule.
 """

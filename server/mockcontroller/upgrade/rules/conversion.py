@@ -1,8 +1,7 @@
 """Rules about making a static quorum dynamic, which cannot be undone.
 
-A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal. A *member* is a
-node that stays in the cluster. A member's ``config.current`` is what it runs with, and ``config.next`` what it starts
-with next.
+``mockcontroller.upgrade`` defines the terms *situation* and *member*. A member's ``config.current`` is what it runs
+with, and ``config.next`` what it starts with next.
 
 The docstring of a rule is output: reports quote it as the reason for the rule.
 """

@@ -1,7 +1,6 @@
 """Rules about whether Kafka accepts the target levels.
 
-A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal. A *member* is a
-node that stays in the cluster.
+``mockcontroller.upgrade`` defines the terms *situation* and *member*.
 
 The docstring of a rule is output: reports quote it as the reason for the rule.
 """

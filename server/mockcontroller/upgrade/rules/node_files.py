@@ -1,8 +1,6 @@
 """Rules about edits to a node's server.properties that change the node's place in the cluster at its next start.
 
-A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal. A *member* is a
-node that stays in the cluster. An unknown fact is *inherent* if the inspected source can never show it, as opposed to a
-read that failed.
+``mockcontroller.upgrade`` defines the terms *situation*, *member* and *inherent*.
 
 The docstring of a rule is output: reports quote it as the reason for the rule.
 """

@@ -1,8 +1,7 @@
 """Rules about the availability of partitions, and about their last complete copies.
 
-A *situation* is the cluster's facts, now or at some point in a plan, together with the operator's goal. A *layout* is a
-partition's replicas, ISR and min.insync.replicas; partitions with equal layouts are handled together. A *complete copy*
-is an in-sync or eligible replica. A *departed* broker has replicas, but was declared gone or is not registered.
+``mockcontroller.upgrade`` defines the terms *situation* and *layout*. A *complete copy* is an in-sync or eligible
+replica. A *departed* broker has replicas, but was declared gone or is not registered.
 
 The docstring of a rule is output: reports quote it as the reason for the rule.
 """
