@@ -118,8 +118,7 @@ class Finding:
 def report_unknown(subject: str, unknown: Unknown, *node_ids: int, hazard_depends: bool = True) -> Finding:
     """Build the finding for an unknown fact.
 
-    The fact is reported as not checked. It is only an assumption if the source can never show the fact, and no hazard
-    depends on it.
+    The fact is reported as not checked. It is only an assumption if no read failed, and no hazard depends on it.
     """
     severity = Severity.NOT_CHECKED
     if unknown.inherent and not hazard_depends:

@@ -1,7 +1,7 @@
 """Applies a single rule to a cluster's facts, and changes or hides individual facts.
 
 A `Situation` is the input of a rule: a cluster's facts together with the operator's goal. A `Layout` has a partition's
-replicas and their state, such as the ISR. An `Unknown` fact is ``inherent`` if the planner's input can never show it,
+replicas and their state, such as the ISR. An `Unknown` fact is ``inherent`` if the planner's input does not show it,
 as opposed to a failed read.
 """
 
@@ -21,7 +21,7 @@ from tests.unit.upgrade.clusters import (
 UNREADABLE = Unknown("permission denied")
 """A fact that the source should have shown."""
 UNOBSERVABLE = Unknown("the source does not show it", inherent=True)
-"""A fact that the source can never show."""
+"""A fact that the source does not show."""
 STALE_ID = 9
 
 

@@ -5,7 +5,7 @@ replicas are in sync by default. With ``min_isr=None``, the leader's default min
 
 By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum of voters 1, 2 and 3, led by node 1.
 
-An `Unknown` fact is ``inherent`` if the planner's input can never show it, as opposed to a failed read.
+An `Unknown` fact is ``inherent`` if the planner's input does not show it, as opposed to a failed read.
 """
 
 from dataclasses import replace

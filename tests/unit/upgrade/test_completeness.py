@@ -4,7 +4,7 @@ By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum 
 
 * `edit_file` changes a node's server.properties but not its running configs; ``None`` removes a line.
 * An `UNREADABLE` fact is one that the planner failed to read.
-* An `UNOBSERVABLE` fact is one that the planner's input can never show. Such an unknown fact is ``inherent``.
+* An `UNOBSERVABLE` fact is one that the planner's input does not show. Such an unknown fact is ``inherent``.
 * With ``predicts_kafka``, the verdict only predicts whether the upgrade command succeeds and every node survives it.
 * A "legacy level" is a metadata.version that Kafka 4.0 cannot read.
 * A `Situation` is the input of a rule: a cluster's facts together with the operator's goal.

@@ -6,7 +6,7 @@ brokers, and in 4.1 for topics. A hazard's ``fix`` has the config changes that r
 By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum of voters 1, 2 and 3, led by node 1.
 
 * `edit_file` changes a node's server.properties but not its running configs; ``None`` removes a line.
-* An `UNOBSERVABLE` fact is one that the planner's input can never show.
+* An `UNOBSERVABLE` fact is one that the planner's input does not show.
 * A node is "gone" if the operator has declared it permanently lost with ``--gone``.
 * A `Situation` is the input of a rule: a cluster's facts together with the operator's goal.
 """

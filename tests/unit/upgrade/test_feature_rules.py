@@ -3,7 +3,7 @@
 By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum of voters 1, 2 and 3, led by node 1.
 
 * An `UNREADABLE` fact is one that the planner failed to read.
-* An `UNOBSERVABLE` fact is one that the planner's input can never show.
+* An `UNOBSERVABLE` fact is one that the planner's input does not show.
 * With ``predicts_kafka``, the verdict only predicts whether the upgrade command succeeds and every node survives it.
 * A `Situation` is the input of a rule: a cluster's facts together with the operator's goal.
 """

@@ -7,7 +7,7 @@ Voter N listens on cN:9093.
 * A node is "gone" if the operator has declared it permanently lost with ``--gone``.
 * An "operator" step is one that the operator must resolve manually.
 * A step's ``is_safe`` is ``None`` if it could not be verified.
-* An `Unknown` fact is ``inherent`` if the planner's input can never show it, as opposed to a failed read.
+* An `Unknown` fact is ``inherent`` if the planner's input does not show it, as opposed to a failed read.
 """
 
 import re

@@ -1,7 +1,7 @@
 """Tests the table of nodes in a report.
 
 By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum of voters 1, 2 and 3, led by node 1. An
-`UNOBSERVABLE` fact is one that the planner's input can never show.
+`UNOBSERVABLE` fact is one that the planner's input does not show.
 """
 
 import uuid

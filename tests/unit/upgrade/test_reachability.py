@@ -7,7 +7,7 @@ By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum 
 Voter N listens on cN:9093.
 
 * `edit_file` changes a node's server.properties but not its running configs; ``None`` removes a line.
-* An `UNOBSERVABLE` fact is one that the planner's input can never show.
+* An `UNOBSERVABLE` fact is one that the planner's input does not show.
 * A "copy" is a copied metadata directory, which cannot show which controllers are running.
 """
 

@@ -6,7 +6,7 @@ from metadata.version 4.4-IV2 on. `add_stale_controller` registers a stopped non
 By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum of voters 1, 2 and 3, led by node 1.
 
 * An `UNREADABLE` fact is one that the planner failed to read.
-* An `UNOBSERVABLE` fact is one that the planner's input can never show.
+* An `UNOBSERVABLE` fact is one that the planner's input does not show.
 * A node is "gone" if the operator has declared it permanently lost with ``--gone``.
 """
 

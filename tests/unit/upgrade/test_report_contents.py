@@ -4,7 +4,7 @@ By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum 
 
 * A node is "gone" if the operator has declared it permanently lost with ``--gone``.
 * A step's ``is_safe`` is ``None`` if it could not be verified.
-* An `Unknown` fact is ``inherent`` if the planner's input can never show it, as opposed to a failed read.
+* An `Unknown` fact is ``inherent`` if the planner's input does not show it, as opposed to a failed read.
 """
 
 from dataclasses import replace

@@ -5,7 +5,7 @@ By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum 
 * `with_layout` adds the topic "orders", with one partition whose replicas are in sync by default.
 * `edit_file` changes a node's server.properties but not its running configs; ``None`` removes a line.
 * An `UNREADABLE` fact is one that the planner failed to read.
-* An `UNOBSERVABLE` fact is one that the planner's input can never show.
+* An `UNOBSERVABLE` fact is one that the planner's input does not show.
 * A node is "gone" if the operator has declared it permanently lost with ``--gone``.
 * A step's ``is_safe`` is ``None`` if it could not be verified.
 * A `Situation` is the input of a rule: a cluster's facts together with the operator's goal.

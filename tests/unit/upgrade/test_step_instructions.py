@@ -4,7 +4,7 @@ By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum 
 
 * A plan normally restarts the followers, then the leader, then the brokers.
 * `with_layout` adds the topic "orders", with one partition whose replicas are in sync by default.
-* An `UNOBSERVABLE` fact is one that the planner's input can never show.
+* An `UNOBSERVABLE` fact is one that the planner's input does not show.
 * A node is "gone" if the operator has declared it permanently lost with ``--gone``.
 * A "copy" is a copied metadata directory, which cannot show which controllers are running.
 * With ``predicts_kafka``, the verdict only predicts whether the upgrade command succeeds and every node survives it.

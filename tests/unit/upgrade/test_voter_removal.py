@@ -7,7 +7,7 @@ Voter N listens on cN:9093.
 * A step's ``is_safe`` is ``None`` if it could not be verified.
 * A "copy" is a copied metadata directory, which cannot show which controllers are running.
 * With ``predicts_kafka``, the verdict only predicts whether the upgrade command succeeds and every node survives it.
-* An `Unknown` fact is ``inherent`` if the planner's input can never show it, as opposed to a failed read.
+* An `Unknown` fact is ``inherent`` if the planner's input does not show it, as opposed to a failed read.
 """
 
 import re
