@@ -189,15 +189,16 @@ def _advise_on_broker(broker_id: int | None, repair: str, context: UpgradeContex
 
 
 def advise_unregistering(
-    condition: str, broker_id: int, connection: remedies.Connection, *, may_hold_only_copy: bool
+    text: str, broker_id: int, connection: remedies.Connection, *, may_hold_only_copy: bool
 ) -> Advice:
-    """Build the advice to unregister a broker. ``condition`` begins the sentence, as in ``if it is gone``.
+    """Build the advice to unregister a broker, in which ``text`` introduces the command.
 
-    The advice has no command if data may be at stake, because scripts run the commands of a report.
+    If data may be at stake, a precondition replaces the command, because scripts run the commands of a report.
     """
     if may_hold_only_copy:
-        return Advice.of(f"{condition}, do not unregister it until each of its partitions has another complete copy")
-    return Advice.of(condition, remedies.unregister_broker(broker_id, connection))
+        precondition = "first verify that another running broker has a complete copy of each of its partitions"
+        return Advice.of(f"{text}: {precondition}, and only then unregister it")
+    return Advice.of(text, remedies.unregister_broker(broker_id, connection))
 
 
 def _advise_on_registered_controller(

@@ -50,15 +50,13 @@ class Layout(NamedTuple):
         return self.has_leader and in_sync_count >= minimum
 
     def find_indispensable_brokers(self, running_ids: frozenset[int]) -> frozenset[int]:
-        """Return the brokers that may have a complete copy, while no other running broker is known to have one."""
+        """Return each replica without which no running broker is known to have a complete copy."""
         if self.unplaced:
             return NO_BROKERS
-        if not self.is_confirmed or not self.complete_copies:
-            return self.replicas
         running_copies = self.complete_copies & running_ids
-        if not running_copies:
-            # Any of the stopped brokers may be the only one that can be started again.
-            return self.complete_copies
+        if not self.is_confirmed or not running_copies:
+            # A stopped broker may never start again, so any replica may be the best remaining copy.
+            return self.replicas
         return running_copies if len(running_copies) == 1 else NO_BROKERS
 
 

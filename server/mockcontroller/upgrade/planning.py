@@ -30,7 +30,6 @@ from mockcontroller.upgrade.rules.min_isr import compare_min_isr
 from mockcontroller.upgrade.rules.partitions import (
     find_departed_brokers,
     find_only_copies,
-    list_copy_holders,
     no_only_copy_is_given_up,
 )
 from mockcontroller.upgrade.rules.quorum import list_displaced_voters
@@ -342,15 +341,13 @@ class _Planner:
         """
         facts = self._situation.facts
         gone_ids = [node_id for node_id, broker in facts.brokers.items() if self._situation.is_gone(broker)]
-        if gone_ids:
-            holder_ids = list_copy_holders(self._situation)
-            gone_ids = [node_id for node_id in gone_ids if node_id not in holder_ids]
+        removable_ids = [node_id for node_id in gone_ids if node_id not in self._situation.indispensable_broker_ids]
 
         steps = []
-        for node_id in gone_ids:
+        for node_id in removable_ids:
             command = remedies.unregister_broker(node_id, self._connection)
             steps.append(Step(command, f"Unregister broker {node_id}.", phase=Phase.STALE_NODES))
-        yield from self._simulation.apply_steps(steps, transitions.remove_brokers(facts, gone_ids))
+        yield from self._simulation.apply_steps(steps, transitions.remove_brokers(facts, removable_ids))
 
     def _decommission_controllers(self) -> Iterator[Step]:
         """Decommission the controllers that are gone, and the stale controllers that block the target."""

@@ -213,7 +213,7 @@ class Situation:
 
     def may_hold_only_copy(self, broker_id: int) -> bool:
         """Return whether a partition may have no complete copy without this broker. Any unseen partition may."""
-        return not self._sees_all_partitions or broker_id in self._indispensable_broker_ids
+        return not self._sees_all_partitions or broker_id in self.indispensable_broker_ids
 
     @cached_property
     def _sees_all_partitions(self) -> bool:
@@ -224,12 +224,13 @@ class Situation:
         return not any(isinstance(broker.hidden_topics, Unknown) or broker.hidden_topics for broker in brokers)
 
     @cached_property
-    def _indispensable_broker_ids(self) -> set[int]:
+    def indispensable_broker_ids(self) -> frozenset[int]:
+        """The brokers with a replica of a visible partition that is not known to be complete on another running one."""
         running_ids = frozenset(node_id for node_id, broker in self.facts.brokers.items() if broker.running is True)
         broker_ids: set[int] = set()
         for layout in self.partitions.layouts:
             broker_ids |= layout.find_indispensable_brokers(running_ids)
-        return broker_ids
+        return frozenset(broker_ids)
 
     @property
     def is_strimzi(self) -> bool:

@@ -190,4 +190,4 @@ def test_static_config_remedy_is_not_shared_with_a_broker_that_may_hold_an_only_
 
     first_text, second_text = [text for text in report.texts() if "num.io.threads" in text]
     assert first_text.endswith("--id 1")
-    assert "do not unregister it" in second_text
+    assert second_text.endswith("and only then unregister it")

@@ -1,4 +1,4 @@
-"""Tests that no remedy has the command to unregister a broker that may hold the only complete copy of a partition."""
+"""Tests that no remedy or step unregisters a broker that may hold the only complete copy of a partition."""
 
 from dataclasses import replace
 from uuid import UUID
@@ -12,9 +12,10 @@ from mockcontroller.planner import check_cluster, render_json
 from mockcontroller.upgrade.blockers import UpgradeContext
 from mockcontroller.upgrade.facts import DryRun
 from mockcontroller.upgrade.released.plans import plan_upgrade
+from mockcontroller.upgrade.released.prediction import render_prediction_json
 from mockcontroller.upgrade.rules.features import kafka_accepts_dry_run
 from tests.unit.decisions.features import contexts
-from tests.unit.upgrade.clusters import build_cluster, configure, plan, stop
+from tests.unit.upgrade.clusters import build_cluster, configure, plan, stop, summarize
 from tests.unit.upgrade.situations import UNREADABLE, apply_rule, change_broker, with_layout
 
 LEVEL_4_2 = 29
@@ -34,7 +35,7 @@ def find_protected_brokers(facts):
     [
         pytest.param((), {"isr": (4, 5)}, set(), id="two running copies"),
         pytest.param((), {"isr": (4,)}, {4}, id="one running copy"),
-        pytest.param((4,), {"isr": (4,)}, {4}, id="one stopped copy"),
+        pytest.param((4,), {"isr": (4,)}, {4, 5}, id="one stopped copy"),
         pytest.param((4,), {"isr": (4, 5)}, {5}, id="a stopped and a running copy"),
         pytest.param((4, 5), {"isr": (), "eligible": frozenset({4, 5})}, {4, 5}, id="two stopped copies"),
         pytest.param((4,), {"isr": ()}, {4, 5}, id="no known copy"),
@@ -67,6 +68,7 @@ def test_rejected_dry_run_offers_to_unregister_only_a_broker_without_an_only_cop
     facts = with_layout(replace(CLUSTER, dry_run=dry_run), replicas=(4, UNLISTED_BROKER), isr=isr)
     [finding] = apply_rule(kafka_accepts_dry_run, facts, "4.2")
     assert bool(finding.advice.commands) == has_command
+    assert "if it is permanently gone, remove its registration" in finding.advice.text
 
 
 def test_removed_broker_role_with_an_only_copy_is_protected():
@@ -92,3 +94,19 @@ def test_released_plan_upgrade_protects_only_the_broker_with_an_only_copy():
 
     assert "--id 1" not in report
     assert "--id 2" in report
+
+
+def test_gone_broker_is_unregistered_only_after_the_other_copy_has_started():
+    facts = with_layout(stop(CLUSTER, 4, 5), replicas=(4, 5), isr=(), eligible=frozenset({4, 5}), has_leader=False)
+    assessment = plan(facts, version="4.2", gone={4}, predicts_kafka=True)
+
+    manual_plan = summarize(assessment)
+    commands_without_restarts = render_prediction_json(assessment)["steps"]
+
+    assert manual_plan.index("restart 5") < manual_plan.index("unregister")
+    assert "--id 4" not in str(commands_without_restarts)
+
+
+def test_gone_broker_stays_registered_if_the_only_complete_copy_is_on_an_unregistered_broker():
+    facts = with_layout(stop(CLUSTER, 4), replicas=(4, UNLISTED_BROKER), isr=(UNLISTED_BROKER,), has_leader=False)
+    assert "unregister" not in summarize(plan(facts, version="4.2", gone={4}))

@@ -80,7 +80,8 @@ def plan_upgrade(situation: FeatureContext, updates: Sequence[Update], around: U
     ``situation`` and ``around`` describe the cluster, as they do for `find_blockers`.
     """
     upgrade = Upgrade(features=situation, context=around, updates=tuple(updates))
-    context = replace(around, may_hold_only_copy=upgrade.situation.may_hold_only_copy)
+    may_hold_only_copy = around.may_hold_only_copy or upgrade.situation.may_hold_only_copy
+    context = replace(around, may_hold_only_copy=may_hold_only_copy)
     report = find_blockers(situation, updates, context)
     return UpgradePlan.of(upgrade, report, hazards=())
 

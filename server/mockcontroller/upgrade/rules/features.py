@@ -40,7 +40,7 @@ _NAMED_NODE = re.compile(r"\b(?P<role>controller|broker) (?P<node_id>\d{1,10})\b
 def validate_now(situation: Situation) -> Report:
     """Predict how the present leader responds to the target.
 
-    The report omits the fatal configs and the unfinished migration that the rules about starting a node report.
+    For an upgrade, it omits the fatal configs and the unfinished migration that the rules about starting a node report.
     """
     report = validate_under_leader(situation, list_judged_updates(situation), situation.facts.quorum.leader_id)
     if situation.is_downgrade:
@@ -141,15 +141,14 @@ def _report_rejected_dry_run(situation: Situation, error_message: str) -> Findin
 
     node_id = int(match["node_id"])
     member = situation.members.get(node_id)
-    condition = "upgrade that node or, if it is permanently gone"
+    remedy = "upgrade that node or, if it is permanently gone, remove its registration"
     if match["role"].lower() == "broker":
         stays_in_cluster = member is not None and member.broker is not None
         may_hold_only_copy = situation.may_hold_only_copy(node_id)
-        advice = advise_unregistering(condition, node_id, situation.connection, may_hold_only_copy=may_hold_only_copy)
+        advice = advise_unregistering(remedy, node_id, situation.connection, may_hold_only_copy=may_hold_only_copy)
     else:
         stays_in_cluster = member is not None and member.controller is not None
-        command = remedies.decommission(node_id, situation.connection)
-        advice = Advice.of(f"{condition}, remove its registration", command)
+        advice = Advice.of(remedy, remedies.decommission(node_id, situation.connection))
 
     if stays_in_cluster:
         # The plan restarts this node, so the operator has nothing to decide.

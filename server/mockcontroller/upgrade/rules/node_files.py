@@ -132,7 +132,7 @@ def _report_missing_broker_role(situation: Situation, member: Member) -> Finding
         f"Node {member.node_id} runs without the role broker, but is still registered as one. No restart changes that."
     )
     advice = advise_unregistering(
-        "reassign its replicas; then, if that broker is retired",
+        "if that broker is retired, reassign its replicas and remove its registration",
         member.node_id,
         situation.connection,
         may_hold_only_copy=situation.may_hold_only_copy(member.node_id),

@@ -141,7 +141,7 @@ def no_only_copy_is_given_up(situation: Situation) -> Iterator[Finding]:
     if not layouts:
         return
 
-    holder_ids = list_copy_holders(situation)
+    holder_ids = _list_copy_holders(situation)
     topics = _format_topics(situation, layouts)
     text = f"Data loss: the only complete copy of partitions of {topics} is on {format_names('broker', holder_ids)}."
     advice = Advice.of(
@@ -152,7 +152,7 @@ def no_only_copy_is_given_up(situation: Situation) -> Iterator[Finding]:
     yield Finding(Severity.HAZARD, text, advice, node_ids=holder_ids, needs_operator=is_declared_gone)
 
 
-def list_copy_holders(situation: Situation) -> tuple[int, ...]:
+def _list_copy_holders(situation: Situation) -> tuple[int, ...]:
     """Return the sorted ids of the departed brokers that may hold the only complete copy of a partition."""
     departed_ids = find_departed_brokers(situation)
     holder_ids: set[int] = set()
