@@ -54,8 +54,10 @@ class Layout(NamedTuple):
         if self.unplaced:
             return NO_BROKERS
         running_copies = self.complete_copies & running_ids
-        if not self.is_confirmed or not running_copies:
-            # A stopped broker may never start again, so any replica may be the best remaining copy.
+        is_served = self.has_leader and self.is_confirmed and bool(running_copies)
+        if not is_served:
+            # A stopped broker may never start again, and a running one that does not lead may have a failed disk. So
+            # any replica may be the best remaining copy.
             return self.replicas
         return running_copies if len(running_copies) == 1 else NO_BROKERS
 

@@ -20,6 +20,7 @@ from mockcontroller.decisions.release_changes import MINIMUM_LEVEL
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.upgrade import feature_steps, remedies, restart_steps, transitions
+from mockcontroller.upgrade.advice import Advice
 from mockcontroller.upgrade.config_hazards import find_all_hazards
 from mockcontroller.upgrade.facts import Controller
 from mockcontroller.upgrade.finalization import select_downgrades, select_updates
@@ -89,6 +90,19 @@ def _plan_decision(finding: Finding) -> Step:
     )
 
 
+def _plan_decision_on_kept_brokers(situation: Situation, broker_ids: Sequence[int]) -> Step:
+    """Plan the step that explains why these gone brokers stay registered, once all else has been reassigned."""
+    partitions = situation.partitions
+    topics = partitions.list_topics(partitions.find_layouts_on(broker_ids))
+    text = (
+        f"The plan keeps {format_names('broker', broker_ids)} registered, since no running broker is known to serve "
+        f"some partitions of {format_names('topic', topics)}."
+    )
+    advice = Advice.of("restore a leader for them, or accept the loss and delete the topic")
+    finding = Finding(Severity.HAZARD, text, advice, node_ids=tuple(broker_ids), rule=no_only_copy_is_given_up.name)
+    return replace(_plan_decision(finding), phase=Phase.STALE_NODES)
+
+
 class _Planner:
     """Generates the steps of one plan, and advances a simulation past each step.
 
@@ -102,6 +116,8 @@ class _Planner:
         self._connection = situation.connection
         self._decommissioned_ids: list[int] = []
         """The controllers whose registrations are only marked as decommissioned, and remain to be deleted."""
+        self._ids_in_decisions: set[int] = set()
+        """The nodes that the decisions at the beginning of the plan name."""
         self._has_restarted = False
 
     @property
@@ -114,7 +130,9 @@ class _Planner:
         decisions = [finding for finding in present_findings if finding.needs_operator]
         if not self._includes_manual_steps:
             decisions = [finding for finding in decisions if finding.severity is Severity.BLOCKER]
-        yield from map(_plan_decision, decisions)
+        for finding in decisions:
+            self._ids_in_decisions.update(finding.node_ids)
+            yield _plan_decision(finding)
         # A partition's only copy concerns just its topic, so the rest can still be planned. Any other decision may
         # change every later step.
         if any(finding.rule != no_only_copy_is_given_up.name for finding in decisions):
@@ -256,9 +274,13 @@ class _Planner:
         hosted_layouts = dict.fromkeys(self._situation.partitions.find_layouts_on(departed_ids))
         return [layout for layout in hosted_layouts if layout not in only_copies]
 
+    def _list_reassignable_layouts(self) -> list[Layout]:
+        """Return the movable layouts that have a leader by now, without which a reassignment never completes."""
+        return [layout for layout in self._list_movable_layouts() if layout.has_leader]
+
     def _reassign(self) -> Iterator[Step]:
         """Move the replicas of departed brokers to the remaining brokers."""
-        layouts = self._list_movable_layouts()
+        layouts = self._list_reassignable_layouts()
         if not layouts:
             return
 
@@ -280,7 +302,7 @@ class _Planner:
 
         # Catching up changes the layouts, so they are listed again.
         self._simulation.assume(transitions.catch_up(self._situation))
-        outcome = transitions.reassign(self._situation, self._list_movable_layouts(), departed_ids)
+        outcome = transitions.reassign(self._situation, self._list_reassignable_layouts(), departed_ids)
         yield self._simulation.apply_step(step, outcome)
 
     def _restart_nodes(self) -> Iterator[Step]:
@@ -335,7 +357,7 @@ class _Planner:
             self._simulation.assume(transitions.remove_voters(self._situation, dropped_ids))
 
     def _unregister_brokers(self) -> Iterator[Step]:
-        """Unregister the brokers that are gone, except those that may hold the only complete copy of a partition.
+        """Unregister the brokers that are gone, except those that may hold the only copy of a visible partition.
 
         Raises ``UnknownFactError`` if a broker is gone and the partitions are unknown.
         """
@@ -348,6 +370,11 @@ class _Planner:
             command = remedies.unregister_broker(node_id, self._connection)
             steps.append(Step(command, f"Unregister broker {node_id}.", phase=Phase.STALE_NODES))
         yield from self._simulation.apply_steps(steps, transitions.remove_brokers(facts, removable_ids))
+
+        kept_ids = set(gone_ids).difference(removable_ids)
+        unexplained_ids = sorted(kept_ids - self._ids_in_decisions)
+        if unexplained_ids and self._includes_manual_steps:
+            yield _plan_decision_on_kept_brokers(self._situation, unexplained_ids)
 
     def _decommission_controllers(self) -> Iterator[Step]:
         """Decommission the controllers that are gone, and the stale controllers that block the target."""

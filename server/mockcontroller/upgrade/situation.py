@@ -217,8 +217,10 @@ class Situation:
 
     @cached_property
     def _sees_all_partitions(self) -> bool:
-        """Whether the partitions were read, and no broker that may be running shows signs of hidden topics."""
+        """Whether the partitions were read without gaps, and no broker that may be running may have hidden topics."""
         if isinstance(self.facts.partitions, Unknown):
+            return False
+        if any(gap.affects_stop_safety for gap in self.facts.gaps):
             return False
         brokers = [broker for broker in self.facts.brokers.values() if broker.running is not False]
         return not any(isinstance(broker.hidden_topics, Unknown) or broker.hidden_topics for broker in brokers)

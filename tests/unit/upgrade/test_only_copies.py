@@ -1,4 +1,4 @@
-"""Tests that no remedy or step unregisters a broker that may hold the only complete copy of a partition."""
+"""Tests when remedies and steps keep a broker registered, because it may hold the only copy of a partition."""
 
 from dataclasses import replace
 from uuid import UUID
@@ -10,7 +10,7 @@ from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.decisions.features.validation import Update
 from mockcontroller.planner import check_cluster, render_json
 from mockcontroller.upgrade.blockers import UpgradeContext
-from mockcontroller.upgrade.facts import DryRun
+from mockcontroller.upgrade.facts import DryRun, Gap
 from mockcontroller.upgrade.released.plans import plan_upgrade
 from mockcontroller.upgrade.released.prediction import render_prediction_json
 from mockcontroller.upgrade.rules.features import kafka_accepts_dry_run
@@ -107,6 +107,25 @@ def test_gone_broker_is_unregistered_only_after_the_other_copy_has_started():
     assert "--id 4" not in str(commands_without_restarts)
 
 
-def test_gone_broker_stays_registered_if_the_only_complete_copy_is_on_an_unregistered_broker():
-    facts = with_layout(stop(CLUSTER, 4), replicas=(4, UNLISTED_BROKER), isr=(UNLISTED_BROKER,), has_leader=False)
-    assert "unregister" not in summarize(plan(facts, version="4.2", gone={4}))
+@pytest.mark.parametrize(
+    "partition_state",
+    [
+        pytest.param({"replicas": (4, UNLISTED_BROKER), "isr": (UNLISTED_BROKER,)}, id="other copy is unregistered"),
+        pytest.param({"replicas": (4, 5), "isr": (), "eligible": frozenset({4, 5})}, id="other copy does not lead"),
+    ],
+)
+def test_plan_explains_that_it_keeps_a_gone_broker_whose_partition_stays_offline(partition_state):
+    facts = with_layout(stop(CLUSTER, 4), has_leader=False, **partition_state)
+
+    assessment = plan(facts, version="4.2", gone={4})
+
+    [decision] = [step for step in assessment.steps if step.needs_decision]
+    assert decision.about.startswith("The plan keeps broker 4 registered")
+    assert "topic orders" in decision.about
+    assert "reassign" not in summarize(assessment)
+    assert "--id 4" not in str(render_json(assessment))
+
+
+def test_all_brokers_are_protected_if_one_topic_could_not_be_described():
+    gap = Gap("the partitions of topic orders", UNREADABLE, affects_stop_safety=True)
+    assert find_protected_brokers(replace(CLUSTER, gaps=(gap,))) == {4, 5, 6}

@@ -77,11 +77,11 @@ class UpgradePlan:
 def plan_upgrade(situation: FeatureContext, updates: Sequence[Update], around: UpgradeContext) -> UpgradePlan:
     """Plan the commands that lead to these updates. The image is not modified.
 
-    ``situation`` and ``around`` describe the cluster, as they do for `find_blockers`.
+    ``situation`` and ``around`` describe the cluster, as they do for `find_blockers`. The image's partitions decide
+    which brokers may hold an only copy, so ``around.may_hold_only_copy`` is ignored.
     """
     upgrade = Upgrade(features=situation, context=around, updates=tuple(updates))
-    may_hold_only_copy = around.may_hold_only_copy or upgrade.situation.may_hold_only_copy
-    context = replace(around, may_hold_only_copy=may_hold_only_copy)
+    context = replace(around, may_hold_only_copy=upgrade.situation.may_hold_only_copy)
     report = find_blockers(situation, updates, context)
     return UpgradePlan.of(upgrade, report, hazards=())
 
