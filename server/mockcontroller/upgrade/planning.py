@@ -98,7 +98,8 @@ def _plan_decision_on_kept_brokers(situation: Situation, broker_ids: Sequence[in
         f"The plan keeps {format_names('broker', broker_ids)} registered, since no running broker is known to serve "
         f"some partitions of {format_names('topic', topics)}."
     )
-    advice = Advice.of("restore a leader for them, or accept the loss and delete the topic")
+    # A complete copy may be intact and merely not lead, so the advice does not suggest accepting a loss.
+    advice = Advice.of("check their replicas and log directories, and restore a leader for them")
     finding = Finding(Severity.HAZARD, text, advice, node_ids=tuple(broker_ids), rule=no_only_copy_is_given_up.name)
     return replace(_plan_decision(finding), phase=Phase.STALE_NODES)
 

@@ -122,6 +122,7 @@ def test_plan_explains_that_it_keeps_a_gone_broker_whose_partition_stays_offline
     [decision] = [step for step in assessment.steps if step.needs_decision]
     assert decision.about.startswith("The plan keeps broker 4 registered")
     assert "topic orders" in decision.about
+    assert "delete" not in decision.about
     assert "reassign" not in summarize(assessment)
     assert "--id 4" not in str(render_json(assessment))
 
