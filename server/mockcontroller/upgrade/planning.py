@@ -19,12 +19,11 @@ from mockcontroller.decisions.features.validation import Update
 from mockcontroller.decisions.release_changes import MINIMUM_LEVEL
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
-from mockcontroller.upgrade import feature_steps, remedies, restart_steps, transitions
-from mockcontroller.upgrade.advice import Advice
+from mockcontroller.upgrade import decision_steps, feature_steps, remedies, restart_steps, transitions
 from mockcontroller.upgrade.config_hazards import find_all_hazards
 from mockcontroller.upgrade.facts import Controller
 from mockcontroller.upgrade.finalization import select_downgrades, select_updates
-from mockcontroller.upgrade.findings import Finding, Severity, report_needed_fact
+from mockcontroller.upgrade.findings import Finding, Severity
 from mockcontroller.upgrade.members import supports
 from mockcontroller.upgrade.partitions import Layout
 from mockcontroller.upgrade.rules.min_isr import compare_min_isr
@@ -38,8 +37,8 @@ from mockcontroller.upgrade.rules.startup import needs_floor, needs_migration
 from mockcontroller.upgrade.simulation import Simulation
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.steps import Phase, Reassignment, Step, VoterRepair
-from mockcontroller.upgrade.unknown import Unknown, UnknownFactError, collect_until_unknown, require
-from mockcontroller.upgrade.wording import capitalize, format_names
+from mockcontroller.upgrade.unknown import Unknown, collect_until_unknown, require
+from mockcontroller.upgrade.wording import format_names
 
 _MAX_SEPARATE_TOPICS = 3
 """The number of topics above which one command line fixes the configs of all of them."""
@@ -57,51 +56,13 @@ def plan_steps(situation: Situation, present_findings: Sequence[Finding], *, com
     With ``commands_only``, manual steps are left out, and each command is judged by its result without them.
     """
     planner = _Planner(situation, commands_only=commands_only)
-    steps = collect_until_unknown(partial(planner.iter_steps, present_findings), _plan_early_end)
+    steps = collect_until_unknown(partial(planner.iter_steps, present_findings), decision_steps.plan_early_end)
 
     # A fact that should have been readable may hide a hazard for any step.
     unreadable = [
         finding for finding in present_findings if finding.unknown is not None and not finding.unknown.inherent
     ]
     return [replace(step, findings=(*step.findings, *unreadable)) for step in steps]
-
-
-def _plan_early_end(error: UnknownFactError) -> Step:
-    """Plan the last step of a plan that cannot continue without an unknown fact."""
-    about = f"The plan ends here, since it needs {error.subject}. Resolve what was not checked, and make a new plan."
-    return Step(command="", about=about, findings=(report_needed_fact(error),), needs_decision=True)
-
-
-def _plan_decision(finding: Finding) -> Step:
-    """Plan a step that asks the operator to resolve the finding."""
-    sentences = [finding.text]
-    commands: tuple[str, ...] = ()
-    if finding.advice is not None:
-        sentences.append(f"{capitalize(finding.advice.text)}.")
-        commands = finding.advice.commands
-    sentences.append("Then make a new plan.")
-    return Step(
-        command="",
-        about=" ".join(sentences),
-        obstacles=finding.obstacles,
-        instructions=commands,
-        findings=(finding,),
-        needs_decision=True,
-    )
-
-
-def _plan_decision_on_kept_brokers(situation: Situation, broker_ids: Sequence[int]) -> Step:
-    """Plan the step that explains why these gone brokers stay registered, once all else has been reassigned."""
-    partitions = situation.partitions
-    topics = partitions.list_topics(partitions.find_layouts_on(broker_ids))
-    text = (
-        f"The plan keeps {format_names('broker', broker_ids)} registered, since no running broker is known to serve "
-        f"some partitions of {format_names('topic', topics)}."
-    )
-    # A complete copy may be intact and merely not lead, so the advice does not suggest accepting a loss.
-    advice = Advice.of("check their replicas and log directories, and restore a leader for them")
-    finding = Finding(Severity.HAZARD, text, advice, node_ids=tuple(broker_ids), rule=no_only_copy_is_given_up.name)
-    return replace(_plan_decision(finding), phase=Phase.STALE_NODES)
 
 
 class _Planner:
@@ -133,7 +94,7 @@ class _Planner:
             decisions = [finding for finding in decisions if finding.severity is Severity.BLOCKER]
         for finding in decisions:
             self._ids_in_decisions.update(finding.node_ids)
-            yield _plan_decision(finding)
+            yield decision_steps.plan_decision(finding)
         # A partition's only copy concerns just its topic, so the rest can still be planned. Any other decision may
         # change every later step.
         if any(finding.rule != no_only_copy_is_given_up.name for finding in decisions):
@@ -375,7 +336,7 @@ class _Planner:
         kept_ids = set(gone_ids).difference(removable_ids)
         unexplained_ids = sorted(kept_ids - self._ids_in_decisions)
         if unexplained_ids and self._includes_manual_steps:
-            yield _plan_decision_on_kept_brokers(self._situation, unexplained_ids)
+            yield decision_steps.plan_decision_on_kept_brokers(self._situation, unexplained_ids)
 
     def _decommission_controllers(self) -> Iterator[Step]:
         """Decommission the controllers that are gone, and the stale controllers that block the target."""
