@@ -52,6 +52,7 @@ class Layout(NamedTuple):
     def find_indispensable_brokers(self, running_ids: frozenset[int]) -> frozenset[int]:
         """Return each replica without which no running broker is known to have a complete copy."""
         if self.unplaced:
+            # A planned reassignment has put a further in-sync replica on another broker.
             return NO_BROKERS
         running_copies = self.complete_copies & running_ids
         is_served = self.has_leader and self.is_confirmed and bool(running_copies)

@@ -222,8 +222,13 @@ class Situation:
             return False
         if any(gap.affects_stop_safety for gap in self.facts.gaps):
             return False
-        brokers = [broker for broker in self.facts.brokers.values() if broker.running is not False]
-        return not any(isinstance(broker.hidden_topics, Unknown) or broker.hidden_topics for broker in brokers)
+        for broker in self.facts.brokers.values():
+            # A stopped broker cannot list its log directories.
+            if broker.running is False:
+                continue
+            if isinstance(broker.hidden_topics, Unknown) or broker.hidden_topics:
+                return False
+        return True
 
     @cached_property
     def indispensable_broker_ids(self) -> frozenset[int]:
