@@ -16,7 +16,7 @@ from mockcontroller.real_kafka.class_archive import DISABLING_VARIABLE
 from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.java import java_environment
 from mockcontroller.real_kafka.main_classes import main_class
-from mockcontroller.real_kafka.process import CLUSTER_ID, free_port
+from mockcontroller.real_kafka.process import CLUSTER_ID, reserve_port
 from mockcontroller.real_kafka.supervised_broker import SupervisedBroker
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.bench.rows import Row
@@ -93,7 +93,7 @@ def time_combined_node(tools):
 
 
 def _write_config(directory):
-    controller = f"127.0.0.1:{free_port()}"
+    controller = f"127.0.0.1:{reserve_port()}"
     config = directory / "server.properties"
     config.write_text(
         "process.roles=broker,controller\n"

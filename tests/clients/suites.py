@@ -11,7 +11,7 @@ import sys
 from collections import Counter
 from contextlib import contextmanager
 
-from mockcontroller.real_kafka.process import free_port
+from mockcontroller.real_kafka.process import reserve_port
 from mockcontroller.real_kafka.quorum_member import OF_ONE_BROKER as SINGLE_BROKER_PROPERTIES
 from tests.clients.library_suites import BUILD_DIR, FranzGo, KafkaPython
 from tests.interop.real_kafka import RealBroker, RealController
@@ -48,7 +48,7 @@ def start_mock(*options):
 @contextmanager
 def start_proxy():
     """Yield the address of the mock's proxy in front of such a broker."""
-    address = f"127.0.0.1:{free_port()}"
+    address = f"127.0.0.1:{reserve_port()}"
     with start_mock("--proxy-brokers", f"--broker-listen={address}") as server:
         assert server == address
         yield address
@@ -63,7 +63,7 @@ def start_kafka():
         "num.partitions": str(DEFAULT_PARTITION_COUNT),
     }
     with RealController("4.4.0", properties=shared_properties) as controller:
-        port = free_port()
+        port = reserve_port()
         properties = {
             **SINGLE_BROKER_PROPERTIES,
             **shared_properties,

@@ -31,8 +31,8 @@ from mockcontroller.real_kafka.process import (
     NodeFailedError,
     PortTakenError,
     RealNode,
-    free_port,
     random_uuid,
+    reserve_port,
     running_nodes,
     wait_until,
 )
@@ -63,9 +63,9 @@ __all__ = [
     "Voter",
     "add_stale_registration",
     "describe_cluster",
-    "free_port",
     "leads_quorum",
     "random_uuid",
+    "reserve_port",
     "running_nodes",
     "serves_api_versions",
     "start_voters",
@@ -343,7 +343,7 @@ class RealCombined(RealController):
         return f"{self.host}:{self.broker_port}"
 
     def configure(self) -> None:
-        self.broker_port = free_port()
+        self.broker_port = reserve_port()
         super().configure()
 
     def properties(self) -> dict[str, str]:
@@ -404,7 +404,7 @@ class RealQuorum:
         raise AssertionError("unreachable")
 
     def _start(self, folder: Path) -> None:
-        voters = [Voter(node_id, free_port(), random_uuid()) for node_id in self.node_ids]
+        voters = [Voter(node_id, reserve_port(), random_uuid()) for node_id in self.node_ids]
         self.controllers = [
             RealController(
                 self.version,

@@ -11,7 +11,7 @@ import pytest
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.tools.in_process import run
 
-from .real_kafka import RealController, Voter, free_port, random_uuid, start_voters
+from .real_kafka import RealController, Voter, random_uuid, reserve_port, start_voters
 
 
 def check_fork(controller):
@@ -26,7 +26,7 @@ def active_4_4_controller(kafka_tools, tmp_path):
     version = kafka_tools("4.4.0").version
     # The upgrade checks need a feature that can still be raised.
     features = {"share.version": 0}
-    voters = [Voter(node_id, free_port(), random_uuid()) for node_id in (3000, 3001)]
+    voters = [Voter(node_id, reserve_port(), random_uuid()) for node_id in (3000, 3001)]
     controllers = [
         RealController(version, voter.node_id, voters=voters, features=features, folder=tmp_path / str(voter.node_id))
         for voter in voters

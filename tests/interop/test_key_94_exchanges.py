@@ -22,7 +22,7 @@ from kafkaproto.records.log import read_log
 from tests.golden.exchanges import list_expected_records, send_request
 from tests.golden.fixture_files import KEY_94_EXCHANGES
 
-from .real_kafka import RealController, Voter, add_stale_registration, free_port, random_uuid, start_voters
+from .real_kafka import RealController, Voter, add_stale_registration, random_uuid, reserve_port, start_voters
 
 VERSIONS = {"4.3": "4.3.1", "4.4": "4.4.0"}
 AUTHORIZERS = {"standard": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
@@ -87,7 +87,7 @@ def start_cluster(options, receiver_id, directory, stack):
     if len(voter_ids) == 1:
         active = stack.enter_context(create(FIRST_NODE_ID))
     else:
-        voters = [Voter(voter_id, free_port(), random_uuid()) for voter_id in voter_ids]
+        voters = [Voter(voter_id, reserve_port(), random_uuid()) for voter_id in voter_ids]
         running_voters = [create(voter_id, voters=voters) for voter_id in voter_ids if voter_id in running_ids]
         active = start_voters(running_voters, stack)
 

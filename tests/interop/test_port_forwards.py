@@ -21,7 +21,7 @@ from tests.certificates import Certificates
 from tests.forwarding import forwarding
 
 from .metadata_versions import MV_3_9_IV0
-from .real_kafka import CLUSTER_ID, RealController, free_port, wait_until
+from .real_kafka import CLUSTER_ID, RealController, reserve_port, wait_until
 
 VOTER_IDS = (1, 2, 3)
 STALE_ID = 4
@@ -44,7 +44,7 @@ class Deployment:
         self.directory = directory
         self.certificates = Certificates(directory, trustme.CA())
         self.hosts = {node_id: f"controller-{node_id}.kafka.invalid" for node_id in (*VOTER_IDS, STALE_ID)}
-        self.ports = {node_id: free_port() for node_id in self.hosts}
+        self.ports = {node_id: reserve_port() for node_id in self.hosts}
         self.advertised = {node_id: f"{host}:{self.ports[node_id]}" for node_id, host in self.hosts.items()}
         (directory / "hosts").write_text(f"127.0.0.1 localhost {' '.join(self.hosts.values())}\n")
         settings = {

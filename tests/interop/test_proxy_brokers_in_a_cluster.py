@@ -9,7 +9,7 @@ from confluent_kafka.admin import AdminClient, ConfigResource
 
 from kafkaproto.protocol.addresses import parse_addresses
 from mockcontroller import running_cluster
-from mockcontroller.real_kafka.process import free_port
+from mockcontroller.real_kafka.process import reserve_port
 
 from .proxy_clients import TIMEOUT_S, build_settings, list_requests
 
@@ -24,7 +24,7 @@ NEXT_LEADER_ID = 3001
 @pytest.fixture(scope="module")
 def first_port():
     """The port that is requested for the first proxy."""
-    return free_port()
+    return reserve_port()
 
 
 @pytest.fixture(scope="module")

@@ -16,7 +16,7 @@ from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController, Sta
 
 from .broker_clients import BrokerClients, collect_log_warnings, use_broker
 from .kafka_frames import BROKER_ENDPOINT
-from .real_kafka import CLUSTER_ID, describe_cluster, free_port
+from .real_kafka import CLUSTER_ID, describe_cluster, reserve_port
 
 BROKER_ID = 1
 
@@ -41,7 +41,7 @@ def test_broker_restarts_without_warnings_after_the_mock_lost_its_log(kafka_tool
     kafka_tools("4.4.0")  # Skips the test if this release cannot run.
     options: MockOptions = {
         "cluster_id": CLUSTER_ID,
-        "listen": f"127.0.0.1:{free_port()}",
+        "listen": f"127.0.0.1:{reserve_port()}",
         "broker_session_timeout_ms": 2000,
     }
     with running(**options) as mock:

@@ -27,7 +27,7 @@ from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 from tests.unit.mock_broker.process import running_broker_process
 
-from .real_kafka import RealBroker, RealController, RealNode, free_port
+from .real_kafka import RealBroker, RealController, RealNode, reserve_port
 
 PAGE = (ROOT / "docs" / "rehearsal.md").read_text("utf-8")
 FROM_ASSIGNMENTS = -1
@@ -55,8 +55,8 @@ def running_separate_nodes(version: str) -> Iterator[Cluster]:
 def running_combined_node(
     version: str, *, quorum: Literal["static", "dynamic"], metadata_version: str
 ) -> Iterator[Cluster]:
-    port = free_port()
-    broker_port = free_port()
+    port = reserve_port()
+    broker_port = reserve_port()
     combined_properties = {
         "process.roles": "broker,controller",
         "listeners": f"CONTROLLER://127.0.0.1:{port},PLAINTEXT://127.0.0.1:{broker_port}",

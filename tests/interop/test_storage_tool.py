@@ -21,7 +21,7 @@ from kafkaproto.protocol.releases import release_of
 from mockcontroller.testing.plugin import GetKafkaTools
 
 from .our_tools import run_our_tool
-from .real_kafka import RealBroker, RealController, Voter, free_port, random_uuid, wait_until
+from .real_kafka import RealBroker, RealController, Voter, random_uuid, reserve_port, wait_until
 
 Quorum = Literal["dynamic", "static"]
 KRAFT_VERSIONS = {"static": "0", "dynamic": "1"}
@@ -96,7 +96,7 @@ def test_real_quorum_starts_from_our_format(
     make_unstarted_controller: Callable[..., RealController], version: str, level: str | None
 ) -> None:
     """Two voters are formatted with --initial-controllers, and an observer with --no-initial-controllers."""
-    voters = [Voter(node_id, port=free_port(), directory_id=random_uuid()) for node_id in (3000, 3001)]
+    voters = [Voter(node_id, port=reserve_port(), directory_id=random_uuid()) for node_id in (3000, 3001)]
     options = {"metadata_version": level, "formatted": False}
     first, second = (make_unstarted_controller(version, voter.node_id, voters=voters, **options) for voter in voters)
     observer = make_unstarted_controller(version, node_id=3009, join=first, **options)
@@ -111,7 +111,7 @@ def build_combined_config(controller: RealController) -> str:
     """Return the controller's server.properties with the broker role added."""
     properties = controller.properties() | {
         "process.roles": "broker,controller",
-        "listeners": f"PLAINTEXT://127.0.0.1:{free_port()},CONTROLLER://{controller.bootstrap}",
+        "listeners": f"PLAINTEXT://127.0.0.1:{reserve_port()},CONTROLLER://{controller.bootstrap}",
         "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
     }
     return "".join(f"{join_key_value(name, value)}\n" for name, value in properties.items())

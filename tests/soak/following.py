@@ -16,7 +16,7 @@ from pathlib import Path
 
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller import MockCluster, MockController, running, running_cluster
-from mockcontroller.real_kafka.process import free_port, wait_until
+from mockcontroller.real_kafka.process import reserve_port, wait_until
 from mockcontroller.real_kafka.quorum_member import JoiningNode, join_mock
 from mockcontroller.state.raft import NO_LEADER
 
@@ -88,7 +88,7 @@ def time_failovers(version: str, rounds: int, rng: random.Random) -> list[float]
 
 def time_restarts(version: str, rounds: int, directory: Path) -> list[float]:
     """Restart a mock on the same directory and port in each round, and return the broker's delays in seconds."""
-    listen = f"127.0.0.1:{free_port()}"
+    listen = f"127.0.0.1:{reserve_port()}"
     with running(data_dir=directory, listen=listen) as mock:
         broker = join_mock(mock, "broker", version, node_id=BROKER_ID, server_properties={}).start()
     durations = []

@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pytest
 
-from mockcontroller.real_kafka.process import free_port
+from mockcontroller.real_kafka.process import reserve_port
 from tests.unit.docs.console import PATH, ROOT
 
 _CONTAINERFILE = (ROOT / "Containerfile").read_text("utf-8")
@@ -56,7 +56,7 @@ def _check_health(port: int) -> int:
 )
 def test_the_health_check_passes_without_a_request_or_a_warning(options: str) -> None:
     """The fault detects requests: at its exit, the mock warns that none has triggered it."""
-    port = free_port()
+    port = reserve_port()
     start = [*_read_command("ENTRYPOINT", port), *options.split(), "--fault", "ApiVersions drop=before"]
     environment = os.environ | {"PATH": PATH}
     with subprocess.Popen(start, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as mock:

@@ -12,7 +12,7 @@ import subprocess
 
 from kafkaproto.config.static import read_properties
 from mockcontroller.real_kafka.tools import KafkaTools
-from tests.interop.real_kafka import free_port
+from tests.interop.real_kafka import reserve_port
 
 from .case_table import OLD_NODE_CAUSES, CaseTable
 from .levels import LEVEL_3_9_IV0
@@ -52,7 +52,7 @@ def unfinished_migration(cluster):
 
 def _start_zookeeper(cluster):
     """Start a ZooKeeper server that ends with the cluster, and return its address."""
-    port = free_port()
+    port = reserve_port()
     config = cluster.directory / "zookeeper.properties"
     config.write_text(
         f"dataDir={cluster.directory}/zookeeper\nclientPort={port}\nclientPortAddress=127.0.0.1\n"

@@ -27,7 +27,7 @@ from mockcontroller.real_kafka import supervisor
 from mockcontroller.real_kafka.class_archive import DISABLING_VARIABLE
 from mockcontroller.real_kafka.java import java_environment
 from mockcontroller.real_kafka.main_classes import main_class
-from mockcontroller.real_kafka.process import CLUSTER_ID, NodeFailedError, free_port
+from mockcontroller.real_kafka.process import CLUSTER_ID, NodeFailedError, reserve_port
 from mockcontroller.real_kafka.process_group import kill_group
 from mockcontroller.real_kafka.tools import KafkaTools
 
@@ -157,7 +157,7 @@ class ArchiveWriter:
 
 
 def _build_properties() -> dict[str, str]:
-    controller = f"127.0.0.1:{free_port()}"
+    controller = f"127.0.0.1:{reserve_port()}"
     return {
         "process.roles": "broker,controller",
         "node.id": "1",

@@ -66,7 +66,11 @@ def wait_until(condition: Callable[[], bool], what: str) -> None:
 
 
 def free_port() -> int:
-    """Return a port of 127.0.0.1 that is free now. It may be taken a moment later."""
+    """Return a port of 127.0.0.1 that is free now.
+
+    The system may assign it to the next socket that binds port 0, so prefer `reserve_port`. This released function
+    is not its alias, because callers may bind the port without SO_REUSEADDR.
+    """
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         port: int = probe.getsockname()[1]
@@ -77,7 +81,7 @@ def reserve_port() -> int:
     """Reserve a port of 127.0.0.1 for a node that is about to start.
 
     A closed connection leaves the port in TIME_WAIT, for a minute on Linux. The system does not assign it as an
-    ephemeral port, but Kafka can bind it, because it sets SO_REUSEADDR.
+    ephemeral port, and rejects connections to it. Kafka and the mock can bind it, because they set SO_REUSEADDR.
     """
     with socket.create_server(("127.0.0.1", 0)) as server:
         port: int = server.getsockname()[1]
@@ -176,7 +180,7 @@ class RealNode:
 
     def configure(self) -> None:
         """Choose a port where none was given, and write server.properties."""
-        self.port = self._fixed_port or free_port()
+        self.port = self._fixed_port or reserve_port()
         self.folder.mkdir(parents=True, exist_ok=True)
         # Ignore the log of earlier attempts.
         self.log_file.unlink(missing_ok=True)

@@ -20,6 +20,7 @@ from kafkaproto.messages import (
     UnregisterControllerRequest,
 )
 from kafkaproto.protocol.frames import LENGTH_BYTES
+from mockcontroller.real_kafka.process import reserve_port
 from tests.unit.command.process import COMMAND, TIMEOUT_S
 from tests.unit.command.socket_client import SCHEMA_SET, describe_cluster
 
@@ -48,12 +49,6 @@ def wait_until_serving(process: subprocess.Popen[str], port: int) -> None:
             return
 
 
-def find_free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        _, port = probe.getsockname()
-    return port
-
-
 def read_ready_port(process: subprocess.Popen[str]) -> int:
     assert process.stdout is not None
     ready = json.loads(process.stdout.readline())
@@ -62,7 +57,7 @@ def read_ready_port(process: subprocess.Popen[str]) -> int:
 
 
 def test_closed_stdout_pipe_is_not_an_error() -> None:
-    port = find_free_port()
+    port = reserve_port()
     reader, writer = os.pipe()
     os.close(reader)
     command = [*COMMAND, "--listen", f"127.0.0.1:{port}", "--log-level", "warning"]
@@ -110,7 +105,7 @@ def open_full_pipe() -> tuple[int, int]:
 
 def test_full_stdout_pipe_does_not_block_startup() -> None:
     reader, writer = open_full_pipe()
-    port = find_free_port()
+    port = reserve_port()
     with running_process([*COMMAND, "--listen", f"127.0.0.1:{port}"], stdout=writer, stderr=writer) as process:
         os.close(writer)
         wait_until_serving(process, port)
@@ -123,7 +118,7 @@ def test_full_stdout_pipe_does_not_block_startup() -> None:
 @pytest.mark.parametrize("descriptor", [0, 1, 2], ids=["stdin", "stdout", "stderr"])
 def test_missing_standard_stream_is_replaced_by_the_null_device(descriptor: int, tmp_path: Path) -> None:
     """Otherwise output for the stream would go to a client, or into the metadata log."""
-    port = find_free_port()
+    port = reserve_port()
     command = [*COMMAND, "--listen", f"127.0.0.1:{port}", "--data-dir", str(tmp_path / "data")]
     shell_command = ["sh", "-c", f'exec "$@" {descriptor}>&-', "sh", *command]
     with running_process(shell_command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:

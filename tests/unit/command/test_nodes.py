@@ -17,6 +17,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.real_kafka.process import reserve_port
 from mockcontroller.state.raft import NO_LEADER, UNKNOWN_ADDRESS
 from tests.unit.command.process import MockProcess, run_mock_controller
 from tests.unit.command.socket_client import describe_cluster, send_request
@@ -61,10 +62,9 @@ def test_each_node_has_the_apis_of_its_release_and_behaviour() -> None:
 
 
 def test_first_node_takes_the_given_port_and_the_others_the_next_free_ports() -> None:
-    with socket.create_server(("127.0.0.1", 0)) as free, socket.create_server(("127.0.0.1", 0)) as taken:
-        _, first_port = free.getsockname()
+    first_port = reserve_port()
+    with socket.create_server(("127.0.0.1", 0)) as taken:
         _, taken_port = taken.getsockname()
-        free.close()
         with MockProcess("--nodes", NODES, "--listen", f"127.0.0.1:{first_port}") as mock:
             ports = [_parse_port(address) for address in mock.ready["nodes"].values()]
         assert ports[0] == first_port

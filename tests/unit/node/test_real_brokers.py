@@ -16,7 +16,7 @@ import pytest
 from mockcontroller import running
 from mockcontroller.node.cluster import RealBrokerError
 from mockcontroller.node.ports import ListenError
-from mockcontroller.real_kafka.process import free_port, running_nodes
+from mockcontroller.real_kafka.process import reserve_port, running_nodes
 from tests.unit.control.harness import control_port
 
 COMMAND = [sys.executable, "-m", "mockcontroller", "--listen=127.0.0.1:0", "--real-brokers=1"]
@@ -60,7 +60,7 @@ def test_taken_proxy_port_is_reported_before_java_is_needed(without_java):
 
 def test_proxy_ports_are_closed_after_a_failed_start(install_java):
     install_java("exit 1")
-    port = free_port()
+    port = reserve_port()
     with pytest.raises(RealBrokerError), running(real_brokers=1, proxy_brokers=True, broker_listen=f"127.0.0.1:{port}"):
         pass
     with pytest.raises(ConnectionRefusedError):

@@ -10,7 +10,7 @@ from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 from mockcontroller import running
 from mockcontroller.command import real_kafka as command
 from mockcontroller.real_kafka import process
-from mockcontroller.real_kafka.process import free_port
+from mockcontroller.real_kafka.process import reserve_port
 from mockcontroller.real_kafka.quorum_member import JoiningNode
 
 CONFIGURED_ID = 7
@@ -78,6 +78,6 @@ def test_invalid_arguments_are_a_usage_error(arguments: str, reason: str, capsys
 
 
 def test_unreachable_controller_is_reported(capsys: pytest.CaptureFixture[str]) -> None:
-    address = f"127.0.0.1:{free_port()}"
+    address = f"127.0.0.1:{reserve_port()}"
     assert command.main(["4.4.0", "broker", "-C", address]) == 1
     assert f"{address} does not respond: " in capsys.readouterr().err

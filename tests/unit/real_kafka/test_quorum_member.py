@@ -11,7 +11,7 @@ import pytest
 
 from mockcontroller import running, running_cluster
 from mockcontroller.real_kafka import process
-from mockcontroller.real_kafka.process import NodeFailedError, free_port
+from mockcontroller.real_kafka.process import NodeFailedError, reserve_port
 from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum, join_mock
 
 
@@ -23,7 +23,7 @@ def _without_java(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_dynamic_quorum_is_found_by_its_addresses() -> None:
     """A follower's address is enough, and an unreachable address is skipped."""
     with running_cluster(nodes="3000=4.4,3001=4.4") as cluster:
-        bootstrap = f"127.0.0.1:{free_port()},{cluster.nodes[3001].bootstrap}"
+        bootstrap = f"127.0.0.1:{reserve_port()},{cluster.nodes[3001].bootstrap}"
         quorum = find_quorum(bootstrap)
         assert quorum.cluster_id == cluster.cluster_id
         assert quorum.listener == "CONTROLLER"
