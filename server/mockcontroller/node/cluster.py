@@ -234,18 +234,17 @@ class Cluster:
     async def reset(self) -> None:
         """Restore the initial state, with the same addresses and cluster id.
 
-        Killed nodes run again, and connections are closed. Raises as `check_resettable` does.
+        Killed nodes run again, and connections are closed. Raises as `check_resettable` does, or `ListenError` if a
+        killed node's port is taken. The cluster is unchanged then.
         """
         self.check_resettable()
         async with self._restart_lock:
-            open_listeners = await self._running.cancel_all()
+            open_listeners = await self._listen_for_killed_nodes()
+            open_listeners |= await self._running.cancel_all()
             self.raft.close()
             self.raft = self._build_initial_quorum()
             self._restore_initial_faults()
             self._running.rewind_seed()
-            killed_ids = self.listeners.keys() - open_listeners.keys()
-            for node_id in killed_ids:
-                open_listeners |= await listen_for([node_id], self.listeners[node_id])
             await self._start_nodes(open_listeners)
 
     def fork(self, *, new_cluster_id: bool = False) -> Plan:
@@ -270,6 +269,19 @@ class Cluster:
             faults=(),
             killed=(),
         )
+
+    async def _listen_for_killed_nodes(self) -> dict[int, tuple[OpenListener, ...]]:
+        """Open the listeners of all killed nodes. Raises `ListenError`, after closing those that it opened."""
+        opened: dict[int, tuple[OpenListener, ...]] = {}
+        try:
+            # Another node may be killed while a port is being bound.
+            while remaining_ids := self.listeners.keys() - self.nodes.keys() - opened.keys():
+                node_id = min(remaining_ids)
+                opened |= await listen_for([node_id], self.listeners[node_id])
+        except BaseException:
+            await close_listeners(opened.values())
+            raise
+        return opened
 
     def _build_initial_quorum(self) -> Raft:
         """Build the plan's quorum. With ``--absent-voters down``, the voters that do not run here are dead."""

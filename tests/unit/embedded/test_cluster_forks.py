@@ -7,6 +7,8 @@ Requirement ids refer to docs/requirements.md.
 
 from __future__ import annotations
 
+import socket
+
 import pytest
 
 from mockcontroller.embedded.cluster import MockCluster
@@ -75,3 +77,18 @@ def test_reset_restores_the_initial_state_at_the_same_addresses(make_mock_cluste
     assert [read_leader_id(node.bootstrap) for node in cluster.nodes.values()] == [3000] * 2
     # Each history holds only the request that has just read the leader.
     assert [len(node.received) for node in cluster.nodes.values()] == [1, 1]
+
+
+def test_reset_changes_nothing_while_a_killed_nodes_port_is_taken(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", voters="3000")
+    port = cluster.nodes[3002].port
+    cluster.kill(3001)
+    cluster.kill(3002)
+
+    with socket.create_server(("127.0.0.1", port)), pytest.raises(OSError, match="in use"):
+        cluster.reset()
+    assert list(cluster.nodes) == [3000]
+    assert read_leader_id(cluster.nodes[3000].bootstrap) == 3000
+
+    cluster.reset()
+    assert list(cluster.nodes) == [3000, 3001, 3002]
