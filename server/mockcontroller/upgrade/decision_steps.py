@@ -7,9 +7,7 @@ from dataclasses import replace
 
 from mockcontroller.upgrade.advice import Advice
 from mockcontroller.upgrade.findings import Finding, Severity, report_needed_fact
-from mockcontroller.upgrade.rules.partitions import (
-    no_only_copy_is_given_up,
-)
+from mockcontroller.upgrade.rules.partitions import no_only_copy_is_given_up
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.steps import Phase, Step
 from mockcontroller.upgrade.unknown import UnknownFactError

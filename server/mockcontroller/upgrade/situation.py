@@ -220,6 +220,7 @@ class Situation:
         """Whether the partitions were read without gaps, and no broker that may be running may have hidden topics."""
         if isinstance(self.facts.partitions, Unknown):
             return False
+        # Doubt about the voters or the cluster's identity counts too, since the partitions came from those nodes.
         if any(gap.affects_stop_safety for gap in self.facts.gaps):
             return False
         for broker in self.facts.brokers.values():

@@ -20,6 +20,7 @@ from tests.unit.upgrade.situations import UNREADABLE, apply_rule, change_broker,
 
 LEVEL_4_2 = 29
 UNLISTED_BROKER = 7
+UNDESCRIBED_TOPIC = Gap("the partitions of topic orders", UNREADABLE, affects_stop_safety=True, hides_partitions=True)
 # The brokers run Kafka 4.1, so each of them blocks an upgrade to 4.2.
 CLUSTER = build_cluster(brokers=(4, 5, 6))
 
@@ -128,5 +129,45 @@ def test_plan_explains_that_it_keeps_a_gone_broker_whose_partition_stays_offline
 
 
 def test_all_brokers_are_protected_if_one_topic_could_not_be_described():
-    gap = Gap("the partitions of topic orders", UNREADABLE, affects_stop_safety=True)
-    assert find_protected_brokers(replace(CLUSTER, gaps=(gap,))) == {4, 5, 6}
+    assert find_protected_brokers(replace(CLUSTER, gaps=(UNDESCRIBED_TOPIC,))) == {4, 5, 6}
+
+
+def test_plan_ends_before_unregistering_a_broker_if_one_topic_could_not_be_described():
+    facts = replace(stop(CLUSTER, 4), gaps=(UNDESCRIBED_TOPIC,))
+
+    assessment = plan(facts, version="4.2", gone={4}, predicts_kafka=True)
+
+    assert assessment.steps[-1].about.startswith("The plan ends here, since it needs the partitions of topic orders.")
+    assert "--id 4" not in str(render_json(assessment))
+    assert "--id 4" not in str(render_prediction_json(assessment))
+
+
+def test_undescribed_topic_does_not_end_a_plan_without_gone_brokers():
+    assessment = plan(replace(CLUSTER, gaps=(UNDESCRIBED_TOPIC,)), version="4.2")
+    assert summarize(assessment)[-1] == "upgrade"
+
+
+@pytest.mark.parametrize(
+    ("partition_state", "is_loss_certain"),
+    [
+        pytest.param({"replicas": (4, 5), "isr": (4,)}, True, id="confirmed ISR"),
+        pytest.param({"replicas": (4,), "isr": ()}, True, id="no other replica"),
+        pytest.param({"replicas": (4, 5), "isr": ()}, False, id="empty ISR"),
+        pytest.param({"replicas": (4, 5), "isr": (4,), "is_confirmed": False}, False, id="unconfirmed ISR"),
+    ],
+)
+def test_plan_suggests_deleting_a_topic_only_if_the_loss_is_certain(partition_state, is_loss_certain):
+    facts = with_layout(stop(CLUSTER, 4), has_leader=False, **partition_state)
+
+    decision = plan(facts, version="4.2", gone={4}).steps[0]
+
+    assert decision.about.startswith("Data loss" if is_loss_certain else "Possible data loss")
+    assert ("delete the topic" in decision.about) == is_loss_certain
+
+
+@pytest.mark.parametrize(("has_leader", "first_action"), [(True, "reassign"), (False, "restore a leader")])
+def test_advice_to_reassign_asks_for_a_missing_leader_first(has_leader, first_action):
+    facts = with_layout(stop(CLUSTER, 4), replicas=(4, 5), isr=(5,), has_leader=has_leader)
+    findings = plan(facts, version="4.2", gone={4}).findings
+    [finding] = [finding for finding in findings if finding.rule == "replicas_are_on_remaining_brokers"]
+    assert finding.advice.text.startswith(first_action)

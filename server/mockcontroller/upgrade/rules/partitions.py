@@ -126,7 +126,7 @@ def find_departed_brokers(situation: Situation) -> frozenset[int]:
 
 
 def find_only_copies(situation: Situation) -> list[Layout]:
-    """Return the layouts that have a complete copy of their acknowledged records only on departed brokers."""
+    """Return the layouts on departed brokers of which no remaining broker is known to have a complete copy."""
     departed_ids = find_departed_brokers(situation)
     distinct_layouts = dict.fromkeys(situation.partitions.find_layouts_on(departed_ids))
     return [layout for layout in distinct_layouts if layout.complete_copies <= departed_ids and not layout.unplaced]
@@ -137,26 +137,49 @@ def no_only_copy_is_given_up(situation: Situation) -> Iterator[Finding]:
     """Only an in-sync or eligible replica has every acknowledged record. A reassignment needs one as its leader."""
     if not situation.goal.gone and isinstance(situation.facts.partitions, Unknown):
         return
-    layouts = find_only_copies(situation)
-    if not layouts:
-        return
+    departed_ids = find_departed_brokers(situation)
+    lost_layouts = []
+    doubtful_layouts = []
+    for layout in find_only_copies(situation):
+        # Metadata omits the eligible replicas, so an empty ISR proves as little as an unconfirmed one.
+        are_copies_known = layout.is_confirmed and bool(layout.complete_copies)
+        if are_copies_known or layout.replicas <= departed_ids:
+            lost_layouts.append(layout)
+        else:
+            doubtful_layouts.append(layout)
 
-    holder_ids = _list_copy_holders(situation)
+    if lost_layouts:
+        yield _report_only_copies(situation, lost_layouts, is_certain=True)
+    if doubtful_layouts:
+        yield _report_only_copies(situation, doubtful_layouts, is_certain=False)
+
+
+def _report_only_copies(situation: Situation, layouts: Sequence[Layout], *, is_certain: bool) -> Finding:
+    """Report the departed brokers that hold these layouts. Only a certain loss justifies deleting a topic."""
+    holder_ids = _list_copy_holders(situation, layouts)
+    holders = format_names("broker", holder_ids)
     topics = _format_topics(situation, layouts)
-    text = f"Data loss: the only complete copy of partitions of {topics} is on {format_names('broker', holder_ids)}."
-    advice = Advice.of(
-        "bring the broker back and reassign them, or accept the loss: delete the topic, or elect another replica in an "
-        "unclean election"
-    )
+    if is_certain:
+        text = f"Data loss: the only complete copy of partitions of {topics} is on {holders}."
+        advice = Advice.of(
+            "bring the broker back and reassign them, or accept the loss: delete the topic, or elect another replica "
+            "in an unclean election"
+        )
+    else:
+        text = f"Possible data loss: the only complete copy of partitions of {topics} may be on {holders}."
+        advice = Advice.of(
+            "make sure that their other replicas run, since one may be complete. If none becomes the leader, bring "
+            "the broker back and reassign them, or risk the loss in an unclean election"
+        )
     is_declared_gone = not situation.goal.gone.isdisjoint(holder_ids)
-    yield Finding(Severity.HAZARD, text, advice, node_ids=holder_ids, needs_operator=is_declared_gone)
+    return Finding(Severity.HAZARD, text, advice, node_ids=holder_ids, needs_operator=is_declared_gone)
 
 
-def _list_copy_holders(situation: Situation) -> tuple[int, ...]:
-    """Return the sorted ids of the departed brokers that may hold the only complete copy of a partition."""
+def _list_copy_holders(situation: Situation, layouts: Iterable[Layout]) -> tuple[int, ...]:
+    """Return the sorted ids of the departed brokers that may hold the only complete copy of these layouts."""
     departed_ids = find_departed_brokers(situation)
     holder_ids: set[int] = set()
-    for layout in find_only_copies(situation):
+    for layout in layouts:
         if layout.complete_copies:
             holder_ids |= layout.complete_copies
         else:
@@ -175,7 +198,10 @@ def replicas_are_on_remaining_brokers(situation: Situation) -> Iterator[Finding]
     if layouts:
         topics = _format_topics(situation, layouts)
         text = f"Gone, but still with replicas of {topics}: {format_names('broker', sorted(departed_ids))}."
-        yield Finding(Severity.WARNING, text, Advice.of("reassign them before any restart"))
+        advice = "reassign them before any restart"
+        if not all(layout.has_leader for layout in layouts):
+            advice = f"restore a leader for those that have none, then {advice}"
+        yield Finding(Severity.WARNING, text, Advice.of(advice))
 
 
 def find_lagging_brokers(situation: Situation) -> dict[int, list[Layout]]:
