@@ -68,8 +68,8 @@ def wait_until(condition: Callable[[], bool], what: str) -> None:
 def free_port() -> int:
     """Return a port of 127.0.0.1 that is free now.
 
-    The system may assign it to the next socket that binds port 0, so prefer `reserve_port`. This released function
-    is not its alias, because callers may bind the port without SO_REUSEADDR.
+    The system may assign it to the next socket that binds port 0, so prefer `reserve_port`. Unlike a reserved port,
+    it can be bound without SO_REUSEADDR.
     """
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
@@ -81,7 +81,8 @@ def reserve_port() -> int:
     """Reserve a port of 127.0.0.1 for a node that is about to start.
 
     A closed connection leaves the port in TIME_WAIT, for a minute on Linux. The system does not assign it as an
-    ephemeral port, and rejects connections to it. Kafka and the mock can bind it, because they set SO_REUSEADDR.
+    ephemeral port, and rejects connections to it. Any server that asks for this port with SO_REUSEADDR can bind it,
+    as Kafka does. That includes a mock cluster that searches for consecutive ports.
     """
     with socket.create_server(("127.0.0.1", 0)) as server:
         port: int = server.getsockname()[1]

@@ -18,7 +18,7 @@ def bind_ephemeral_port():
 
 
 def test_reserved_ports_are_not_assigned_to_other_sockets():
-    """Linux chooses among about 14,000 ports, so about 14 would collide without a reservation."""
+    """With the default port range of Linux, about 14 of the ports would collide without a reservation."""
     reserved_ports = {reserve_port() for _ in range(200)}
     assigned_ports = {bind_ephemeral_port() for _ in range(1000)}
     assert reserved_ports & assigned_ports == set()
