@@ -187,7 +187,8 @@ class AsyncMockCluster(Nodes[AsyncMockController], _AsyncHandle):
         """Restore the cluster's initial state, with the same addresses and cluster id.
 
         This closes connections, restarts killed nodes and clears `received`. Raises ValueError with a ``data_dir``
-        or ``real_brokers``.
+        or ``real_brokers``. Raises OSError if a killed node's port is taken: the other nodes keep running then, but
+        `received` is cleared and held commits are released.
         """
         self._prepare_reset()
         await self._cluster.reset()

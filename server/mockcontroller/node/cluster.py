@@ -235,17 +235,27 @@ class Cluster:
         """Restore the initial state, with the same addresses and cluster id.
 
         Killed nodes run again, and connections are closed. Raises as `check_resettable` does, or `ListenError` if a
-        killed node's port is taken. The cluster is unchanged then.
+        killed node's port is taken. The other nodes keep running then.
         """
         self.check_resettable()
         async with self._restart_lock:
-            open_listeners = await self._listen_for_killed_nodes()
-            open_listeners |= await self._running.cancel_all()
-            self.raft.close()
-            self.raft = self._build_initial_quorum()
-            self._restore_initial_faults()
-            self._running.rewind_seed()
-            await self._start_nodes(open_listeners)
+            open_listeners: dict[int, tuple[OpenListener, ...]] = {}
+            try:
+                # Binding may fail, so it comes first. Another node may be killed meanwhile.
+                while unbound_ids := self.listeners.keys() - self._running.serving_ids - open_listeners.keys():
+                    node_id = min(unbound_ids)
+                    await self._running.wait_until_ended(node_id)
+                    open_listeners |= await listen_for([node_id], self.listeners[node_id])
+                open_listeners |= await self._running.cancel_all()
+                self.raft.close()
+                self.raft = self._build_initial_quorum()
+                self._restore_initial_faults()
+                self._running.rewind_seed()
+                await self._start_nodes(open_listeners)
+            except BaseException:
+                unstarted_ids = open_listeners.keys() - self._running.serving_ids
+                await close_listeners(open_listeners[node_id] for node_id in unstarted_ids)
+                raise
 
     def fork(self, *, new_cluster_id: bool = False) -> Plan:
         """Return the plan of another cluster with the same nodes and committed state, at any free ports.
@@ -269,19 +279,6 @@ class Cluster:
             faults=(),
             killed=(),
         )
-
-    async def _listen_for_killed_nodes(self) -> dict[int, tuple[OpenListener, ...]]:
-        """Open the listeners of all killed nodes. Raises `ListenError`, after closing those that it opened."""
-        opened: dict[int, tuple[OpenListener, ...]] = {}
-        try:
-            # Another node may be killed while a port is being bound.
-            while remaining_ids := self.listeners.keys() - self.nodes.keys() - opened.keys():
-                node_id = min(remaining_ids)
-                opened |= await listen_for([node_id], self.listeners[node_id])
-        except BaseException:
-            await close_listeners(opened.values())
-            raise
-        return opened
 
     def _build_initial_quorum(self) -> Raft:
         """Build the plan's quorum. With ``--absent-voters down``, the voters that do not run here are dead."""

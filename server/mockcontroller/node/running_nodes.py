@@ -54,6 +54,11 @@ class RunningNodes:
         return {node_id: task.node for node_id, task in self._tasks.items()}
 
     @property
+    def serving_ids(self) -> set[int]:
+        """The ids of the running nodes, except those that were cancelled and may have closed their listeners."""
+        return {node_id for node_id, task in self._tasks.items() if not task.cancel_scope.cancel_called}
+
+    @property
     def latest(self) -> Node:
         """The node that was started last, even if it has ended."""
         assert self._latest is not None, "start the cluster first"
@@ -69,7 +74,7 @@ class RunningNodes:
 
             committer = HeldCommitter(holding=False)
             self._committers[node_id] = committer
-            if node_id in self._tasks:
+            if node_id in self.serving_ids:
                 controller = self._tasks[node_id].node.controller
                 controller.commit_by(self._add_disk_flush(committer) or committer)
         return self._committers[node_id]
@@ -93,6 +98,11 @@ class RunningNodes:
         """Cancel a running node's task, and wait until it has ended."""
         await self._cancel_task(self._tasks[node_id])
 
+    async def wait_until_ended(self, node_id: int) -> None:
+        """Wait until a node's task has ended, if it still has one."""
+        if node_id in self._tasks:
+            await self._tasks[node_id].ended.wait()
+
     async def cancel_all(self) -> dict[int, tuple[OpenListener, ...]]:
         """Cancel every node, and return its listeners, which are still open.
 
@@ -100,8 +110,10 @@ class RunningNodes:
         """
         tasks = dict(self._tasks)
         listeners = {node_id: tuple(map(OpenListener.duplicate, task.listeners)) for node_id, task in tasks.items()}
-        for task in tasks.values():
-            await self._cancel_task(task)
+        # If the caller's cancellation interrupted this, nothing would close the duplicates.
+        with trio.CancelScope(shield=True):
+            for task in tasks.values():
+                await self._cancel_task(task)
         return listeners
 
     def rewind_seed(self) -> None:

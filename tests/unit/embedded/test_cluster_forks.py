@@ -10,7 +10,9 @@ from __future__ import annotations
 import socket
 
 import pytest
+import trio
 
+from mockcontroller import arunning_cluster
 from mockcontroller.embedded.cluster import MockCluster
 from mockcontroller.testing.plugin import MakeMockCluster
 from tests.unit.embedded.cluster_requests import read_leader_id, unregister
@@ -79,7 +81,7 @@ def test_reset_restores_the_initial_state_at_the_same_addresses(make_mock_cluste
     assert [len(node.received) for node in cluster.nodes.values()] == [1, 1]
 
 
-def test_reset_changes_nothing_while_a_killed_nodes_port_is_taken(make_mock_cluster: MakeMockCluster) -> None:
+def test_reset_stops_no_node_while_a_killed_nodes_port_is_taken(make_mock_cluster: MakeMockCluster) -> None:
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", voters="3000")
     port = cluster.nodes[3002].port
     cluster.kill(3001)
@@ -92,3 +94,21 @@ def test_reset_changes_nothing_while_a_killed_nodes_port_is_taken(make_mock_clus
 
     cluster.reset()
     assert list(cluster.nodes) == [3000, 3001, 3002]
+
+
+async def run_scheduler(rounds):
+    for _ in range(rounds):
+        await trio.lowlevel.checkpoint()
+
+
+@pytest.mark.parametrize("rounds", range(6))
+async def test_reset_restarts_a_node_that_is_still_being_killed(rounds):
+    async with arunning_cluster(nodes="3000=4.4,3001=4.4,3002=4.4") as cluster:
+        # The kill takes effect at once. Only the wait for the node's end is cancelled.
+        with trio.move_on_after(0):
+            await cluster.kill(3001)
+        await run_scheduler(rounds)
+
+        await cluster.reset()
+
+        assert list(cluster.nodes) == [3000, 3001, 3002]
