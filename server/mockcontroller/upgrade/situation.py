@@ -215,6 +215,15 @@ class Situation:
         """Return whether a partition may have no complete copy without this broker. Any unseen partition may."""
         return not self._sees_all_partitions or broker_id in self.indispensable_broker_ids
 
+    def require_partitions_of_known_topics(self) -> None:
+        """Raise ``UnknownFactError`` if a topic is known to exist, but its partitions could not be read."""
+        for gap in self.facts.gaps:
+            if gap.hides_partitions:
+                require(gap.subject, gap.unknown)
+        for broker in self.facts.brokers.values():
+            if not isinstance(broker.hidden_topics, Unknown) and broker.hidden_topics:
+                require("the partitions of the hidden topics", Unknown("that needs DESCRIBE permission on them"))
+
     @cached_property
     def _sees_all_partitions(self) -> bool:
         """Whether the partitions were read without gaps, and no broker that may be running may have hidden topics."""

@@ -11,12 +11,13 @@ from mockcontroller.decisions.features.validation import Update
 from mockcontroller.planner import check_cluster, render_json
 from mockcontroller.upgrade.blockers import UpgradeContext
 from mockcontroller.upgrade.facts import DryRun, Gap
+from mockcontroller.upgrade.partitions import Partitions
 from mockcontroller.upgrade.released.plans import plan_upgrade
 from mockcontroller.upgrade.released.prediction import render_prediction_json
 from mockcontroller.upgrade.rules.features import kafka_accepts_dry_run
 from tests.unit.decisions.features import contexts
 from tests.unit.upgrade.clusters import build_cluster, configure, plan, stop, summarize
-from tests.unit.upgrade.situations import UNREADABLE, apply_rule, change_broker, with_layout
+from tests.unit.upgrade.situations import UNREADABLE, apply_rule, build_layout, change_broker, with_layout
 
 LEVEL_4_2 = 29
 UNLISTED_BROKER = 7
@@ -171,3 +172,29 @@ def test_advice_to_reassign_asks_for_a_missing_leader_first(has_leader, first_ac
     findings = plan(facts, version="4.2", gone={4}).findings
     [finding] = [finding for finding in findings if finding.rule == "replicas_are_on_remaining_brokers"]
     assert finding.advice.text.startswith(first_action)
+
+
+def test_plan_ends_before_unregistering_a_broker_if_a_topic_is_known_to_be_hidden():
+    facts = change_broker(stop(CLUSTER, 4), node_id=5, hidden_topics=frozenset({"payments"}))
+
+    assessment = plan(facts, version="4.2", gone={4})
+
+    assert "it needs the partitions of the hidden topics" in assessment.steps[-1].about
+    assert "--id 4" not in str(render_json(assessment))
+
+
+def test_plan_asks_to_recover_a_partition_before_it_suggests_deleting_the_topic():
+    lost = build_layout(replicas=(4,), has_leader=False)
+    doubtful = build_layout(replicas=(4, 5), isr=(), has_leader=False)
+    facts = replace(stop(CLUSTER, 4), partitions=Partitions({lost: ["orders"], doubtful: ["orders"]}))
+
+    first, second, *_ = plan(facts, version="4.2", gone={4}).steps
+
+    assert first.about.startswith("Possible data loss")
+    assert second.about.startswith("Data loss")
+
+
+def test_advice_for_an_offline_partition_omits_the_reassignment():
+    facts = with_layout(stop(CLUSTER, 4), replicas=(4,), has_leader=False)
+    [finding] = [finding for finding in check_cluster(facts).findings if finding.text.startswith("Offline now")]
+    assert finding.advice.text == "start their replicas"

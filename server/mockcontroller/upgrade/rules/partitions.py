@@ -90,7 +90,9 @@ def _may_be_broker(situation: Situation, node_id: int) -> bool:
 
 def _report_outage(outage: Outage) -> Finding:
     if outage.node_id is None:
-        advice = Advice.of("start their replicas, or reassign them")
+        # A reassignment needs a leader.
+        is_offline = outage.kind is OutageKind.OFFLINE
+        advice = Advice.of("start their replicas" if is_offline else "start their replicas, or reassign them")
         return Finding(Severity.HAZARD, describe_outage(outage, "now"), advice, outage=outage)
 
     text = describe_outage(outage, f"while node {outage.node_id} is stopped")
@@ -148,10 +150,11 @@ def no_only_copy_is_given_up(situation: Situation) -> Iterator[Finding]:
         else:
             doubtful_layouts.append(layout)
 
-    if lost_layouts:
-        yield _report_only_copies(situation, lost_layouts, is_certain=True)
+    # One topic may have both kinds, and recovering a partition must precede any advice to delete its topic.
     if doubtful_layouts:
         yield _report_only_copies(situation, doubtful_layouts, is_certain=False)
+    if lost_layouts:
+        yield _report_only_copies(situation, lost_layouts, is_certain=True)
 
 
 def _report_only_copies(situation: Situation, layouts: Sequence[Layout], *, is_certain: bool) -> Finding:
