@@ -348,7 +348,7 @@ def _list_topic_gaps(metadata: MetadataResponse, topic_configs: _TopicConfigs) -
     if failed_topics:
         names = format_names("topic", (topic.name for topic in failed_topics))
         reason = Unknown(f"Metadata returned {error_name(failed_topics[0].error_code)}")
-        gaps.append(Gap(f"the partitions of {names}", reason, affects_stop_safety=True, hides_partitions=True))
+        gaps.append(Gap(f"the partitions of {names}", reason, affects_stop_safety=True))
 
     reasons_by_topic = {name: configs for name, configs in topic_configs.items() if isinstance(configs, Unknown)}
     if reasons_by_topic:

@@ -16,7 +16,9 @@ from mockcontroller.upgrade.wording import capitalize, format_names
 
 def plan_early_end(error: UnknownFactError) -> Step:
     """Plan the last step of a plan that cannot continue without an unknown fact."""
-    about = f"The plan ends here, since it needs {error.subject}. Resolve what was not checked, and make a new plan."
+    about = (
+        f"The plan ends here, since it depends on {error.subject}. Resolve what was not checked, and make a new plan."
+    )
     return Step(command="", about=about, findings=(report_needed_fact(error),), needs_decision=True)
 
 

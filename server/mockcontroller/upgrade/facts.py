@@ -161,8 +161,6 @@ class Gap(NamedTuple):
     unknown: Unknown
     affects_stop_safety: bool = False
     """Whether the gap casts doubt on the voters or partitions, and so on whether a node can be stopped safely."""
-    hides_partitions: bool = False
-    """Whether a topic is known to exist, but its partitions are missing from the facts."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

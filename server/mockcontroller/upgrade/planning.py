@@ -37,7 +37,7 @@ from mockcontroller.upgrade.rules.startup import needs_floor, needs_migration
 from mockcontroller.upgrade.simulation import Simulation
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.steps import Phase, Reassignment, Step, VoterRepair
-from mockcontroller.upgrade.unknown import Unknown, collect_until_unknown, require
+from mockcontroller.upgrade.unknown import Unknown, UnknownFactError, collect_until_unknown, require
 from mockcontroller.upgrade.wording import format_names
 
 _MAX_SEPARATE_TOPICS = 3
@@ -319,14 +319,15 @@ class _Planner:
             self._simulation.assume(transitions.remove_voters(self._situation, dropped_ids))
 
     def _unregister_brokers(self) -> Iterator[Step]:
-        """Unregister the brokers that are gone, except those that may hold the only copy of a visible partition.
+        """Unregister the brokers that are gone, except those that may hold the only copy of a partition.
 
-        Raises ``UnknownFactError`` if a broker is gone and a topic's partitions are unknown.
+        Raises ``UnknownFactError`` if a broker is gone and the facts may lack a partition.
         """
         facts = self._situation.facts
         gone_ids = [node_id for node_id, broker in facts.brokers.items() if self._situation.is_gone(broker)]
-        if gone_ids:
-            self._situation.require_partitions_of_known_topics()
+        gap = self._situation.partition_gap
+        if gone_ids and gap is not None:
+            raise UnknownFactError(gap.subject, gap.unknown)
         removable_ids = [node_id for node_id in gone_ids if node_id not in self._situation.indispensable_broker_ids]
 
         steps = []

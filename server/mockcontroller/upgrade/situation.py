@@ -8,7 +8,7 @@ from functools import cached_property
 
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, RELEASES, is_since, release_number
 from mockcontroller.metadata.quorum import Voter
-from mockcontroller.upgrade.facts import Broker, ClusterFacts, Controller, LogFacts
+from mockcontroller.upgrade.facts import Broker, ClusterFacts, Controller, Gap, LogFacts
 from mockcontroller.upgrade.goal import Goal
 from mockcontroller.upgrade.members import Member, find_release
 from mockcontroller.upgrade.node_settings import has_controller_role, read_voter_list
@@ -213,32 +213,26 @@ class Situation:
 
     def may_hold_only_copy(self, broker_id: int) -> bool:
         """Return whether a partition may have no complete copy without this broker. Any unseen partition may."""
-        return not self._sees_all_partitions or broker_id in self.indispensable_broker_ids
-
-    def require_partitions_of_known_topics(self) -> None:
-        """Raise ``UnknownFactError`` if a topic is known to exist, but its partitions could not be read."""
-        for gap in self.facts.gaps:
-            if gap.hides_partitions:
-                require(gap.subject, gap.unknown)
-        for broker in self.facts.brokers.values():
-            if not isinstance(broker.hidden_topics, Unknown) and broker.hidden_topics:
-                require("the partitions of the hidden topics", Unknown("that needs DESCRIBE permission on them"))
+        return self.partition_gap is not None or broker_id in self.indispensable_broker_ids
 
     @cached_property
-    def _sees_all_partitions(self) -> bool:
-        """Whether the partitions were read without gaps, and no broker that may be running may have hidden topics."""
+    def partition_gap(self) -> Gap | None:
+        """The first reason why the facts may lack a partition, or ``None`` if there is none."""
         if isinstance(self.facts.partitions, Unknown):
-            return False
-        # Doubt about the voters or the cluster's identity counts too, since the partitions came from those nodes.
-        if any(gap.affects_stop_safety for gap in self.facts.gaps):
-            return False
-        for broker in self.facts.brokers.values():
+            return Gap("the partitions", self.facts.partitions)
+        for gap in self.facts.gaps:
+            # Doubt about the voters or the cluster's identity counts too, since the partitions came from those nodes.
+            if gap.affects_stop_safety:
+                return gap
+        for broker_id, broker in self.facts.brokers.items():
             # A stopped broker cannot list its log directories.
             if broker.running is False:
                 continue
-            if isinstance(broker.hidden_topics, Unknown) or broker.hidden_topics:
-                return False
-        return True
+            if isinstance(broker.hidden_topics, Unknown):
+                return Gap(f"the log directories of broker {broker_id}", broker.hidden_topics)
+            if broker.hidden_topics:
+                return Gap("the partitions of the hidden topics", Unknown("that needs DESCRIBE permission on them"))
+        return None
 
     @cached_property
     def indispensable_broker_ids(self) -> frozenset[int]:

@@ -132,9 +132,7 @@ async def test_topic_with_an_error_is_a_gap_that_affects_stopping_nodes(cluster)
     cluster.script(BROKER_ADDRESS, ApiKey.METADATA, MetadataResponse(topics=[topic]))
     facts = await read_partitions(cluster)
     reason = Unknown("Metadata returned LEADER_NOT_AVAILABLE")
-    assert facts.gaps == (
-        Gap("the partitions of topic orders", reason, affects_stop_safety=True, hides_partitions=True),
-    )
+    assert facts.gaps == (Gap("the partitions of topic orders", reason, affects_stop_safety=True),)
 
 
 async def test_denied_topic_configs_are_a_gap(cluster):

@@ -21,7 +21,7 @@ from tests.unit.upgrade.situations import UNREADABLE, apply_rule, build_layout, 
 
 LEVEL_4_2 = 29
 UNLISTED_BROKER = 7
-UNDESCRIBED_TOPIC = Gap("the partitions of topic orders", UNREADABLE, affects_stop_safety=True, hides_partitions=True)
+UNDESCRIBED_TOPIC = Gap("the partitions of topic orders", UNREADABLE, affects_stop_safety=True)
 # The brokers run Kafka 4.1, so each of them blocks an upgrade to 4.2.
 CLUSTER = build_cluster(brokers=(4, 5, 6))
 
@@ -138,7 +138,9 @@ def test_plan_ends_before_unregistering_a_broker_if_one_topic_could_not_be_descr
 
     assessment = plan(facts, version="4.2", gone={4}, predicts_kafka=True)
 
-    assert assessment.steps[-1].about.startswith("The plan ends here, since it needs the partitions of topic orders.")
+    assert assessment.steps[-1].about.startswith(
+        "The plan ends here, since it depends on the partitions of topic orders."
+    )
     assert "--id 4" not in str(render_json(assessment))
     assert "--id 4" not in str(render_prediction_json(assessment))
 
@@ -174,12 +176,16 @@ def test_advice_to_reassign_asks_for_a_missing_leader_first(has_leader, first_ac
     assert finding.advice.text.startswith(first_action)
 
 
-def test_plan_ends_before_unregistering_a_broker_if_a_topic_is_known_to_be_hidden():
-    facts = change_broker(stop(CLUSTER, 4), node_id=5, hidden_topics=frozenset({"payments"}))
+@pytest.mark.parametrize(
+    ("hidden_topics", "needed_fact"),
+    [(frozenset({"payments"}), "the partitions of the hidden topics"), (UNREADABLE, "the log directories of broker 5")],
+)
+def test_plan_ends_before_unregistering_a_broker_if_acls_may_hide_topics(hidden_topics, needed_fact):
+    facts = change_broker(stop(CLUSTER, 4), node_id=5, hidden_topics=hidden_topics)
 
     assessment = plan(facts, version="4.2", gone={4})
 
-    assert "it needs the partitions of the hidden topics" in assessment.steps[-1].about
+    assert needed_fact in assessment.steps[-1].about
     assert "--id 4" not in str(render_json(assessment))
 
 

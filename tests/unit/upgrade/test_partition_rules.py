@@ -86,7 +86,7 @@ def test_plan_ends_before_unregistering_a_broker_if_the_partitions_are_unknown()
     facts = replace(stop(COMBINED, 100), partitions=UNREADABLE)
     assessment = plan(facts, version="4.2", gone={100})
     assert "unregister" not in summarize(assessment)
-    assert assessment.steps[-1].about.startswith("The plan ends here, since it needs the partitions.")
+    assert assessment.steps[-1].about.startswith("The plan ends here, since it depends on the partitions.")
     assert "--id 100" not in str(render_json(assessment)), "no remedy may unregister the broker"
 
 
