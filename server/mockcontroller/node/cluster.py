@@ -219,10 +219,10 @@ class Cluster:
             config = next((node for node in self.plan.nodes if node.node_id == node_id), None)
             if config is None:
                 raise ClusterStateError(f"node {node_id} is not one of the cluster")
-            if node_id in self.nodes:
+            if node_id in self._running.serving_ids:
                 raise ClusterStateError(f"node {node_id} runs")
-            open_listeners = await listen_for([node_id], self.listeners[node_id])
-            await self._running.start(config, open_listeners[node_id], self.raft)
+            listeners = await self._reopen_listeners(node_id)
+            await self._running.start(config, listeners, self.raft)
 
     def check_resettable(self) -> None:
         """Raise `ClusterStateError` if part of the state is outside this process."""
@@ -242,10 +242,9 @@ class Cluster:
             open_listeners: dict[int, tuple[OpenListener, ...]] = {}
             try:
                 # Binding may fail, so it comes first. Another node may be killed meanwhile.
-                while unbound_ids := self.listeners.keys() - self._running.serving_ids - open_listeners.keys():
+                while unbound_ids := self._killed_ids.difference(open_listeners):
                     node_id = min(unbound_ids)
-                    await self._running.wait_until_ended(node_id)
-                    open_listeners |= await listen_for([node_id], self.listeners[node_id])
+                    open_listeners[node_id] = await self._reopen_listeners(node_id)
                 open_listeners |= await self._running.cancel_all()
                 self.raft.close()
                 self.raft = self._build_initial_quorum()
@@ -279,6 +278,16 @@ class Cluster:
             faults=(),
             killed=(),
         )
+
+    @property
+    def _killed_ids(self) -> set[int]:
+        return self.listeners.keys() - self._running.serving_ids
+
+    async def _reopen_listeners(self, node_id: int) -> tuple[OpenListener, ...]:
+        """Bind a killed node's addresses, once its task has released them. Raises `ListenError`."""
+        await self._running.wait_until_ended(node_id)
+        listeners_by_node = await listen_for([node_id], self.listeners[node_id])
+        return listeners_by_node[node_id]
 
     def _build_initial_quorum(self) -> Raft:
         """Build the plan's quorum. With ``--absent-voters down``, the voters that do not run here are dead."""

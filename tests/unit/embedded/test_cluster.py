@@ -10,6 +10,7 @@ import socket
 from pathlib import Path
 
 import pytest
+import trio
 
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller import arunning_cluster
@@ -95,3 +96,14 @@ async def test_port_in_use_is_an_os_error() -> None:
         with pytest.raises(OSError, match="in use"):
             async with arunning_cluster(nodes=MIXED_NODES, listen=address):
                 pytest.fail("the cluster started")
+
+
+async def test_node_can_be_started_while_it_is_still_being_killed() -> None:
+    async with arunning_cluster(nodes=MIXED_NODES) as cluster:
+        before = cluster.registrations[3001]
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(cluster.kill, 3001)
+            while 3001 not in cluster.cluster.raft.dead:
+                await trio.lowlevel.checkpoint()
+            await cluster.start(3001)
+        assert cluster.registrations[3001].incarnation_id != before.incarnation_id

@@ -87,7 +87,8 @@ def test_reset_stops_no_node_while_a_killed_nodes_port_is_taken(make_mock_cluste
     cluster.kill(3001)
     cluster.kill(3002)
 
-    with socket.create_server(("127.0.0.1", port)), pytest.raises(OSError, match="in use"):
+    # The traceback is kept, so that garbage collection cannot hide a leaked listener of node 3001.
+    with socket.create_server(("127.0.0.1", port)), pytest.raises(OSError, match="in use") as _failure:
         cluster.reset()
     assert list(cluster.nodes) == [3000]
     assert read_leader_id(cluster.nodes[3000].bootstrap) == 3000
@@ -96,18 +97,14 @@ def test_reset_stops_no_node_while_a_killed_nodes_port_is_taken(make_mock_cluste
     assert list(cluster.nodes) == [3000, 3001, 3002]
 
 
-async def run_scheduler(rounds):
-    for _ in range(rounds):
-        await trio.lowlevel.checkpoint()
-
-
 @pytest.mark.parametrize("rounds", range(6))
 async def test_reset_restarts_a_node_that_is_still_being_killed(rounds):
     async with arunning_cluster(nodes="3000=4.4,3001=4.4,3002=4.4") as cluster:
         # The kill takes effect at once. Only the wait for the node's end is cancelled.
         with trio.move_on_after(0):
             await cluster.kill(3001)
-        await run_scheduler(rounds)
+        for _ in range(rounds):
+            await trio.lowlevel.checkpoint()
 
         await cluster.reset()
 
