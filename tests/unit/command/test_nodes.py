@@ -5,6 +5,7 @@ The first node is the initial leader. Covers D16 and S4 of docs/requirements.md.
 
 from __future__ import annotations
 
+import contextlib
 import socket
 
 import pytest
@@ -61,10 +62,18 @@ def test_each_node_has_the_apis_of_its_release_and_behaviour() -> None:
     assert has_unregister_api == {"3000": True, "3001": False, "3002": True}
 
 
+def _listen_after_a_reserved_port() -> socket.socket:
+    """Return a socket that listens on the port after a reserved one. Other sockets may use some such ports."""
+    for _ in range(100):
+        with contextlib.suppress(OSError):
+            return socket.create_server(("127.0.0.1", reserve_port() + 1))
+    pytest.fail("found no two consecutive free ports")
+
+
 def test_first_node_takes_the_given_port_and_the_others_the_next_free_ports() -> None:
-    first_port = reserve_port()
-    with socket.create_server(("127.0.0.1", 0)) as taken:
+    with _listen_after_a_reserved_port() as taken:
         _, taken_port = taken.getsockname()
+        first_port = taken_port - 1
         with MockProcess("--nodes", NODES, "--listen", f"127.0.0.1:{first_port}") as mock:
             ports = [_parse_port(address) for address in mock.ready["nodes"].values()]
         assert ports[0] == first_port
