@@ -20,7 +20,8 @@ from mockcontroller.testing.plugin import GetKafkaTools
 from tests.certificates import Certificates
 
 from . import secured
-from .real_kafka import RealBroker, RealController, RealQuorum
+from .real_kafka import RealBroker, RealController
+from .real_quorum import RealQuorum
 
 NEWEST = "4.4.0"
 HERE = Path(__file__).parent

@@ -11,7 +11,8 @@ import pytest
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.tools.in_process import run
 
-from .real_kafka import RealController, Voter, random_uuid, reserve_port, start_voters
+from .real_kafka import RealController, Voter, random_uuid, reserve_port
+from .real_quorum import start_voters
 
 
 def check_fork(controller):

@@ -26,7 +26,8 @@ from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.testing.plugin import GetKafkaTools
 
 from .feature_requests import RANGES_4_4, register
-from .real_kafka import RealQuorum, wait_until
+from .real_kafka import wait_until
+from .real_quorum import RealQuorum
 
 pytestmark = pytest.mark.interop
 

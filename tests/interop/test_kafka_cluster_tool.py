@@ -18,7 +18,8 @@ import pytest
 
 from mockcontroller.testing.plugin import GetKafkaTools
 
-from .real_kafka import CLUSTER_ID, RealBroker, RealController, RealQuorum, add_stale_registration
+from .real_kafka import CLUSTER_ID, RealBroker, RealController, add_stale_registration
+from .real_quorum import RealQuorum
 
 if TYPE_CHECKING:
     from .conftest import RealCluster

@@ -22,7 +22,8 @@ from kafkaproto.records.log import read_log
 from tests.golden.exchanges import list_expected_records, send_request
 from tests.golden.fixture_files import KEY_94_EXCHANGES
 
-from .real_kafka import RealController, Voter, add_stale_registration, random_uuid, reserve_port, start_voters
+from .real_kafka import RealController, Voter, add_stale_registration, random_uuid, reserve_port
+from .real_quorum import start_voters
 
 VERSIONS = {"4.3": "4.3.1", "4.4": "4.4.0"}
 AUTHORIZERS = {"standard": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}

@@ -14,7 +14,8 @@ from mockcontroller.real_kafka.tools import KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 
 from .quorum_tool import normalize_output, run_our_quorum_tool
-from .real_kafka import RealController, RealQuorum, random_uuid, wait_until
+from .real_kafka import RealController, random_uuid, wait_until
+from .real_quorum import RealQuorum
 
 
 def _mask_numbers(text: str) -> list[str]:

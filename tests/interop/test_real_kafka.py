@@ -11,16 +11,8 @@ import pytest
 
 from mockcontroller.testing.plugin import GetKafkaTools
 
-from .real_kafka import (
-    CLUSTER_ID,
-    NodeFailedError,
-    RealController,
-    RealQuorum,
-    Voter,
-    describe_cluster,
-    random_uuid,
-    running_nodes,
-)
+from .real_kafka import CLUSTER_ID, NodeFailedError, RealController, Voter, describe_cluster, random_uuid, running_nodes
+from .real_quorum import RealQuorum
 
 
 @pytest.mark.parametrize("version", ["4.4.0", "4.2.1", "4.0.2"])

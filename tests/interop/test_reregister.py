@@ -20,7 +20,8 @@ from tests.unit.tools.in_process import run
 
 from .conftest import NEWEST
 from .metadata_versions import MV_3_7_IV0, MV_3_7_IV4
-from .real_kafka import RealBroker, RealQuorum, add_stale_registration
+from .real_kafka import RealBroker, add_stale_registration
+from .real_quorum import RealQuorum
 
 LEADER_ID = 1
 OBSERVER_ID = 2
