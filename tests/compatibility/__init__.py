@@ -2,7 +2,7 @@
 
 To pin the next release, run these commands in a checkout of its commit, with ``R`` as the short commit id::
 
-    python -m tests.compatibility.surface > surface.json && mv surface.json tests/compatibility/surfaces/$R.json
+    python -m tests.compatibility.public_surface > tests/compatibility/surfaces/$R.json
     python -m tests.compatibility.data_directories tests/compatibility/data/$R.tar.gz
     python -m tests.compatibility.record $R
 

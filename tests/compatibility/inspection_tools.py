@@ -1,8 +1,11 @@
 """Exit codes and JSON of the ``kafkaproto`` command."""
 
 import shutil
+import struct
 import tarfile
 from pathlib import Path
+
+from crc32c import crc32c
 
 from tests.compatibility.commands import FRAME, Transcript
 from tests.compatibility.surface import ROOT
@@ -79,3 +82,24 @@ def record_exit_codes(transcript):
         "tap",
     ):
         transcript.run(f"kafkaproto {arguments}")
+
+
+def record_producer_state() -> dict[str, object]:
+    """Dump a producer snapshot and a transaction index, intact and truncated. Each has one entry."""
+    # The count, and then the id, epoch, last sequence, last offset, offset delta, timestamp, coordinator epoch and
+    # the first offset of the open transaction.
+    producers = struct.pack(">iqhiqiqiq", 1, 7, 2, 14, 24, 4, 1000, 3, 20)
+    contents = {
+        "snapshot": struct.pack(">hI", 1, crc32c(producers)) + producers,
+        # The version, producer id, first offset, last offset and last stable offset.
+        "txnindex": struct.pack(">hqqqq", 0, 7, 10, 15, 16),
+    }
+    transcript = Transcript()
+    for suffix, content in contents.items():
+        path = Path(f"00000000000000000000.{suffix}")
+        path.write_bytes(content)
+        transcript.run_json(f"kafkaproto dump-log --json --files {path}")
+        transcript.run_text(f"kafkaproto dump-log --files {path}")
+        path.write_bytes(content[:-1])
+        transcript.run(f"kafkaproto dump-log {path}")
+    return transcript.results

@@ -12,11 +12,16 @@ from tests.compatibility.recordings import RECORDINGS
 RECORDERS = {
     "abbreviations": "abbreviations:record_abbreviations",
     "admin_tools": "admin_tools:record_admin_tools",
+    "check_fork": "fork_checks:record_check_fork",
     "constraints": "constraints_files:record_constraints",
     "control_port": "control_port:record_control_port",
     "every_fault": "reports:record_every_fault",
+    "every_fault_output": "reports:record_output_comparison",
     "explain_upgrade": "reports:record_explain_upgrade",
+    "fixtures": "fixture_files:record_fixtures",
     "inspection_tools": "inspection_tools:record_inspection_tools",
+    "kafka_upgrade": "upgrade_reports:record_kafka_upgrade",
+    "producer_state": "inspection_tools:record_producer_state",
     "scenarios": "scenario_files:record_scenarios",
     "servers": "servers:record_servers",
 }

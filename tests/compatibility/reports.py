@@ -9,6 +9,10 @@ from tests.compatibility.commands import CLUSTER_ID, FRAME, Transcript, reserve_
 
 UPGRADE_PROSE = (
     "command",
+    "dryRun",
+    "okToStop",
+    "instructions",
+    "blockers",
     "remedy",
     "reason",
     "verdict",
@@ -38,6 +42,8 @@ with socket.create_connection((host, int(port))) as connection:
     error_code = connection.makefile("rb").read(15)[13:]
 sys.exit(error_code != bytes(2))
 """
+CLIENT_COMMAND = f"{shlex.quote(sys.executable)} -S client.py {{bootstrap_controller}}"
+EVERY_FAULT = "mock-controller every-fault --seed 1 --jobs 1 --format json"
 
 
 def record_explain_upgrade():
@@ -93,12 +99,20 @@ def record_explain_exit_codes(transcript):
 def record_every_fault():
     """Run a client under several faults, and return the results by command line."""
     Path("client.py").write_text(CLIENT_SCRIPT)
-    transcript = Transcript(CLIENT=f"{shlex.quote(sys.executable)} -S client.py {{bootstrap_controller}}")
-    command = "mock-controller every-fault --seed 1 --jobs 1 --format json"
+    transcript = Transcript(CLIENT=CLIENT_COMMAND)
     for faults in ("delay=0.001", "drop=before,drop=after,error=NOT_CONTROLLER"):
-        transcript.run_json(f"{command} --register 9990=4.0 --faults {faults} -- $CLIENT")
+        transcript.run_json(f"{EVERY_FAULT} --register 9990=4.0 --faults {faults} -- $CLIENT")
     # Without the registration, the client fails before any fault is injected.
-    transcript.run(f"{command} -- $CLIENT")
-    transcript.run(f"{command} --faults unknown -- $CLIENT")
-    transcript.run(command)
+    transcript.run(f"{EVERY_FAULT} -- $CLIENT")
+    transcript.run(f"{EVERY_FAULT} --faults unknown -- $CLIENT")
+    transcript.run(EVERY_FAULT)
+    return transcript.results
+
+
+def record_output_comparison() -> dict[str, object]:
+    """Run a client that prints its error code. The setup has already made its change, so only that output differs."""
+    Path("client.py").write_text(CLIENT_SCRIPT.replace("sys.exit(error_code != bytes(2))", "print(error_code)"))
+    transcript = Transcript(CLIENT=CLIENT_COMMAND, SETUP=shlex.quote(CLIENT_COMMAND))
+    options = "--register 9990=4.0 --faults error=NOT_CONTROLLER --setup $SETUP --compare-output"
+    transcript.run_json(f"{EVERY_FAULT} {options} -- $CLIENT")
     return transcript.results

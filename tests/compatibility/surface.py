@@ -1,15 +1,14 @@
-"""The surface of a checkout: definitions, attributes, constants, signatures, flags, routes and JSON keys."""
+"""Reads the surface of a checkout: class members, attributes, signatures, flags, routes and JSON keys."""
 
 import argparse
 import ast
 import inspect
 import json
-import logging
 import tomllib
 from functools import cache
 from importlib import import_module
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[2]
 PACKAGES = ("kafkaproto", "mockcontroller")
@@ -44,52 +43,6 @@ def list_parameters(value):
     return " ".join(names)
 
 
-def iter_modules(root):
-    """The name and path of each module, except generated messages and those with a leading underscore."""
-    for path in sorted([*root.glob("kafkaproto/**/*.py"), *root.glob("server/**/*.py")]):
-        name = ".".join(path.relative_to(root).with_suffix("").parts).removeprefix("server.").removesuffix(".__init__")
-        if name.startswith("kafkaproto.messages.") or "._" in name:
-            continue
-        yield name, path
-
-
-def find_assigned_names(path):
-    """The names that a source file assigns at its top level."""
-    names = set()
-    for statement in ast.parse(path.read_bytes()).body:
-        if isinstance(statement, (ast.Assign, ast.AnnAssign)):
-            variables = [node for node in ast.walk(statement) if isinstance(node, ast.Name)]
-            names.update(node.id for node in variables if isinstance(node.ctx, ast.Store))
-    return names
-
-
-def list_constants(modules):
-    """The public names that each module assigns at its top level. Loggers and type variables are not constants."""
-    constants = {}
-    for name, path in modules:
-        members = vars(import_module(name))
-        assigned = find_assigned_names(path)
-        public = [key for key in sorted(assigned & members.keys()) if not key.startswith("_")]
-        kept = [key for key in public if not isinstance(members[key], (logging.Logger, TypeVar))]
-        if kept:
-            constants[name] = " ".join(kept)
-    return constants
-
-
-def list_exports(modules):
-    """The ``__all__`` of each module that declares one."""
-    declared = {name: vars(import_module(name)).get("__all__") for name, _ in modules}
-    return {name: " ".join(names) for name, names in declared.items() if names is not None}
-
-
-def iter_defined_names(module):
-    """The public classes and functions that a module defines, without imports and aliases."""
-    for name, value in vars(module).items():
-        has_own_name = getattr(value, "__qualname__", None) == name
-        if has_own_name and value.__module__ == module.__name__ and not name.startswith("_"):
-            yield name
-
-
 def list_project_bases(cls):
     """The class and its base classes, as far as this project defines them."""
     return [base for base in cls.__mro__ if base.__module__.startswith(PACKAGES)]
@@ -101,25 +54,6 @@ def list_class_members(cls):
     for base in list_project_bases(cls):
         names.update(name for name in vars(base) if not name.startswith("_"))
     return sorted(names)
-
-
-def list_module_definitions(name):
-    """Return the parameters of a module's public definitions and of their class members, by name."""
-    module = import_module(name)
-    exported = vars(module).get("__all__", ())
-    members = {}
-    for key in sorted({*exported, *iter_defined_names(module)}):
-        value = getattr(module, key)
-        members[key] = list_parameters(value)
-        if inspect.isclass(value):
-            for member in list_class_members(value):
-                members[f"{key}.{member}"] = list_parameters(getattr(value, member))
-    return members
-
-
-def list_definitions(modules):
-    """Every public class, class member and function, by module."""
-    return {name: list_module_definitions(name) for name, _ in modules}
 
 
 def is_assigned_to_self(node):
@@ -144,18 +78,6 @@ def list_instance_attributes(cls):
         attributes_by_class = find_assigned_attributes(inspect.getfile(base))
         names.update(attributes_by_class.get(base.__name__, ()))
     return sorted(name for name in names if not name.startswith("_") and not hasattr(cls, name))
-
-
-def list_attributes(modules):
-    """The instance attributes of each public class that has any, by ``module:class``."""
-    attributes = {}
-    for module_name, _ in modules:
-        module = import_module(module_name)
-        for name in sorted(iter_defined_names(module)):
-            value = getattr(module, name)
-            if inspect.isclass(value) and (names := list_instance_attributes(value)):
-                attributes[f"{module_name}:{name}"] = " ".join(names)
-    return attributes
 
 
 def read_scripts(root):
@@ -208,18 +130,3 @@ def list_http(root):
             routes[f"{method} {path} {operation['operationId']}"] = " ".join(parameters)
     schemas = description["components"]["schemas"]
     return routes | {name: " ".join(schema["properties"]) for name, schema in schemas.items()}
-
-
-if __name__ == "__main__":
-    # Modules added after release 4b9512d are private. What a package exports from them is pinned with that package.
-    public = json.loads((ROOT / "tests/compatibility/surfaces/4b9512d.json").read_text())["definitions"]
-    modules = [(name, path) for name, path in iter_modules(ROOT) if name in public]
-    surface = {
-        "definitions": list_definitions(modules),
-        "attributes": list_attributes(modules),
-        "constants": list_constants(modules),
-        "exports": list_exports(modules),
-        "flags": list_flags(ROOT),
-        "http": list_http(ROOT),
-    }
-    print(json.dumps(surface, indent=1))

@@ -2,13 +2,9 @@
 
 import argparse
 
-import pytest
-
 from tests.compatibility.abbreviations import resolve_option
 from tests.compatibility.recordings import load_recordings
 from tests.compatibility.surface import ROOT, iter_parsers
-
-RELEASES = load_recordings("abbreviations")
 
 
 def list_abbreviated_arguments(action, prefixes):
@@ -19,16 +15,24 @@ def list_abbreviated_arguments(action, prefixes):
     return forms
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_abbreviations_select_the_same_options(release):
+def merge_released_prefixes() -> dict[tuple[str, str], set[str]]:
+    """Return the prefixes of all releases by command and option, so that each is parsed only once."""
+    merged: dict[tuple[str, str], set[str]] = {}
+    for commands in load_recordings("abbreviations").values():
+        for command, options in commands.items():
+            for option, prefixes in options.items():
+                merged.setdefault((command, option), set()).update(prefixes.split())
+    return merged
+
+
+def test_abbreviations_select_the_same_options():
     parsers = {command: rest for command, *rest in iter_parsers(ROOT)}
     broken = []
-    for command, options in RELEASES[release].items():
+    for (command, option), prefixes in merge_released_prefixes().items():
         outermost, subcommands, parser = parsers[command]
-        for option, prefixes in options.items():
-            forms = list_abbreviated_arguments(parser._option_string_actions[option], prefixes.split())
-            lost = [form for form in forms if option not in resolve_option(outermost, [*subcommands, *form])]
-            broken += [f"{command} {form[0]} no longer selects {option}" for form in lost]
+        forms = list_abbreviated_arguments(parser._option_string_actions[option], sorted(prefixes))
+        lost = [form for form in forms if option not in resolve_option(outermost, [*subcommands, *form])]
+        broken += [f"{command} {form[0]} no longer selects {option}" for form in lost]
     assert not broken, "\n".join(broken)
 
 

@@ -8,6 +8,7 @@ from tests.compatibility.recordings import find_differences, load_recordings
 
 # Abbreviations have their own test, which permits new ones.
 @pytest.mark.parametrize("kind", sorted(RECORDERS.keys() - {"abbreviations"}))
+@pytest.mark.usefixtures("short_guard_waits")
 def test_results_match_each_release(kind):
     current = record(kind)
     differences = []

@@ -14,7 +14,8 @@ import mockcontroller
 from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.messages import ApiVersionsRequest
 from kafkaproto.tools.inspect import dump_log
-from tests.compatibility.released_surfaces import SURFACES
+from tests.compatibility.released_surfaces import SURFACES, list_releases_with
+from tests.compatibility.returned_objects import follow_path, list_members
 from tests.compatibility.surface import ROOT, list_flags, list_http, list_instance_attributes, list_parameters
 
 
@@ -76,7 +77,20 @@ def test_instances_keep_their_attributes(release):
     assert not missing, "\n".join(missing)
 
 
-@pytest.mark.parametrize("release", sorted(SURFACES))
+@pytest.mark.parametrize("release", list_releases_with("returned"))
+def test_returned_objects_keep_their_members(release):
+    broken = []
+    for path, members in SURFACES[release]["returned"].items():
+        current = list_members(follow_path(path))
+        for name, released in members.items():
+            if name not in current:
+                broken.append(f"{path}.{name} is missing")
+            elif released is not None and not accepts_same_calls(released, current[name] or ""):
+                broken.append(f"{path}.{name}({released}) became ({current[name]})")
+    assert not broken, "\n".join(broken)
+
+
+@pytest.mark.parametrize("release", list_releases_with("constants"))
 def test_constants_import(release):
     missing = []
     for module, names in SURFACES[release]["constants"].items():
