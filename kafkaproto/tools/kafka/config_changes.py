@@ -8,6 +8,7 @@ from pathlib import Path
 
 from kafkaproto.client.configs import ConfigChange
 from kafkaproto.constants import ConfigOperation
+from kafkaproto.tools.kafka.config_syntax import CONFIG_NAME
 from kafkaproto.tools.kafka.property_files import read_properties
 from kafkaproto.tools.runner import ToolError
 
@@ -25,7 +26,7 @@ def config_changes(arguments: argparse.Namespace) -> list[ConfigChange]:
         added.update(read_properties(Path(arguments.add_config_file)))
     if arguments.add_config is not None:
         added.update(parse_added(arguments.add_config))
-    if not all(re.fullmatch(r"[$a-zA-Z0-9._-]*", name) for name in added):
+    if not all(CONFIG_NAME.fullmatch(name) for name in added):
         raise ToolError("invalid config name: expected only ASCII letters, digits, '.', '_', '-' and '$'")
 
     additions = [ConfigChange(name, value) for name, value in added.items()]

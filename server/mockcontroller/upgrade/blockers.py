@@ -18,6 +18,7 @@ from mockcontroller.options.behaviour import Behaviour
 from mockcontroller.upgrade import remedies
 from mockcontroller.upgrade.advice import Action, Advice, Clause
 from mockcontroller.upgrade.blocker_report import OBSTACLES_MAX, Blocker, Report, Role
+from mockcontroller.upgrade.config_advice import advise_config_change
 
 if TYPE_CHECKING:
     from mockcontroller.decisions.configs.audit import Omission
@@ -240,14 +241,14 @@ def _advise_on_config(image: Image, finding: Finding, context: UpgradeContext) -
     is_default = config_name not in image.configs.get(resource, {})
     if is_required_by_elr or is_default:
         # The config cannot be deleted, so the operator has to choose another value.
-        return Advice.of("", remedies.alter_configs(resource, {config_name: "VALUE"}, connection))
+        return advise_config_change("", resource, {config_name: "VALUE"}, connection)
 
-    delete_command = remedies.alter_configs(resource, {config_name: None}, connection)
+    deletion = {config_name: None}
     if broker_id is not None and not _is_registered(image, broker_id):
         # Configs outlive a registration, but can be altered only while the node is registered.
         text = f"start a broker with the id {broker_id}, as no such node is registered, then"
-        return Advice.of(text, delete_command)
-    return Advice.of("give it another value, or", delete_command)
+        return advise_config_change(text, resource, deletion, connection)
+    return advise_config_change("give it another value, or", resource, deletion, connection)
 
 
 def _is_registered(image: Image, node_id: int) -> bool:

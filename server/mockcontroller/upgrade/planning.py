@@ -20,6 +20,7 @@ from mockcontroller.decisions.release_changes import MINIMUM_LEVEL
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.upgrade import decision_steps, feature_steps, remedies, restart_steps, transitions
+from mockcontroller.upgrade.config_advice import describe_manual_change, describe_owner
 from mockcontroller.upgrade.config_hazards import find_all_hazards
 from mockcontroller.upgrade.facts import Controller
 from mockcontroller.upgrade.finalization import select_downgrades, select_updates
@@ -38,7 +39,7 @@ from mockcontroller.upgrade.simulation import Simulation
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.steps import Phase, Reassignment, Step, VoterRepair
 from mockcontroller.upgrade.unknown import Unknown, UnknownFactError, collect_until_unknown, require
-from mockcontroller.upgrade.wording import format_names
+from mockcontroller.upgrade.wording import capitalize, format_names
 
 _MAX_SEPARATE_TOPICS = 3
 """The number of topics above which one command line fixes the configs of all of them."""
@@ -178,6 +179,8 @@ class _Planner:
         for hazard in find_all_hazards(self._situation):
             if hazard.fix and not hazard.finding.static:
                 fixes.setdefault(hazard.finding.resource, {}).update(hazard.fix)
+        if not self._includes_manual_steps:
+            fixes = {resource: fix for resource, fix in fixes.items() if remedies.fits_command_line(fix)}
         if not fixes:
             return
 
@@ -192,19 +195,22 @@ class _Planner:
         yield from self._simulation.apply_steps(steps, transitions.alter_configs(self._situation.facts, fixes))
 
     def _plan_config_change(self, resources: Sequence[Resource], fix: Mapping[str, str | None]) -> Iterator[Step]:
-        """Yield the commands that apply one fix to resources of one type."""
+        """Yield the steps that apply one fix to resources of one type."""
+        if not remedies.fits_command_line(fix):
+            for resource in resources:
+                yield Step(command="", about=f"{capitalize(describe_manual_change(resource, fix))}.")
+            return
+
         are_topics = resources[0].type == ConfigResourceType.TOPIC
-        noun = "topic" if are_topics else "broker"
         if are_topics and len(resources) > _MAX_SEPARATE_TOPICS:
             names = [resource.name for resource in resources]
             command = remedies.alter_topics(names, fix, self._connection)
-            yield Step(command, f"Fix the configs of {format_names(noun, names)}.")
+            yield Step(command, f"Fix the configs of {format_names('topic', names)}.")
             return
 
         for resource in resources:
-            owner = f"{noun} {resource.name}" if resource.name else "all brokers"
             command = remedies.alter_configs(resource, fix, self._connection)
-            yield Step(command, f"Fix the configs of {owner}.")
+            yield Step(command, f"Fix the configs of {describe_owner(resource)}.")
 
     def _choose_static_configs(self) -> Iterator[Step]:
         """Ask the operator to set each config that a node needs to start, and that has no automatic fix."""

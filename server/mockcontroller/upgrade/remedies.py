@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.tools.connection_options import EXPECT_CLUSTER_ID, format_as_fallback, format_option
+from kafkaproto.tools.kafka.config_syntax import CONFIG_NAME, can_carry_value, format_assignment
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.quorum import QuorumState, Voter
@@ -157,6 +158,17 @@ def add_controller(at: Connection) -> str:
     return shlex.join(["kafka-metadata-quorum", *options, "--command-config", "server.properties", "add-controller"])
 
 
+def fits_command_line(changes: Mapping[str, str | None]) -> bool:
+    """Return whether a printed ``kafka-configs`` command can make exactly these changes.
+
+    For any other changes, `alter_configs` and `alter_topics` raise ``ValueError``.
+    """
+    has_valid_names = all(CONFIG_NAME.fullmatch(name) for name in changes)
+    values = [value for value in changes.values() if value is not None]
+    # A report escapes unprintable characters, and the shell would pass on the escape sequence instead.
+    return has_valid_names and all(can_carry_value(value) and value.isprintable() for value in values)
+
+
 def alter_configs(resource: Resource, changes: Mapping[str, str | None], at: Connection = _NO_OPTIONS) -> str:
     """Return the command that sets these configs of a topic or broker. A value of ``None`` deletes the config."""
     entity_type = "topics" if resource.type == ConfigResourceType.TOPIC else "brokers"
@@ -166,14 +178,22 @@ def alter_configs(resource: Resource, changes: Mapping[str, str | None], at: Con
 
 def alter_topics(topics: Sequence[str], changes: Mapping[str, str | None], at: Connection) -> str:
     """Return one command line that makes the same changes to many topics, and fails if it fails for any topic."""
-    command_template = _format_alter_command("topics", ["--entity-name={}"], changes, at)
-    return f"printf '%s\\n' {shlex.join(topics)} | xargs -I{{}} {command_template}"
+    # xargs replaces its placeholder in every argument, so no value or option may contain it.
+    other_arguments = _format_alter_command("topics", [], changes, at)
+    placeholder = "{}"
+    while placeholder in other_arguments:
+        placeholder = "{" + placeholder + "}"
+    command_template = _format_alter_command("topics", [f"--entity-name={placeholder}"], changes, at)
+    return f"printf '%s\\n' {shlex.join(topics)} | xargs -I{placeholder} {command_template}"
 
 
 def _format_alter_command(
     entity_type: str, entity_options: Sequence[str], changes: Mapping[str, str | None], at: Connection
 ) -> str:
-    assignments = [f"{name}={value}" for name, value in changes.items() if value is not None]
+    if not fits_command_line(changes):
+        raise ValueError(f"a kafka-configs command line cannot carry the changes to {list(changes)}")
+
+    assignments = [format_assignment(name, value) for name, value in changes.items() if value is not None]
     deleted_names = [name for name, value in changes.items() if value is None]
 
     command = ["kafka-configs", *at.options, "--alter", "--entity-type", entity_type, *entity_options]

@@ -14,9 +14,9 @@ from kafkaproto.constants import STATIC_VOTERS, ConfigResourceType
 from kafkaproto.protocol.releases import METADATA_VERSION, is_since
 from mockcontroller.decisions import release_changes as changes
 from mockcontroller.decisions.features.validation import Update
-from mockcontroller.upgrade import remedies
 from mockcontroller.upgrade.advice import Advice
 from mockcontroller.upgrade.blocker_report import Blocker
+from mockcontroller.upgrade.config_advice import advise_config_change
 from mockcontroller.upgrade.config_hazards import (
     Hazard,
     find_dynamic_hazards,
@@ -180,7 +180,7 @@ def _build_blockers(situation: Situation, hazards: Sequence[Hazard]) -> tuple[Bl
             advice = Advice.of("change server.properties")
         else:
             fix = hazard.fix or {hazard.finding.violation.config: "VALUE"}
-            advice = Advice.of("", remedies.alter_configs(hazard.finding.resource, fix, connection))
+            advice = advise_config_change("", hazard.finding.resource, fix, connection)
         blockers.append(Blocker.of(update, hazard.finding, role=None, advice=advice))
     return tuple(blockers)
 
