@@ -20,7 +20,7 @@ from kafkaproto.client.errors import AdminError, ClientError, NotReadyError, Uns
 from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.client.node_probe import Probe, select_source
 from kafkaproto.client.raft_fetch import read_leader
-from kafkaproto.client.views import Node
+from kafkaproto.client.views import Node, NodeApiVersions
 from kafkaproto.config.values import whole_number
 from kafkaproto.constants import ConfigSource
 from kafkaproto.protocol.addresses import Address, AddressMap
@@ -36,6 +36,7 @@ from mockcontroller.upgrade.rules.quorum import count_majority
 from mockcontroller.upgrade.unknown import Unknown
 
 _ONLY_AT_LEADER = Unknown("only a leader returns the voters of a dynamic quorum; --from reads them from a directory")
+_NO_LEADER = -1
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,15 +56,15 @@ class Survey:
 
 @dataclass(frozen=True, slots=True)
 class _Responder:
-    """A controller that responded at a seed address."""
+    """A controller that responded."""
 
     probe: Probe
     node_id: int | None
     """The controller's id, or ``None`` if it could not be determined."""
     registered: tuple[Node, ...]
     """The registered controllers that it lists."""
-    knows_leader: bool | None
-    """Whether it names a leader, or ``None`` if it does not reveal that."""
+    leader_id: int | None
+    """The leader that it names, `_NO_LEADER`, or ``None`` if it does not reveal that."""
 
 
 async def survey_voters(
@@ -74,7 +75,7 @@ async def survey_voters(
     ``possible_ids`` are ids that the seeds may have. ``no_leader_reason`` is reported unless the survey proves that
     there is no leader.
     """
-    responders = await _query_seeds(discovery, possible_ids)
+    responders = await _query_controllers(discovery, list(discovery.book.seeds), possible_ids)
     if not responders:
         return None
 
@@ -86,8 +87,16 @@ async def survey_voters(
     remaining_responses = await quiet_prober.ask(discovery, CONTROLLER, remaining)
     responses = Responses({**seed_probes, **remaining_responses.probes}, remaining_responses.failures)
 
-    is_leaderless = _is_leaderless(responders, addresses, responses, AddressMap.parse(inputs.config.connect_to))
-    has_leader = False if is_leaderless else no_leader_reason
+    # A seed that knows no leader may be the only node that is cut off from it.
+    other_addresses = [probe.address for probe in remaining_responses.probes.values()]
+    witnesses = [*responders, *await _query_controllers(discovery, other_addresses, remaining.keys())]
+    has_leader: bool | Unknown = no_leader_reason
+    if _is_leaderless(witnesses, addresses, responses, AddressMap.parse(inputs.config.connect_to)):
+        has_leader = False
+    elif (leader := _find_leader(witnesses)) is not None:
+        hint = f"controller {leader.node_id} says that it leads, so try --bootstrap-controller {leader.probe.address}"
+        has_leader = Unknown(f"{no_leader_reason.reason}; {hint}")
+
     if is_voter_set:
         voters = tuple(Voter(node_id) for node_id in sorted(addresses))
         quorum = Quorum(voters=voters, is_dynamic=False, has_leader=has_leader)
@@ -103,6 +112,14 @@ async def survey_voters(
     )
 
 
+def _find_leader(responders: Sequence[_Responder]) -> _Responder | None:
+    """Return a controller that names itself as the leader, if there is one."""
+    for responder in responders:
+        if responder.node_id is not None and responder.leader_id == responder.node_id:
+            return responder
+    return None
+
+
 def _list_identity_gaps(responders: Sequence[_Responder], responses: Responses) -> tuple[Gap, ...]:
     """Return a gap for each seed that responded, but could not be matched to a node id."""
     identified_addresses = {probe.address for probe in responses.probes.values()}
@@ -113,23 +130,24 @@ def _list_identity_gaps(responders: Sequence[_Responder], responses: Responses) 
     )
 
 
-async def _query_seeds(discovery: Discovery, possible_ids: Collection[int]) -> list[_Responder]:
-    """Probe all seeds concurrently, and return those that responded, in the order of the seeds."""
+async def _query_controllers(
+    discovery: Discovery, addresses: Sequence[Address], possible_ids: Collection[int]
+) -> list[_Responder]:
+    """Probe the addresses concurrently, and return the controllers that responded, in the same order."""
     responders: dict[Address, _Responder] = {}
-    seeds = list(discovery.book.seeds)
 
     async def ask(address: Address) -> None:
         # Without a leader, some controllers are expected to be down.
         with suppress(ClientError):
-            responders[address] = await _query_seed(discovery, address, possible_ids)
+            responders[address] = await _query_controller(discovery, address, possible_ids)
 
     async with trio.open_nursery() as nursery:
-        for address in seeds:
+        for address in addresses:
             nursery.start_soon(ask, address)
-    return [responders[address] for address in seeds if address in responders]
+    return [responders[address] for address in addresses if address in responders]
 
 
-async def _query_seed(discovery: Discovery, address: Address, possible_ids: Collection[int]) -> _Responder:
+async def _query_controller(discovery: Discovery, address: Address, possible_ids: Collection[int]) -> _Responder:
     """Ask the controller at this address for the registered controllers, its leader and its static configs."""
     deadline = discovery.pool.make_node_deadline()
     connection = await discovery.connect(address, deadline)
@@ -140,23 +158,23 @@ async def _query_seed(discovery: Discovery, address: Address, possible_ids: Coll
     registered = () if description is None else description.nodes
     node_ids = {*possible_ids, *(node.id for node in registered)}
 
-    knows_leader = None
+    leader_id = None
     try:
         leader = await read_leader(connection, deadline)
     except NotReadyError:
-        knows_leader = False
+        leader_id = _NO_LEADER
     except AdminError:
         # The Fetch request was rejected, but DescribeCluster also names the leader, or -1 without one.
         if description is not None:
-            knows_leader = description.controller_id >= 0
+            leader_id = description.controller_id
     else:
         node_ids.add(leader.node_id)
-        knows_leader = True
+        leader_id = leader.node_id
 
     static_configs = await _read_static_configs(connection, node_ids, deadline)
     node_id = _identify_node(address, static_configs, registered)
     probe = Probe(address, connection.versions, static_configs)
-    return _Responder(probe, node_id=node_id, registered=registered, knows_leader=knows_leader)
+    return _Responder(probe, node_id=node_id, registered=registered, leader_id=leader_id)
 
 
 async def _read_static_configs(
@@ -187,19 +205,16 @@ def _list_candidates(responders: Sequence[_Responder], discovery: Discovery) -> 
     static_voters: dict[int, Address] = {}
     registered: dict[int, Address] = {}
     trusted_addresses = set(discovery.book.bootstrap)
-    is_dynamic = False
     for responder in responders:
         # If the voter lists differ, the first responder's address wins.
         static_voters = parse_voters(responder.probe.static) | static_voters
         registered |= {node.id: node.address for node in responder.registered}
-        if responder.probe.versions.finalized_features.get(KRAFT_VERSION, 0) > 0:
-            is_dynamic = True
         bootstrap_servers = read_bootstrap_servers(convert_static(responder.probe))
         if not isinstance(bootstrap_servers, Unknown):
             trusted_addresses.update(bootstrap_servers)
 
     candidates = {node_id: [address] for node_id, address in static_voters.items()}
-    if static_voters and not is_dynamic:
+    if static_voters and _is_static([responder.probe.versions for responder in responders]):
         return candidates, True
 
     for node_id, address in registered.items():
@@ -210,6 +225,18 @@ def _list_candidates(responders: Sequence[_Responder], discovery: Discovery) -> 
     return candidates, False
 
 
+def _is_static(responses: Sequence[NodeApiVersions]) -> bool:
+    """Return whether the quorum is known to be static. A voter list alone may be left over from a conversion."""
+    if any(versions.finalized_features.get(KRAFT_VERSION, 0) > 0 for versions in responses):
+        return False
+    for versions in responses:
+        # A node that has started without a leader reports no finalized levels, or placeholders.
+        has_levels = versions.has_loaded_metadata and bool(versions.finalized_features)
+        if has_levels or KRAFT_VERSION not in versions.supported_features:
+            return True
+    return False
+
+
 def _is_leaderless(
     responders: Sequence[_Responder],
     addresses: Mapping[int, Sequence[Address]],
@@ -217,8 +244,8 @@ def _is_leaderless(
     mappings: AddressMap,
 ) -> bool:
     """Return whether the quorum has no leader, as opposed to a leader that cannot be reached from here."""
-    reports = [responder.knows_leader for responder in responders if responder.knows_leader is not None]
-    if reports and not any(reports):
+    named_ids = {responder.leader_id for responder in responders if responder.leader_id is not None}
+    if named_ids == {_NO_LEADER}:
         return True
 
     # A voter keeps naming a dead leader until another is elected, so the evidence is that no majority responds.

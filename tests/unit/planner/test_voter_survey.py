@@ -8,6 +8,7 @@ port-forward.
 
 import pytest
 
+from kafkaproto.messages.api_versions_response import SupportedFeatureKey
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION
 from mockcontroller.metadata.quorum import Voter
@@ -24,6 +25,7 @@ from tests.unit.client.scripted_cluster import (
     LOGIN,
     THIRD,
     THIRD_ID,
+    build_fetch_response,
 )
 from tests.unit.planner.live_cluster import LEVEL_3_9, NO_LEADER, VOTER_LIST
 
@@ -127,3 +129,17 @@ async def test_credentials_go_only_to_registered_addresses_that_a_config_names(c
     cluster.settings = {"controller.quorum.bootstrap.servers": str(LEADER)}
     await run_survey(cluster, FOLLOWER, login=LOGIN)
     assert set(cluster.attempts) == {FOLLOWER, LEADER}
+
+
+async def test_bootstrap_node_that_alone_knows_no_leader_does_not_make_the_quorum_leaderless(cluster):
+    cluster.script(FOLLOWER, ApiKey.FETCH, build_fetch_response(NO_LEADER))
+    survey = await run_survey(cluster, FOLLOWER)
+    assert f"--bootstrap-controller {LEADER}" in survey.quorum.has_leader.reason
+
+
+async def test_voter_list_does_not_prove_a_static_quorum_without_finalized_levels(cluster):
+    cluster.report_levels({}, epoch=-1)
+    (versions,) = cluster.endpoints[FOLLOWER].handlers[ApiKey.API_VERSIONS]
+    versions.supported_features = [SupportedFeatureKey(name=KRAFT_VERSION, max_version=1)]
+    survey = await run_survey(cluster, FOLLOWER)
+    assert isinstance(survey.quorum.is_dynamic, Unknown)
