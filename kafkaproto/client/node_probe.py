@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, MutableMapping, Sequence
 from dataclasses import dataclass, field
 
 import trio
@@ -19,6 +19,9 @@ from kafkaproto.protocol.addresses import Address
 _CONCURRENCY = 32
 """The maximum number of nodes that are probed at the same time."""
 
+StaticConfigCache = MutableMapping[Connection, dict[str, str | None]]
+"""The static configs that were read on each connection. They change only at a restart, which ends the connection."""
+
 
 @dataclass(frozen=True, slots=True)
 class Probe:
@@ -33,7 +36,7 @@ class Probe:
 
 
 async def probe_members(
-    discovery: Discovery, role: str, addresses: Mapping[int, Sequence[Address]]
+    discovery: Discovery, role: str, addresses: Mapping[int, Sequence[Address]], cache: StaticConfigCache | None = None
 ) -> tuple[dict[int, Probe], dict[int, ClientError]]:
     """Probe each node once, at the first of its ``addresses`` that works.
 
@@ -41,6 +44,7 @@ async def probe_members(
     """
     probes: dict[int, Probe] = {}
     failures: dict[int, ClientError] = {}
+    known_configs = {} if cache is None else cache
     limiter = trio.CapacityLimiter(_CONCURRENCY)
 
     async def probe(node_id: int) -> None:
@@ -50,10 +54,15 @@ async def probe_members(
                 deadline = discovery.pool.make_node_deadline()
                 try:
                     connection = await discovery.connect_to_node(role, node_id, [address], deadline, confirm=True)
-                    static_configs = await _read_static_configs(connection, node_id, deadline)
+                    static_configs = known_configs.get(connection)
+                    # Another node may advertise the same address, so cached configs must show the expected id.
+                    if static_configs is None or static_configs.get("node.id") != str(node_id):
+                        static_configs = await _read_static_configs(connection, node_id, deadline)
                 except ClientError as error:
                     failures.setdefault(node_id, error)
                     continue
+                if static_configs is not None:
+                    known_configs[connection] = static_configs
                 probes[node_id] = Probe(connection.address, connection.versions, static_configs)
                 failures.pop(node_id, None)
                 return

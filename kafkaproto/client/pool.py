@@ -44,6 +44,23 @@ class ConnectionPool:
         for connection in connections:
             await connection.aclose()
 
+    async def refresh(self, deadline: float) -> None:
+        """Repeat the handshake on each open connection, and close those whose node does not respond in time.
+
+        Afterwards, an open connection shows what a new one would: that its node runs, and its finalized levels.
+        """
+
+        async def repeat_handshake(connection: Connection) -> None:
+            try:
+                await connection.handshake(deadline)
+            except ClientError:
+                await connection.aclose()
+
+        async with trio.open_nursery() as nursery:
+            for connection in self._connections.values():
+                if not connection.closed:
+                    nursery.start_soon(repeat_handshake, connection)
+
     @property
     def is_secured(self) -> bool:
         """Whether a connection may present credentials."""
