@@ -22,6 +22,9 @@ if TYPE_CHECKING:
     from mockcontroller.upgrade.facts import ClusterFacts
     from mockcontroller.upgrade.goal import Goal
 
+LEADER_WAIT_S = 10.0
+"""How long ``kafka-upgrade`` waits for a leader. An election takes a few seconds, so then a report is more useful."""
+
 
 def add_source_options(parser: argparse.ArgumentParser, *, directory: bool = True) -> None:
     """Add the options that select the cluster, its client settings, and the report's format.
@@ -95,19 +98,29 @@ def add_goal_options(parser: argparse.ArgumentParser, *, needs_target: bool) -> 
     if not needs_target:
         target_help += "; default: check the cluster as it is"
     parser.add_argument("--release-version", metavar="VERSION", required=needs_target, help=target_help)
-    parser.add_argument(
-        "--gone",
-        metavar="ID,...",
-        action="append",
-        default=[],
-        help="voters and brokers that are permanently gone; the plan removes no others",
-    )
+    add_gone_option(parser)
     parser.add_argument(
         "--dynamic-quorum",
         action="store_true",
         help="make a static quorum dynamic, which cannot be undone, if each voter's endpoint is verified",
     )
     add_options(parser, [OPTIONS["config_validation"], OPTIONS["config_constraints"]])
+
+
+def add_gone_option(parser: argparse._ActionsContainer) -> None:
+    """Add ``--gone``, which `read_gone_ids` reads."""
+    parser.add_argument(
+        "--gone",
+        metavar="ID,...",
+        action="append",
+        default=[],
+        help="voters and brokers that are permanently gone; a plan removes no others",
+    )
+
+
+def read_gone_ids(options: argparse.Namespace) -> frozenset[int]:
+    """Return the ids of ``--gone``. Raises ``ToolError`` if one is invalid."""
+    return frozenset(_parse_ids("--gone", ",".join(options.gone)))
 
 
 @contextmanager
@@ -137,10 +150,9 @@ def build_goal(options: argparse.Namespace, *, predicts_kafka: bool = False) -> 
     except ValueError as error:
         raise ToolError(str(error)) from None
 
-    gone_ids = _parse_ids("--gone", ",".join(options.gone))
     return Goal(
         release_version=options.release_version,
-        gone=frozenset(gone_ids),
+        gone=read_gone_ids(options),
         dynamic_quorum=options.dynamic_quorum,
         # Only ``kafka-upgrade plan`` has this option.
         downgrade=getattr(options, "downgrade", False),
@@ -201,13 +213,23 @@ def _parse_ids(option: str, text: str) -> tuple[int, ...]:
         raise ToolError(f"{option} {text}: expected node ids separated by commas") from None
 
 
-def inspect_source(source: Path | None, inputs: dict[str, Any], program: str, *, quiet: bool = False) -> ClusterFacts:
+def inspect_source(source: Path | None, inputs: dict[str, Any], program: str) -> ClusterFacts:
     """Inspect the directory ``source``, or the running cluster if ``source`` is ``None``, and show the progress.
 
-    ``quiet`` suppresses notices. Raises ``ClientError`` or ``ToolError`` if the inspection fails.
+    Raises ``ClientError`` or ``ToolError`` if the inspection fails.
     """
-    from kafkaproto.errors import SchemaError
     from mockcontroller.planner import inspect_cluster, inspect_directory
+
+    with show_inspection(source, inputs, program) as callbacks:
+        if source is None:
+            return inspect_cluster(**inputs, **callbacks)
+        return inspect_directory(source, **inputs, **callbacks)
+
+
+@contextmanager
+def show_inspection(source: Path | None, inputs: dict[str, Any], program: str) -> Iterator[dict[str, Any]]:
+    """Yield the callbacks that show an inspection's progress and notices, and raise ``ToolError`` for invalid input."""
+    from kafkaproto.errors import SchemaError
     from mockcontroller.storage.errors import DirectoryError
     from mockcontroller.storage.progress import ProgressLine
 
@@ -216,15 +238,11 @@ def inspect_source(source: Path | None, inputs: dict[str, Any], program: str, *,
     replay_progress = ProgressLine("replaying with --kafka-home")
 
     def notify(text: str) -> None:
-        if not quiet:
-            progress.end()
-            print_error(program, text)
+        progress.end()
+        print_error(program, text)
 
-    callbacks = {"on_progress": progress, "on_replay_progress": replay_progress, "on_notice": notify}
     try:
-        if source is None:
-            return inspect_cluster(**inputs, **callbacks)
-        return inspect_directory(source, **inputs, **callbacks)
+        yield {"on_progress": progress, "on_replay_progress": replay_progress, "on_notice": notify}
     except DirectoryError as error:
         message = str(error) if source is None else f"--from: {error}"
         raise ToolError(message) from None

@@ -10,8 +10,11 @@ This package is the inspect stage, the only one that does I/O. The check, plan a
 
 from mockcontroller.planner.directory import inspect_directory
 from mockcontroller.planner.live import inspect_cluster, inspect_cluster_async
-from mockcontroller.upgrade.assessment import Assessment, Outcome, check_cluster, check_stop, plan_upgrade
+from mockcontroller.planner.waiting import wait_until_passed, wait_until_passed_async
+from mockcontroller.upgrade.assessment import Assessment, Outcome, check_cluster, plan_upgrade
 from mockcontroller.upgrade.facts import ClusterFacts
+from mockcontroller.upgrade.gate_terms import Tolerances
+from mockcontroller.upgrade.gates import check_health, check_stop
 from mockcontroller.upgrade.goal import Goal, GoalError
 from mockcontroller.upgrade.json_report import render_json
 from mockcontroller.upgrade.rendering import render_markdown, render_text
@@ -23,8 +26,10 @@ __all__ = [
     "Goal",
     "GoalError",
     "Outcome",
+    "Tolerances",
     "Unknown",
     "check_cluster",
+    "check_health",
     "check_stop",
     "inspect_cluster",
     "inspect_cluster_async",
@@ -33,4 +38,6 @@ __all__ = [
     "render_json",
     "render_markdown",
     "render_text",
+    "wait_until_passed",
+    "wait_until_passed_async",
 ]

@@ -21,12 +21,12 @@ from kafkaproto.client.errors import AdminError, ClientError, error_name
 from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.client.node_probe import Probe, select_source
 from kafkaproto.config.limits import list_limit_changes
-from kafkaproto.constants import METADATA_TOPIC, ConfigResourceType, ConfigSource
+from kafkaproto.constants import ConfigResourceType, ConfigSource
 from kafkaproto.messages import (
     DescribeConfigsRequest,
     DescribeConfigsResponse,
-    DescribeLogDirsRequest,
-    DescribeLogDirsResponse,
+    ListPartitionReassignmentsRequest,
+    ListPartitionReassignmentsResponse,
     MetadataRequest,
     MetadataResponse,
 )
@@ -38,18 +38,24 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.release_changes import REMOVED_TOPIC_CONFIGS
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.options.configs import MIN_INSYNC_REPLICAS
+from mockcontroller.planner.log_directories import (
+    MAX_CONCURRENT_BROKERS,
+    DirectoriesByBroker,
+    LogDirectories,
+    add_failed_directories,
+    read_directories,
+    select_online_replicas,
+)
 from mockcontroller.planner.probing import explain_failure
 from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts import Broker, ClusterFacts, Gap
 from mockcontroller.upgrade.node_settings import parse_min_isr
-from mockcontroller.upgrade.partitions import Layout, Partitions
+from mockcontroller.upgrade.partitions import NO_BROKERS, Layout, Partitions
 from mockcontroller.upgrade.unknown import Unknown
 from mockcontroller.upgrade.wording import format_names
 
 _TOPICS_PER_REQUEST = 1_000
 """Bounds the size of a DescribeConfigs request and its response in a cluster with many topics."""
-_MAX_CONCURRENT_BROKERS = 16
-"""Bounds the number of requests in flight in a cluster with many brokers."""
 
 _SUCCESSOR_CONFIGS = tuple(chain.from_iterable(removal.successors for removal in REMOVED_TOPIC_CONFIGS.values()))
 _TOPIC_CONFIGS = sorted(
@@ -59,11 +65,13 @@ _TOPIC_CONFIGS = sorted(
 
 _NO_TOPIC_PERMISSION = Unknown("that needs DESCRIBE_CONFIGS permission on the topics")
 _NO_MIN_ISR = Unknown("that needs DESCRIBE_CONFIGS permission on the cluster or its topics")
-_NO_LOG_DIRS = Unknown("that needs DESCRIBE permission on the cluster, and shows whether ACLs hide topics")
 _NOT_LISTED = Unknown("it has replicas, but brokers do not list it, so it is fenced or unregistered", inherent=True)
 
 _PartitionIndex = Mapping[tuple[str, int], MetadataResponsePartition]
 """Partitions by topic name and partition index."""
+
+_AddingReplicas = Mapping[tuple[str, int], frozenset[int]]
+"""The brokers that a reassignment adds, by topic name and partition index."""
 
 _TopicConfigs = Mapping[str, Mapping[str, str] | Unknown]
 """The dynamic configs of each topic, by topic name."""
@@ -75,8 +83,7 @@ class _BrokerView:
 
     led_partitions: _PartitionIndex
     """The partitions that the broker leads."""
-    hosted_topics: frozenset[str] | Unknown
-    """The topics that have a replica in the broker's log directories."""
+    directories: LogDirectories | Unknown
     min_isr: int | Unknown
     """The min.insync.replicas of topics that do not set their own."""
     dynamic_configs: Mapping[Resource, Mapping[str, str]] | Unknown
@@ -104,7 +111,11 @@ async def add_partitions(facts: ClusterFacts, discovery: Discovery, probes: Mapp
         view = views.get(node_id, Unknown("the broker did not respond"))
         brokers.append(_apply_view(broker, view, topic_names))
     running_ids = {broker.node_id for broker in brokers if broker.running is not False}
-    grouped_partitions = _group_partitions(partitions, topic_configs, views, running_ids)
+    adding: _AddingReplicas = {}
+    # A broker forwards the request to the leader, and holds it while there is none.
+    if facts.quorum.has_leader is True:
+        adding = await _read_adding_replicas(discovery, partitions)
+    grouped_partitions = _group_partitions(partitions, topic_configs, views, running_ids, adding)
     unlisted_ids = grouped_partitions.broker_ids - facts.brokers.keys()
     brokers += [Broker(node_id=node_id, ranges=_NOT_LISTED, fenced=True, running=False) for node_id in unlisted_ids]
 
@@ -116,7 +127,7 @@ async def add_partitions(facts: ClusterFacts, discovery: Discovery, probes: Mapp
         gaps.append(Gap(f"the dynamic configs of {names}", Unknown("no response at the advertised address")))
 
     return replace(
-        facts.with_brokers(*brokers),
+        add_failed_directories(facts.with_brokers(*brokers), _list_directories(views)),
         partitions=grouped_partitions,
         topic_names=tuple(topic_names),
         dynamic_configs=_merge_configs(topic_configs, views.values()),
@@ -195,7 +206,7 @@ async def _query_brokers(
     for (topic_name, _), partition in partitions.items():
         topics_by_leader.setdefault(partition.leader_id, set()).add(topic_name)
     views: dict[int, _BrokerView | Unknown] = {}
-    limiter = trio.CapacityLimiter(_MAX_CONCURRENT_BROKERS)
+    limiter = trio.CapacityLimiter(MAX_CONCURRENT_BROKERS)
 
     async def ask(node_id: int, probe: Probe) -> None:
         async with limiter:
@@ -243,8 +254,8 @@ async def _read_view(
         }
 
     min_isr = _find_min_isr(configs)
-    hosted_topics = await _read_hosted_topics(connection, deadline)
-    return _BrokerView(led_partitions, hosted_topics, min_isr, dynamic_configs)
+    directories = await read_directories(connection, deadline, with_replicas=True)
+    return _BrokerView(led_partitions, directories, min_isr, dynamic_configs)
 
 
 def _select_visible(configs: Sequence[DescribeConfigsResourceResult], source: ConfigSource) -> dict[str, str]:
@@ -258,20 +269,27 @@ def _find_min_isr(configs: Iterable[DescribeConfigsResourceResult]) -> int | Unk
     return _NO_MIN_ISR if min_isr is None else min_isr
 
 
-async def _read_hosted_topics(connection: Connection, deadline: float) -> frozenset[str] | Unknown:
-    """Return the topics that have a replica in the broker's log directories."""
-    response = await connection.request(DescribeLogDirsRequest(topics=None), DescribeLogDirsResponse, deadline)
-    # Before version 3, a broker rejects the request by returning no directory.
-    is_silently_denied = not response.error_code and not response.results
-    if response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED or is_silently_denied:
-        return _NO_LOG_DIRS
-    check("DescribeLogDirs", response.error_code, message=None, connection=connection)
+async def _read_adding_replicas(discovery: Discovery, partitions: _PartitionIndex) -> _AddingReplicas:
+    """Return the replicas that reassignments are adding. If that cannot be read, each counts as out of sync."""
+    if all(len(partition.isr_nodes) == len(partition.replica_nodes) for partition in partitions.values()):
+        return {}
+    deadline = discovery.pool.make_node_deadline()
+    try:
+        connection = await discovery.connect_to_any(deadline)
+        request = ListPartitionReassignmentsRequest(topics=None)
+        response = await connection.request(request, ListPartitionReassignmentsResponse, deadline)
+    except ClientError:
+        return {}
 
-    names: set[str] = set()
-    for directory in response.results:
-        names.update(topic.name for topic in directory.topics if topic.partitions)
-    names.discard(METADATA_TOPIC)
-    return frozenset(names)
+    adding = {}
+    for topic in response.topics:
+        for partition in topic.partitions:
+            adding[topic.name, partition.partition_index] = frozenset(partition.adding_replicas)
+    return adding
+
+
+def _list_directories(views: Mapping[int, _BrokerView | Unknown]) -> DirectoriesByBroker:
+    return {node_id: view if isinstance(view, Unknown) else view.directories for node_id, view in views.items()}
 
 
 def _apply_view(broker: Broker, view: _BrokerView | Unknown, visible_topics: Collection[str]) -> Broker:
@@ -280,11 +298,10 @@ def _apply_view(broker: Broker, view: _BrokerView | Unknown, visible_topics: Col
         # A stopped broker is not expected to respond.
         if broker.running is False:
             return broker
-        return replace(broker, hidden_topics=view, reported_min_isr=view)
+        return replace(broker, hidden_topics=view, failed_directories=view, reported_min_isr=view)
 
-    hidden_topics = view.hosted_topics
-    if not isinstance(hidden_topics, Unknown):
-        hidden_topics = hidden_topics.difference(visible_topics)
+    directories = view.directories
+    hidden_topics = directories if isinstance(directories, Unknown) else directories.topics.difference(visible_topics)
     return replace(broker, hidden_topics=hidden_topics, reported_min_isr=view.min_isr)
 
 
@@ -293,6 +310,7 @@ def _group_partitions(
     topic_configs: _TopicConfigs,
     views: Mapping[int, _BrokerView | Unknown],
     running_ids: set[int],
+    adding: _AddingReplicas,
 ) -> Partitions:
     """Group the partitions by layout. A leader's description of a partition replaces the bootstrap broker's.
 
@@ -303,6 +321,7 @@ def _group_partitions(
         if not isinstance(view, Unknown):
             confirmed.update(view.led_partitions)
 
+    online_replicas = select_online_replicas(_list_directories(views))
     topics_by_layout: dict[Layout, list[str]] = {}
     for key, bootstrap_partition in partitions.items():
         topic_name, _ = key
@@ -319,7 +338,9 @@ def _group_partitions(
             min_isr=min_isr,
             has_leader=partition.leader_id >= 0,
             is_confirmed=key in confirmed or is_offline,
+            adding=adding.get(key, NO_BROKERS),
         )
+        layout = layout.exclude_failed_replicas(key, partition.leader_id, online_replicas)
         if layout.replicas:
             topics_by_layout.setdefault(layout, []).append(topic_name)
     return Partitions(topics_by_layout)

@@ -58,6 +58,8 @@ def _inspect(path: Path, inputs: Inputs) -> ClusterFacts:
         copy=inputs.record_copy,
     )
 
+    # No further record follows, and the levels below must not come from an open transaction.
+    log.image.abort_transaction()
     facts = describe_log(
         log,
         unknown_records,

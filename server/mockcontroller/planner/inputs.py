@@ -52,6 +52,11 @@ class Inputs:
     """The target version. If the log cannot be read, a dry run asks Kafka whether it accepts this metadata.version."""
     kafka_home: str | Path | None = None
     """An installation of ``release_version``, whose classes validate the configs and the log, or ``auto``."""
+    for_gate: bool = False
+    """Whether the facts are only for `check_stop` and `check_health`.
+
+    Those need no metadata.version, and the brokers can supply their facts if the log has unreadable records.
+    """
     leader_wait_s: float = math.inf
     """How long to wait for a leader before reporting without one, at most ``default.api.timeout.ms``."""
     connect: Connector = open_stream
@@ -100,4 +105,4 @@ class Inputs:
         Raises ``SchemaError`` if the vendor's definitions are invalid.
         """
         vendor_schemas = SchemaSet.from_path(*self.schemas) if self.schemas else None
-        return UnknownRecords(vendor_schemas)
+        return UnknownRecords(vendor_schemas, skips_unreadable=self.for_gate)

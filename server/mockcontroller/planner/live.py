@@ -2,22 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from contextlib import aclosing
+from dataclasses import replace
 from functools import partial
 from typing import Any, NamedTuple
 
 import trio
 
 from kafkaproto.client import ClientConfig
-from kafkaproto.client.address_book import CONTROLLER
-from kafkaproto.client.errors import AdminError, ClientError, DeadlineError
+from kafkaproto.client.address_book import BROKER, CONTROLLER
+from kafkaproto.client.errors import AdminError, ClientError, DeadlineError, NotReadyError
 from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.event_loops import require_trio
+from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.tools.connection_options import CONNECT_TO
+from mockcontroller.metadata.image import Image
+from mockcontroller.planner import liveness
 from mockcontroller.planner.binary_validation import BinaryValidation
+from mockcontroller.planner.command_options import choose_registered_addresses
 from mockcontroller.planner.inputs import Inputs
+from mockcontroller.planner.inspection_state import InspectionState
+from mockcontroller.planner.log_follower import UnreadableLogError
 from mockcontroller.planner.log_inspection import LogInspection
-from mockcontroller.planner.node_files import NodeFile, read_node_files
 from mockcontroller.planner.partial_inspection import PartialClient, PartialInspection, is_transient
 from mockcontroller.planner.probing import explain_failure
 from mockcontroller.storage.replay import pause_gc
@@ -29,6 +36,8 @@ _CONTROLLER_WAIT_S = 1.0
 
 The wait is short because controllers are often unreachable from outside the cluster.
 """
+_MAX_OBSERVATIONS = 3
+"""How often a cluster is observed if its leader changes each time. The last result then has a gap."""
 
 
 class _RetryLimit:
@@ -86,85 +95,164 @@ async def inspect_cluster_async(**options: Any) -> ClusterFacts:
 
 
 async def _inspect(inputs: Inputs) -> ClusterFacts:
-    files = read_node_files(map(str, inputs.server_properties))
-    config = inputs.for_controllers if inputs.bootstrap_servers is None else inputs.for_brokers
-    client = PartialClient(
-        bootstrap_controllers=inputs.bootstrap_controllers,
-        bootstrap_servers=inputs.bootstrap_servers,
-        config=config,
-        connect=inputs.connect,
-        on_retry=_RetryLimit(inputs, config, inputs.leader_wait_s),
-    )
-    async with client:
-        if inputs.bootstrap_controllers is None:
-            return await _inspect_through_brokers(client, inputs, files)
-        return await _inspect_through_controllers(inputs.bootstrap_controllers, client, inputs, files)
+    async with aclosing(ClusterInspector(inputs)) as inspector:
+        return await inspector.inspect()
 
 
-async def _inspect_through_controllers(
-    bootstrap: str, client: PartialClient, inputs: Inputs, files: Sequence[NodeFile]
-) -> ClusterFacts:
-    """Read the log, and fall back to a partial inspection if permission is denied or there is no leader."""
-    retry_limit = _RetryLimit(inputs, inputs.for_controllers, inputs.leader_wait_s)
-    observer = MetadataObserver(bootstrap, config=inputs.for_controllers, connect=inputs.connect, on_retry=retry_limit)
-    try:
-        async with observer:
-            # The id comes first, so that the next leader can be verified if this one fails during the read.
-            await observer.cluster_id()
-            retry_limit.reset(inputs.leader_wait_s)
-            return await LogInspection(observer, broker_discovery=None, inputs=inputs, files=files).run()
-    except ClientError as error:
-        is_denied = isinstance(error, AdminError) and error.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
-        if not is_denied and not is_transient(error):
-            raise
-        no_log_reason = explain_failure(CONTROLLER, error)
-        no_leader_reason = None if is_denied else no_log_reason
-        facts = await PartialInspection(client, inputs, files, no_log_reason).run(no_leader_reason)
-        if facts is None:
-            # No controller responds, so the original error is all that there is to report.
-            raise
+class ClusterInspector:
+    """Inspects a cluster any number of times. It keeps its connections, and follows the log, until `aclose`."""
+
+    def __init__(self, inputs: Inputs) -> None:
+        require_trio("mockcontroller.planner's async functions", "their blocking forms in a thread")
+        self._inputs = inputs
+        self._state = InspectionState(inputs)
+        config = inputs.for_controllers if inputs.bootstrap_servers is None else inputs.for_brokers
+        self._client_retries = _RetryLimit(inputs, config, inputs.leader_wait_s)
+        self._observer_retries = _RetryLimit(inputs, inputs.for_controllers, inputs.leader_wait_s)
+        self._client = PartialClient(
+            bootstrap_controllers=inputs.bootstrap_controllers,
+            bootstrap_servers=inputs.bootstrap_servers,
+            config=config,
+            connect=inputs.connect,
+            on_retry=self._client_retries,
+        )
+        self._state.keep(self._client.discovery)
+        self._observers: dict[tuple[Address, ...], MetadataObserver] = {}
+        """The readers of the log, by their initial addresses. Through a broker, the first is that of the leader."""
+        self._broker_client: PartialClient | None = None
+        """A client of the brokers that an unreadable log names."""
+
+    async def aclose(self) -> None:
+        """Close all connections."""
+        await self._state.aclose()
+
+    async def inspect(self) -> ClusterFacts:
+        """Return the facts of one leader epoch. See `inspect_cluster` for the errors."""
+        facts = await self._observe()
+        for _ in range(_MAX_OBSERVATIONS - 1):
+            if liveness.LEADER_CHANGE not in facts.gaps:
+                break
+            # A node looks dead until it has found the new leader.
+            await trio.sleep(liveness.WATCH_S)
+            facts = await self._observe()
         return facts
 
+    async def _observe(self) -> ClusterFacts:
+        await self._state.refresh_connections()
+        self._client_retries.reset(self._inputs.leader_wait_s)
+        if self._inputs.bootstrap_controllers is None:
+            return await self._inspect_through_brokers()
+        return await self._inspect_through_controllers(self._inputs.bootstrap_controllers)
 
-async def _inspect_through_brokers(client: PartialClient, inputs: Inputs, files: Sequence[NodeFile]) -> ClusterFacts:
-    """Read the log from the controllers that a broker names, and fall back to a partial inspection of the brokers."""
-    # This raises if no broker responds, in which case there is nothing to fall back to.
-    await client.describe_cluster()
-    result = await _try_log_inspection(client, inputs, files)
-    if isinstance(result, ClusterFacts):
-        return result
+    def _reuse_observer(self, observer: MetadataObserver) -> MetadataObserver:
+        """Return the earlier observer that began with the same addresses as this unused one, or else keep this one."""
+        addresses = tuple(observer.discovery.book.seeds)
+        if addresses not in self._observers:
+            self._observers[addresses] = observer
+            self._state.keep(observer.discovery)
+        return self._observers[addresses]
 
-    no_leader_reason = result.reason if result.lacks_leader else None
-    facts = await PartialInspection(client, inputs, files, result.reason).run(no_leader_reason)
-    assert facts is not None, "a broker has responded"
-    return facts
+    async def _inspect_through_controllers(self, bootstrap: str) -> ClusterFacts:
+        """Read the log, and fall back to a partial inspection if permission is denied or there is no leader."""
+        inputs = self._inputs
+        retries = self._observer_retries
+        observer = MetadataObserver(bootstrap, config=inputs.for_controllers, connect=inputs.connect, on_retry=retries)
+        observer = self._reuse_observer(observer)
+        try:
+            retries.reset(inputs.leader_wait_s)
+            # The id comes first, so that the next leader can be verified if this one fails during the read.
+            await observer.cluster_id()
+            retries.reset(inputs.leader_wait_s)
+            return await LogInspection(observer, broker_discovery=None, state=self._state).run()
+        except UnreadableLogError as error:
+            return await self._inspect_registered_brokers(error, observer.known_cluster_id)
+        except ClientError as error:
+            is_denied = isinstance(error, AdminError) and error.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+            if not is_denied and not is_transient(error):
+                raise
+            no_log_reason = explain_failure(CONTROLLER, error)
+            no_leader_reason = None if is_denied else no_log_reason
+            facts = await PartialInspection(self._client, self._state, no_log_reason).run(no_leader_reason)
+            if facts is None:
+                # No controller responds, so the original error is all that there is to report.
+                raise
+            return facts
 
+    async def _inspect_registered_brokers(self, unreadable: UnreadableLogError, cluster_id: str | None) -> ClusterFacts:
+        """Ask the brokers that the readable records name, or only the controllers if none of those responds."""
+        client = self._client
+        reason = unreadable.reason
+        # Without a cluster id, a registered address may lead to another cluster unnoticed.
+        if self._broker_client is None and cluster_id is not None:
+            self._broker_client = self._make_broker_client(unreadable.image, cluster_id)
+        if self._broker_client is not None:
+            try:
+                await self._broker_client.describe_cluster()
+                client = self._broker_client
+            except ClientError as error:
+                reason = Unknown(f"{reason.reason}, and {explain_failure(BROKER, error).reason}")
+            self._client_retries.reset(self._inputs.leader_wait_s)
 
-async def _try_log_inspection(
-    client: PartialClient, inputs: Inputs, files: Sequence[NodeFile]
-) -> ClusterFacts | _LogUnavailable:
-    """Find the controllers through a broker and read their log, or return why that failed."""
-    retry_limit = _RetryLimit(inputs, inputs.for_controllers, _CONTROLLER_WAIT_S)
-    try:
-        # Without a leader, a broker holds DescribeQuorum until it times out.
-        with trio.fail_after(inputs.leader_wait_s):
-            observer = await client.make_observer(inputs.for_controllers, retry_limit)
-    except trio.TooSlowError:
-        reason = Unknown(f"no leader described the quorum within {inputs.leader_wait_s:g} s")
-        return _LogUnavailable(reason, lacks_leader=True)
-    except ClientError as error:
-        return _LogUnavailable(Unknown(str(error)), lacks_leader=isinstance(error, DeadlineError))
+        facts = await PartialInspection(client, self._state, reason).run(no_leader_reason=None)
+        if facts is None:
+            raise NotReadyError(client.discovery.book.seeds[0], "the controllers have stopped responding")
+        return facts
 
-    # If a firewall drops the packets, each voter's address would take a whole connection timeout, so limit the total.
-    timeout_s = inputs.for_controllers.connection_setup_timeout_ms / 1000 + 2 * _CONTROLLER_WAIT_S
-    try:
-        async with observer:
+    def _make_broker_client(self, image: Image, cluster_id: str) -> PartialClient | None:
+        inputs = self._inputs
+        # Another process may have the address of a fenced broker by now.
+        endpoints = [broker.endpoints for broker in image.brokers.values() if not broker.fenced]
+        addresses = choose_registered_addresses(endpoints, inputs.for_brokers)
+        if not addresses:
+            return None
+        client = PartialClient(
+            bootstrap_servers=addresses,
+            config=replace(inputs.for_brokers, expect_cluster_id=cluster_id),
+            connect=inputs.connect,
+            on_retry=self._client_retries,
+        )
+        self._state.keep(client.discovery)
+        return client
+
+    async def _inspect_through_brokers(self) -> ClusterFacts:
+        """Read the log from the controllers that a broker names, and fall back to asking only the brokers."""
+        # This raises if no broker responds, in which case there is nothing to fall back to.
+        await self._client.describe_cluster()
+        result = await self._try_log_inspection()
+        if isinstance(result, ClusterFacts):
+            return result
+
+        no_leader_reason = result.reason if result.lacks_leader else None
+        facts = await PartialInspection(self._client, self._state, result.reason).run(no_leader_reason)
+        assert facts is not None, "a broker has responded"
+        return facts
+
+    async def _try_log_inspection(self) -> ClusterFacts | _LogUnavailable:
+        """Find the controllers through a broker and read their log, or return why that failed."""
+        inputs = self._inputs
+        retries = self._observer_retries
+        retries.reset(_CONTROLLER_WAIT_S)
+        try:
+            # Without a leader, a broker holds DescribeQuorum until it times out.
+            with trio.fail_after(inputs.leader_wait_s):
+                observer = self._reuse_observer(await self._client.make_observer(inputs.for_controllers, retries))
+        except trio.TooSlowError:
+            reason = Unknown(f"no leader described the quorum within {inputs.leader_wait_s:g} s")
+            return _LogUnavailable(reason, lacks_leader=True)
+        except ClientError as error:
+            return _LogUnavailable(Unknown(str(error)), lacks_leader=isinstance(error, DeadlineError))
+
+        # If a firewall drops the packets, each voter's address would take a whole connection timeout.
+        timeout_s = inputs.for_controllers.connection_setup_timeout_ms / 1000 + 2 * _CONTROLLER_WAIT_S
+        try:
             with trio.fail_after(timeout_s):
                 await observer.cluster_id()
-            retry_limit.reset(inputs.leader_wait_s)
-            return await LogInspection(observer, client.discovery, inputs, files).run()
-    except trio.TooSlowError:
-        remedy = f"if they have other addresses from here, pass {CONNECT_TO}"
-        return _LogUnavailable(Unknown(f"no controller responded within {timeout_s:g} s; {remedy}"))
-    except ClientError as error:
-        return _LogUnavailable(explain_failure(CONTROLLER, error))
+            retries.reset(inputs.leader_wait_s)
+            return await LogInspection(observer, self._client.discovery, self._state).run()
+        except trio.TooSlowError:
+            remedy = f"if they have other addresses from here, pass {CONNECT_TO}"
+            return _LogUnavailable(Unknown(f"no controller responded within {timeout_s:g} s; {remedy}"))
+        except UnreadableLogError as error:
+            return _LogUnavailable(error.reason)
+        except ClientError as error:
+            return _LogUnavailable(explain_failure(CONTROLLER, error))

@@ -12,11 +12,20 @@ from dataclasses import dataclass
 import trio
 
 from kafkaproto.client.quorum_info import RUNNING_MS, QuorumInfo, Replica
+from mockcontroller.upgrade.facts import Gap
+from mockcontroller.upgrade.unknown import Unknown
 
 WATCH_S = 3.0
 """How long to wait for a recently active node to fetch again. A node normally fetches twice a second."""
+DETECTION_S = 1.0
+"""How long after its end a node may still seem to fetch. The leader holds a fetch for up to half of this time."""
 _FIRST_POLL_S = 0.002
 _LONGEST_POLL_S = 0.2
+
+LEADER_CHANGE = Gap(
+    "the state of the nodes", Unknown("the leader changed during each inspection"), affects_stop_safety=True
+)
+"""The gap of an inspection that spans an election. What it saw before may have ended, the old leader above all."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +53,11 @@ class FetchActivity:
         has_committed_records = replica.log_end_offset >= self.before.high_watermark
         return has_committed_records and _read_leader_clock(self.after) - replica.last_caught_up_timestamp < RUNNING_MS
 
+    def is_lagging(self, node_id: int) -> bool:
+        """Return whether the node fetches, but is not caught up."""
+        replica = self.find_fetching(_list_replicas(self.after), node_id)
+        return replica is not None and not self.is_caught_up(replica)
+
     def find_silence_ms(self, node_id: int) -> int | None:
         """Return the time since the node's last fetch, or ``None`` if it still fetches or the leader knows no fetch."""
         if self.is_fetching(node_id):
@@ -52,13 +66,13 @@ class FetchActivity:
 
     @property
     def is_settled(self) -> bool:
-        """Whether every recently active node has fetched again, and every voter that fetched is caught up."""
+        """Whether every recently active node has fetched again, and every node that fetched is caught up."""
         now_ms = _read_leader_clock(self.after)
         for replica in _list_replicas(self.after):
             is_recent = replica.last_fetch_timestamp >= 0 and now_ms - replica.last_fetch_timestamp < RUNNING_MS
             if is_recent and not self._has_fetched(replica):
                 return False
-        return all(self.is_caught_up(voter) for voter in self.after.voters if self._has_fetched(voter))
+        return all(self.is_caught_up(replica) for replica in _list_replicas(self.after) if self._has_fetched(replica))
 
     def _has_fetched(self, replica: Replica) -> bool:
         """Return whether the replica has fetched since the first description. The leader always counts."""

@@ -11,11 +11,17 @@ from mockcontroller.storage.replay import Conflict, LoadResult
 from mockcontroller.storage.unknown_records import UnknownRecords
 from mockcontroller.upgrade.facts import ClusterFacts, Gap, LogFacts, UnreplayableRecord
 from mockcontroller.upgrade.image_facts import build_facts
+from mockcontroller.upgrade.partitions import OnlineReplicas
 from mockcontroller.upgrade.unknown import Unknown
 
 
 def describe_log(
-    load_result: LoadResult, unknown_records: UnknownRecords, voter_ids: Iterable[int], leader_id: int, inputs: Inputs
+    load_result: LoadResult,
+    unknown_records: UnknownRecords,
+    voter_ids: Iterable[int],
+    leader_id: int,
+    inputs: Inputs,
+    online_replicas: OnlineReplicas | None = None,
 ) -> ClusterFacts:
     """Build the facts of a replayed log.
 
@@ -23,8 +29,10 @@ def describe_log(
     the leader is unknown.
     """
     image = load_result.image
-    # A new leader aborts a transaction that the last one left open.
-    image.abort_transaction()
+    if image.in_transaction:
+        # A new leader aborts a transaction that the last one left open. The original may yet replay its end.
+        image = image.clone()
+        image.abort_transaction()
     inputs.on_image(image)
 
     declared_ids = None
@@ -32,7 +40,7 @@ def describe_log(
         declared_ids = frozenset(inputs.static_voters)
         voter_ids = declared_ids
     known_leader_id = leader_id if leader_id >= 0 else None
-    facts = build_facts(image, voter_ids, known_leader_id)
+    facts = build_facts(image, voter_ids, known_leader_id, online_replicas)
 
     assert isinstance(facts.log, LogFacts)
     log = replace(

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from contextlib import AbstractAsyncContextManager, aclosing, nullcontext
+from collections.abc import Sequence
 from dataclasses import replace
-from pathlib import Path
 
 from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.discovery import Discovery
@@ -18,8 +16,9 @@ from kafkaproto.tools.connection_options import EXPECT_CLUSTER_ID
 from mockcontroller.metadata.image import Image
 from mockcontroller.planner import file_facts
 from mockcontroller.planner.command_options import add_connection, choose_registered_addresses, list_matching_addresses
-from mockcontroller.planner.inputs import Inputs
-from mockcontroller.planner.liveness import FetchActivity, watch_fetches
+from mockcontroller.planner.inspection_state import InspectionState
+from mockcontroller.planner.liveness import LEADER_CHANGE, FetchActivity, watch_fetches
+from mockcontroller.planner.log_directories import add_failed_directories, select_online_replicas
 from mockcontroller.planner.log_facts import describe_log, supply_levels
 from mockcontroller.planner.node_files import NodeFile
 from mockcontroller.planner.observations import (
@@ -31,13 +30,12 @@ from mockcontroller.planner.observations import (
     convert_static,
 )
 from mockcontroller.planner.patch_detection import add_patch_state
-from mockcontroller.planner.probing import Prober
 from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.node_probe import parse_voters
-from mockcontroller.storage.remote_log import ImageConsumer, describe_quorum_if_permitted, find_leader_address
+from mockcontroller.storage.remote_log import describe_quorum_if_permitted, find_leader_address
 from mockcontroller.upgrade.facts import ClusterFacts, Gap
 from mockcontroller.upgrade.node_settings import has_controller_role
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.unknown import Unknown, require
 
 
 class LogInspection:
@@ -46,35 +44,27 @@ class LogInspection:
     ``broker_discovery`` reaches the bootstrap brokers, and is ``None`` if the operator gave controllers instead.
     """
 
-    def __init__(
-        self, observer: MetadataObserver, broker_discovery: Discovery | None, inputs: Inputs, files: Sequence[NodeFile]
-    ) -> None:
+    def __init__(self, observer: MetadataObserver, broker_discovery: Discovery | None, state: InspectionState) -> None:
         self._observer = observer
         self._broker_discovery = broker_discovery
-        self._inputs = inputs
-        self._files = files
-        self._prober = Prober(inputs)
-        self._source = Path(inputs.bootstrap_controllers or inputs.bootstrap_servers or "")
-        """The bootstrap list, which a ``DirectoryError`` names in place of a directory."""
+        self._state = state
+        self._inputs = state.inputs
+        self._files = state.files
+        self._prober = state.make_prober()
         self._unverified_addresses: set[Address] = set()
         """The addresses of the nodes that responded, but whose cluster id could not be verified."""
 
     async def run(self) -> ClusterFacts:
         """Inspect the cluster.
 
-        Raises ``ClientError`` if the log cannot be read, and ``DirectoryError`` if it is invalid.
+        Raises ``ClientError`` or ``UnreadableLogError`` if the log cannot be read, and ``DirectoryError`` if it is
+        invalid.
         """
         observer = self._observer
         inputs = self._inputs
-        unknown_records = inputs.make_unknown_records()
-        consumer = ImageConsumer(
-            self._source,
-            codec=inputs.make_codec(),
-            report=inputs.on_progress,
-            unknown=unknown_records,
-            copy=inputs.record_copy,
-        )
-        log = await consumer.catch_up(observer)
+        follower = self._state.log
+        log = await follower.catch_up(observer)
+        first_leader_id = observer.leader_id
         quorum = await describe_quorum_if_permitted(observer)
         controller_responses, broker_responses = await self._probe_nodes(log.image, quorum)
 
@@ -84,15 +74,27 @@ class LogInspection:
             activity = await watch_fetches(quorum, observer.describe_metadata_quorum)
             voter_ids = tuple(voter.replica_id for voter in activity.after.voters)
 
-        # Reading and probing may have taken a while, and the ISRs must be current.
-        log = await consumer.catch_up(observer)
-        facts = describe_log(log, unknown_records, voter_ids=voter_ids, leader_id=observer.leader_id, inputs=inputs)
+        # Reading and probing may have taken a while, and the directories and ISRs must be current.
+        directories = await self._state.directory_reader.ask(self._get_broker_discovery(), broker_responses)
+        log = await follower.catch_up(observer)
+        has_leader_changed = await self._has_leader_changed(first_leader_id, quorum)
+        facts = describe_log(
+            log,
+            follower.unknown_records,
+            voter_ids=voter_ids,
+            leader_id=observer.leader_id,
+            inputs=inputs,
+            online_replicas=select_online_replicas(directories),
+        )
+        facts = add_failed_directories(facts, directories)
+        if has_leader_changed:
+            facts = replace(facts, gaps=(*facts.gaps, LEADER_CHANGE))
         facts = replace(facts, quorum=replace(facts.quorum, has_leader=True))
         facts = self._add_cluster_identity(facts)
         if quorum is not None:
             facts = compare_declared_voters(facts, voter_ids)
-        if log.image.features.metadata_version is None:
-            facts = supply_levels(facts, self._get_leader_levels(controller_responses), source="the active controller")
+        if METADATA_VERSION not in require("the finalized levels", facts.levels):
+            facts = self._add_leader_levels(facts, controller_responses)
 
         facts, needed_files = self._add_node_facts(facts, activity, controller_responses, broker_responses)
         if isinstance(facts.cluster_id, Unknown):
@@ -105,6 +107,13 @@ class LogInspection:
             brokers=self._choose_bootstrap_brokers(log.image, broker_responses),
             needed_files=needed_files,
         )
+
+    async def _has_leader_changed(self, first_leader_id: int, first_quorum: QuorumInfo | None) -> bool:
+        """Return whether there has been an election since the nodes were first observed."""
+        if first_quorum is None:
+            return self._observer.leader_id != first_leader_id
+        last_quorum = await self._observer.describe_metadata_quorum()
+        return last_quorum.leader_epoch != first_quorum.leader_epoch
 
     def _add_node_facts(
         self,
@@ -155,23 +164,21 @@ class LogInspection:
     async def _probe_brokers(self, image: Image, quorum: QuorumInfo) -> Responses:
         """Probe the unfenced brokers that have fetched from the leader."""
         addresses = self._list_broker_candidates(image, quorum)
-        async with self._open_broker_discovery() as discovery:
-            responses = await self._prober.ask(discovery, BROKER, addresses)
+        discovery = self._get_broker_discovery()
+        responses = await self._prober.ask(discovery, BROKER, addresses)
 
         # The observer's addresses are collected later, because further probes may still verify them.
         if discovery is not self._observer.discovery:
             self._unverified_addresses |= discovery.identity.unverified
         return responses
 
-    def _open_broker_discovery(self) -> AbstractAsyncContextManager[Discovery]:
-        """Return a context with a discovery that has the brokers' credentials. Only a new one is closed on exit."""
+    def _get_broker_discovery(self) -> Discovery:
+        """Return a discovery that has the brokers' credentials."""
         if self._broker_discovery is not None:
-            return nullcontext(self._broker_discovery)
+            return self._broker_discovery
         if self._inputs.for_brokers is self._inputs.for_controllers:
-            return nullcontext(self._observer.discovery)
-        cluster_id = self._observer.discovery.identity.cluster_id
-        config = replace(self._inputs.for_brokers, expect_cluster_id=cluster_id)
-        return aclosing(Discovery(bootstrap=(), role=BROKER, config=config, connect=self._inputs.connect))
+            return self._observer.discovery
+        return self._state.get_broker_discovery(self._observer.known_cluster_id)
 
     def _list_broker_candidates(self, image: Image, quorum: QuorumInfo) -> dict[int, list[Address]]:
         """Return the addresses to try for each broker that is to be probed."""
@@ -247,15 +254,16 @@ class LogInspection:
         gap = Gap(subject, Unknown(f"pass {EXPECT_CLUSTER_ID}"), affects_stop_safety=True)
         return replace(facts, gaps=(*facts.gaps, gap))
 
-    def _get_leader_levels(self, controller_responses: Responses) -> Mapping[str, int]:
-        """Return the finalized levels that the leader reports. Raises ``DirectoryError`` without a metadata.version."""
+    def _add_leader_levels(self, facts: ClusterFacts, controller_responses: Responses) -> ClusterFacts:
+        """Add the levels that the leader reports. Raises ``DirectoryError`` if a needed metadata.version is missing."""
         leader = controller_responses.probes.get(self._observer.leader_id)
-        if leader is None or not leader.versions.finalized_features.get(METADATA_VERSION):
-            reason = (
-                "neither the log nor the active controller has a metadata.version, so the upgrade cannot be checked"
-            )
-            raise DirectoryError(self._source, reason)
-        return leader.versions.finalized_features
+        if leader is not None and leader.versions.finalized_features.get(METADATA_VERSION):
+            return supply_levels(facts, leader.versions.finalized_features, source="the active controller")
+        reason = "neither the log nor the active controller has a metadata.version"
+        if self._inputs.for_gate:
+            # A vendor's build may finalize a feature of its own instead.
+            return replace(facts, levels=Unknown(reason))
+        raise DirectoryError(self._state.log.source, f"{reason}, so the upgrade cannot be checked")
 
     def _choose_bootstrap_brokers(self, image: Image, broker_responses: Responses) -> list[Address]:
         """Return the addresses at which brokers responded, or their registered addresses if none did."""

@@ -127,6 +127,7 @@ def _observe_controller(
         controller = replace(controller, ranges=responses.failures[node_id])
 
     has_responded = probe is not None
+    controller = replace(controller, responds=True if has_responded else responses.failures.get(node_id))
     if node_id == facts.quorum.leader_id:
         return replace(controller, running=True, caught_up=True)
     if isinstance(activity, Unknown):
@@ -181,8 +182,14 @@ def _observe_broker(broker: Broker, activity: FetchActivity | Unknown, responses
     """Return the broker with its fetch activity, and with whether it runs."""
     node_id = broker.node_id
     if isinstance(activity, FetchActivity):
-        is_silent = not activity.is_fetching(node_id)
-        broker = replace(broker, is_silent=is_silent, last_fetch_age_ms=activity.find_silence_ms(node_id))
+        is_fetching = activity.is_fetching(node_id)
+        broker = replace(
+            broker,
+            is_fetching=is_fetching,
+            is_silent=not is_fetching,
+            is_lagging=activity.is_lagging(node_id),
+            last_fetch_age_ms=activity.find_silence_ms(node_id),
+        )
 
     if broker.running is False or node_id in responses.probes:
         return broker

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable
 from contextlib import aclosing, suppress
 from dataclasses import replace
 from typing import NamedTuple
@@ -27,9 +27,8 @@ from mockcontroller.metadata.quorum import Voter
 from mockcontroller.planner import file_facts
 from mockcontroller.planner.broker_partitions import add_partitions
 from mockcontroller.planner.command_options import add_connection
-from mockcontroller.planner.inputs import Inputs
-from mockcontroller.planner.liveness import FetchActivity, watch_fetches
-from mockcontroller.planner.node_files import NodeFile
+from mockcontroller.planner.inspection_state import InspectionState
+from mockcontroller.planner.liveness import LEADER_CHANGE, FetchActivity, watch_fetches
 from mockcontroller.planner.observations import (
     NEEDS_DESCRIBE,
     Responses,
@@ -39,7 +38,7 @@ from mockcontroller.planner.observations import (
     convert_static,
 )
 from mockcontroller.planner.patch_detection import add_patch_state
-from mockcontroller.planner.probing import Prober, explain_failure
+from mockcontroller.planner.probing import explain_failure
 from mockcontroller.planner.voter_survey import Survey, survey_voters
 from mockcontroller.storage.node_probe import parse_voters
 from mockcontroller.upgrade.facts import Broker, ClusterFacts, Controller, DryRun, Quorum
@@ -95,14 +94,12 @@ class PartialClient(ControllerLookup, FeaturesAdmin):
 class PartialInspection:
     """Collects the facts that ordinary requests reveal. ``no_log_reason`` says why the log was not read."""
 
-    def __init__(
-        self, client: PartialClient, inputs: Inputs, files: Sequence[NodeFile], no_log_reason: Unknown
-    ) -> None:
+    def __init__(self, client: PartialClient, state: InspectionState, no_log_reason: Unknown) -> None:
         self._client = client
-        self._inputs = inputs
-        self._files = files
+        self._inputs = state.inputs
+        self._files = state.files
         self._no_log_reason = no_log_reason
-        self._prober = Prober(inputs)
+        self._prober = state.make_prober()
         self._bootstrap_role = client.discovery.book.role
 
     async def run(self, no_leader_reason: Unknown | None) -> ClusterFacts | None:
@@ -131,7 +128,9 @@ class PartialInspection:
         if is_through_brokers:
             facts = await self._add_partitions(facts, broker_responses)
         activity = await self._watch_fetches(lookup.description)
-        if lookup.no_leader_reason is None:
+        if _may_span_election(lookup.description, activity):
+            facts = replace(facts, gaps=(*facts.gaps, LEADER_CHANGE))
+        if lookup.no_leader_reason is None and not self._inputs.for_gate:
             facts = replace(facts, dry_run=await self._request_dry_run(facts))
 
         facts = self._add_cluster_id_and_quorum(facts, activity)
@@ -189,13 +188,16 @@ class PartialInspection:
         else:
             quorum = _convert_quorum(description)
             voter_ids = [voter.replica_id for voter in description.voters]
+        no_partitions_reason = self._no_log_reason
+        if self._bootstrap_role == CONTROLLER and self._inputs.for_gate:
+            no_partitions_reason = Unknown(f"{self._no_log_reason.reason}; to ask the brokers, use --bootstrap-server")
         return ClusterFacts(
             cluster_id=Unknown("no node has returned it"),
             levels=self._no_log_reason,
             quorum=quorum,
             controllers={node_id: self._build_unknown_controller(node_id) for node_id in voter_ids},
             brokers={},
-            partitions=self._no_log_reason,
+            partitions=no_partitions_reason,
             dynamic_configs=self._no_log_reason,
             log=self._no_log_reason,
         )
@@ -352,6 +354,13 @@ class PartialInspection:
 def is_transient(error: ClientError) -> bool:
     """Return whether the error may go away by itself, for example once a leader is elected."""
     return isinstance(error, DeadlineError) or is_retriable(error)
+
+
+def _may_span_election(first: QuorumInfo | Unknown, activity: FetchActivity | Unknown) -> bool:
+    """Return whether the leader that first described the quorum was replaced, or has stopped responding."""
+    if isinstance(first, Unknown):
+        return False
+    return isinstance(activity, Unknown) or activity.after.leader_epoch != first.leader_epoch
 
 
 def _convert_quorum(description: QuorumInfo) -> Quorum:

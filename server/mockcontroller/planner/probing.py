@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from kafkaproto.client.address_book import BROKER
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import AuthenticationError, ClientError, ClusterIdError, WrongNodeError
-from kafkaproto.client.node_probe import probe_members
+from kafkaproto.client.node_probe import StaticConfigCache, probe_members
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.planner.command_options import BROKER_COMMAND_CONFIG, CONTROLLER_COMMAND_CONFIG
 from mockcontroller.planner.inputs import Inputs
@@ -19,14 +19,15 @@ from mockcontroller.upgrade.wording import format_names
 class Prober:
     """Probes nodes, and reports those that do not respond."""
 
-    def __init__(self, inputs: Inputs) -> None:
+    def __init__(self, inputs: Inputs, cache: StaticConfigCache | None = None) -> None:
+        self._cache = cache
         self._inputs = inputs
         self.found_other_node = False
         """Whether any address has led to another cluster or node than expected."""
 
     async def ask(self, discovery: Discovery, role: str, addresses: Mapping[int, Sequence[Address]]) -> Responses:
         """Probe nodes of one role. ``addresses`` has the addresses to try for each node id."""
-        probes, errors = await probe_members(discovery, role, addresses)
+        probes, errors = await probe_members(discovery, role, addresses, self._cache)
         if any(isinstance(error, ClusterIdError | WrongNodeError) for error in errors.values()):
             self.found_other_node = True
         if errors:

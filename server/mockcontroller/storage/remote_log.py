@@ -149,9 +149,13 @@ class ImageConsumer:
         self._report = report
         self._unknown = unknown
         self.replay = self._create_replay()
+        self._is_in_snapshot = False
 
     async def catch_up(self, observer: MetadataObserver) -> LoadResult:
         """Replay the batches committed since the last call. Raises ``ClientError`` or ``LoadError``."""
+        if self._is_in_snapshot:
+            # The last call failed within a snapshot, whose offsets are not those of the log.
+            self.reset()
         try:
             await read_committed(observer, self, self.replay.end_offset, self.replay.epoch)
         except (BatchError, StalledReadError) as error:
@@ -160,6 +164,7 @@ class ImageConsumer:
 
     def reset(self) -> None:
         """Discard the image, and start again from an empty one."""
+        self._is_in_snapshot = False
         self.replay = self._create_replay()
 
     def _create_replay(self) -> Replay:
@@ -174,6 +179,7 @@ class ImageConsumer:
 
     def begin_snapshot(self, snapshot: SnapshotId) -> None:
         """Prepare for the batches of a snapshot."""
+        self._is_in_snapshot = True
         self.replay.begin_snapshot(snapshot, self.source / snapshot.file_name)
 
     def apply_snapshot_batch(self, batch: RecordBatch, position: int, snapshot_size: int) -> None:
@@ -184,6 +190,7 @@ class ImageConsumer:
     def end_snapshot(self) -> None:
         """Finish the snapshot, and prepare for the batches of the log."""
         self.replay.end_snapshot()
+        self._is_in_snapshot = False
 
     def apply_batch(self, batch: RecordBatch, high_watermark: int) -> None:
         """Replay a batch of the log."""

@@ -17,15 +17,23 @@ _PLACEHOLDER = Record(NoOpRecord())
 
 
 class UnknownRecords:
-    """Counts skipped records by reason. ``schemas`` has the vendor's definitions, if they were given."""
+    """Counts skipped records by reason. ``schemas`` has the vendor's definitions, if they were given.
 
-    def __init__(self, schemas: SchemaSet | None = None) -> None:
+    With ``skips_unreadable``, records of a known type that cannot be decoded are skipped too. The caller must then
+    check ``unreadable_reason``.
+    """
+
+    def __init__(self, schemas: SchemaSet | None = None, *, skips_unreadable: bool = False) -> None:
+        self.unreadable_reason: str | None = None
+        """Why a record of a known type was skipped, if one was. The image may then lack a node or a partition."""
+        self._skips_unreadable = skips_unreadable
         self._schemas = schemas
         self._counts: Counter[str] = Counter()
 
     def clear(self) -> None:
         """Reset the counts, before a load starts again."""
         self._counts.clear()
+        self.unreadable_reason = None
 
     def skip(self, reason: str) -> Record:
         """Count a skipped record, and return a placeholder that occupies its offset."""
@@ -49,6 +57,9 @@ class UnknownRecords:
         has_unknown_type = error.path == "type"
         if has_unknown_type:
             return self.skip(f"{error.reason}; a vendor or a later release wrote it")
+        if self._skips_unreadable:
+            self.unreadable_reason = error.reason
+            return self.skip(error.reason)
         return None
 
     def lines(self) -> Iterator[str]:

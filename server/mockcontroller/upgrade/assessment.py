@@ -13,12 +13,11 @@ from functools import cached_property
 from mockcontroller.upgrade import check
 from mockcontroller.upgrade.facts import ClusterFacts
 from mockcontroller.upgrade.findings import Finding, Outage, OutageKind, RuleResult, Severity, chain_findings
-from mockcontroller.upgrade.goal import Goal, GoalError
+from mockcontroller.upgrade.goal import Goal
 from mockcontroller.upgrade.planning import plan_steps
 from mockcontroller.upgrade.rules.partitions import describe_outage
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.steps import Step
-from mockcontroller.upgrade.unknown import Unknown
 from mockcontroller.upgrade.wording import format_names
 
 
@@ -173,35 +172,3 @@ def _summarize_stops(findings: Sequence[Finding]) -> Finding:
     if merged_outage.unavoidable:
         text += " They have too few replicas for any restart."
     return replace(findings[0], text=text, advice=None, outage=merged_outage, node_ids=tuple(node_ids))
-
-
-def check_stop(facts: ClusterFacts, node_id: int, *, accept_unavoidable: bool = False) -> Assessment:
-    """Check whether a node can be stopped now without losing the quorum's majority or a partition.
-
-    With ``accept_unavoidable``, an outage that no waiting could prevent is only a warning. Raises ``GoalError`` if the
-    cluster has no such node.
-    """
-    is_known_node = node_id in facts.controllers or node_id in facts.brokers
-    lists_all_nodes = not isinstance(facts.partitions, Unknown) and not isinstance(facts.quorum.voters, Unknown)
-    if not is_known_node and lists_all_nodes:
-        raise GoalError(f"--node-id {node_id}: the cluster has no such node")
-
-    situation = Situation(_mark_silent_brokers_down(facts, node_id), Goal(), stopped_id=node_id)
-    results = []
-    for rule, findings in check.apply_rules((*check.STOP_INVARIANTS, *check.STOP_EVIDENCE), situation):
-        if not accept_unavoidable:
-            findings = tuple(map(check.reject_unavoidable, findings))
-        results.append(RuleResult(rule, findings))
-    return Assessment(situation, tuple(results))
-
-
-def _mark_silent_brokers_down(facts: ClusterFacts, stopped_id: int) -> ClusterFacts:
-    """Return facts in which every other broker that neither responded nor fetched counts as down.
-
-    Such a broker was not seen alive, so a stop must not rely on it, even if the leader is too new to remember it.
-    """
-    down_brokers = []
-    for broker in facts.brokers.values():
-        if broker.is_silent and broker.running is not True and broker.node_id != stopped_id:
-            down_brokers.append(replace(broker, running=False))
-    return facts.with_brokers(*down_brokers)

@@ -1,4 +1,4 @@
-"""Finds the partitions that are offline or below min.insync.replicas, now or while one more broker is stopped.
+"""Finds the partitions that are offline or below min.insync.replicas, now or while further brokers are stopped.
 
 Partitions with the same replicas, ISR and min.insync.replicas are evaluated together, as one `Layout`. An unplaced
 replica is a replica that a planned reassignment adds on a broker that the operator has yet to choose.
@@ -63,6 +63,7 @@ class Availability:
     def __init__(self, situation: Situation) -> None:
         self._partitions = situation.partitions
         self._stopped_id = situation.stopped_id
+        self._stopped_ids = situation.stopped_ids
         self._default_min_isrs: dict[int, int] = {}
         """The default min.insync.replicas of each broker that may be running."""
         self._unknown_defaults: dict[int, Unknown] = {}
@@ -74,14 +75,14 @@ class Availability:
             self._add_broker(situation.facts, member.broker)
 
         remaining_defaults = [
-            min_isr for broker_id, min_isr in self._default_min_isrs.items() if broker_id != self._stopped_id
+            min_isr for broker_id, min_isr in self._default_min_isrs.items() if broker_id not in self._stopped_ids
         ]
         self._highest_default = max(remaining_defaults, default=_LOWEST_MIN_ISR)
         self._down_ids = self._partitions.broker_ids.difference(self._default_min_isrs)
 
     def _add_broker(self, facts: ClusterFacts, broker: Broker) -> None:
         """Record the state and the default min.insync.replicas of a broker, unless the broker is down."""
-        is_being_stopped = broker.node_id == self._stopped_id
+        is_being_stopped = broker.node_id in self._stopped_ids
         # While the broker to stop is unfenced, it may serve its partitions even if it was not seen running.
         may_serve = is_being_stopped and not broker.fenced
         if broker.running is False and not may_serve:
@@ -101,16 +102,20 @@ class Availability:
         if self._stopped_id is None:
             return self._list_degraded()
         absent_ids = self._down_ids.union(self.doubtful_brokers)
-        return self._list_affected_by_stop(self._partitions, self._stopped_id, absent_ids)
+        return self._list_affected_by_stop(self._partitions, absent_ids)
 
     def _list_degraded(self) -> Sequence[Layout]:
         """Return the layouts that are not known to be fully in sync, or have a replica on a broker that may be down."""
         on_absent_brokers = self._partitions.find_layouts_on([*self._down_ids, *self.doubtful_brokers])
         return [*self._partitions.unsettled, *on_absent_brokers]
 
-    def _list_affected_by_stop(
-        self, partitions: Partitions, stopped_id: int, absent_ids: frozenset[int]
-    ) -> Sequence[Layout]:
+    def _list_affected_by_stop(self, partitions: Partitions, absent_ids: frozenset[int]) -> Sequence[Layout]:
+        layouts: list[Layout] = []
+        for stopped_id in self._stopped_ids:
+            layouts += self._list_dependent(partitions, stopped_id, absent_ids)
+        return layouts
+
+    def _list_dependent(self, partitions: Partitions, stopped_id: int, absent_ids: frozenset[int]) -> Sequence[Layout]:
         """Return the layouts that may depend on the broker to stop while the brokers ``absent_ids`` are unavailable."""
         is_already_down = stopped_id not in self._default_min_isrs
         if is_already_down:
@@ -128,9 +133,7 @@ class Availability:
 
         ``also_down`` has the ids of further brokers to count as down.
         """
-        absent_ids = self._down_ids.union(also_down)
-        if self._stopped_id is not None:
-            absent_ids |= {self._stopped_id}
+        absent_ids = self._down_ids.union(also_down, self._stopped_ids)
 
         layouts_by_outage: dict[_OutageKey, list[Layout]] = {}
         for layout in self._list_endangered(absent_ids):
@@ -154,7 +157,7 @@ class Availability:
         else:
             # Most partitions have replicas to spare even if all absent brokers are among their replicas.
             vulnerable = self._partitions.select_vulnerable(len(absent_ids), self._highest_default)
-            candidates = self._list_affected_by_stop(vulnerable, self._stopped_id, absent_ids)
+            candidates = self._list_affected_by_stop(vulnerable, absent_ids)
         return [
             layout
             for layout in candidates
@@ -170,7 +173,7 @@ class Availability:
 
         survivor_ids = layout.isr - absent_ids
         unplaced_count = layout.unplaced
-        if is_stop and self._stopped_id not in layout.replicas:
+        if is_stop and self._stopped_ids.isdisjoint(layout.replicas):
             # The operator may have chosen this broker for one of the new replicas.
             unplaced_count -= 1
 
@@ -181,6 +184,12 @@ class Availability:
         # The outage is unavoidable if it would also occur with every other replica in sync.
         is_unavoidable = is_stop and kind is _classify_outage(layout.size - 1, required_count)
         return _OutageKey(kind, unavoidable=is_unavoidable)
+
+    def is_below_minimum(self, layout: Layout) -> bool:
+        """Return whether the layout has a leader, but too few running in-sync replicas even before a stop."""
+        survivor_ids = layout.isr - self._down_ids
+        required_count = self._count_required(layout, survivor_ids, has_unplaced=False)
+        return layout.has_leader and len(survivor_ids) < required_count
 
     def _count_required(self, layout: Layout, survivor_ids: frozenset[int], *, has_unplaced: bool) -> int:
         """Return how many in-sync replicas the layout needs for a write with acks=all."""
@@ -213,7 +222,7 @@ class Availability:
         return {
             broker_id: unknown
             for broker_id, unknown in self._unknown_defaults.items()
-            if broker_id in possible_leader_ids and broker_id != self._stopped_id
+            if broker_id in possible_leader_ids and broker_id not in self._stopped_ids
         }
 
 

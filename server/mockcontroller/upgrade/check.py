@@ -6,12 +6,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import replace
 
 from kafkaproto.client.quorum_info import RUNNING_MS
-from mockcontroller.upgrade.advice import Advice
 from mockcontroller.upgrade.facts import Broker, Controller
-from mockcontroller.upgrade.findings import Finding, Rule, RuleResult, Severity, chain_findings
+from mockcontroller.upgrade.findings import Finding, Rule, RuleResult, chain_findings
 from mockcontroller.upgrade.goal import GoalError
 from mockcontroller.upgrade.rules import (
     addresses,
@@ -22,9 +20,12 @@ from mockcontroller.upgrade.rules import (
     features,
     min_isr,
     node_files,
+    nodes,
     partitions,
     quorum,
+    replicas,
     startup,
+    voter_lists,
 )
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.unknown import Unknown
@@ -34,11 +35,36 @@ STOP_INVARIANTS = (
     quorum.majority_is_caught_up,
     partitions.partitions_are_available,
     partitions.topics_are_visible,
+    voter_lists.successors_are_listed,
 )
 """The rules that must hold while a node is stopped."""
 
-STOP_EVIDENCE = (completeness.cluster_was_observed, addresses.next_leader_is_reachable)
+STOP_EVIDENCE = (
+    completeness.cluster_was_observed,
+    addresses.next_leader_is_reachable,
+    replicas.no_recovery_is_interrupted,
+    replicas.shutdown_is_controlled,
+)
 """The additional rules of ``ok-to-stop``. A plan assumes them, since that command precedes each of its stops."""
+
+DEFECT_RULES = (
+    nodes.nodes_are_running,
+    quorum.voters_have_their_directories,
+    replicas.log_directories_are_online,
+    replicas.replicas_are_in_sync,
+)
+"""The rules about nodes that are down or behind, of which every gate at least warns."""
+
+HEALTH_CONDITIONS = (
+    quorum.quorum_has_leader,
+    completeness.cluster_was_observed,
+    *DEFECT_RULES,
+    nodes.nodes_were_seen,
+    nodes.nodes_run_release,
+    replicas.replicas_are_served,
+    partitions.topics_are_visible,
+)
+"""The rules of which a healthy cluster has no finding, not even a warning."""
 
 START_INVARIANTS = (
     startup.log_can_be_replayed,
@@ -64,13 +90,17 @@ INVARIANTS = (
 )
 """The rules that must hold now and after each command."""
 
-_HEALTH_RULES = (
+_STATE_RULES = (
     quorum.voters_have_their_directories,
-    quorum.nodes_are_running,
+    nodes.nodes_are_running,
+    nodes.voters_are_registered,
     quorum.static_voter_lists_agree,
+    voter_lists.observers_list_all_voters,
     startup.registrations_are_current,
     partitions.replicas_are_on_remaining_brokers,
-    partitions.replicas_are_in_sync,
+    replicas.log_directories_are_online,
+    replicas.replicas_are_in_sync,
+    replicas.shutdown_is_controlled,
     partitions.min_isr_can_be_met,
     completeness.releases_are_known,
 )
@@ -101,13 +131,13 @@ def list_present_rules(situation: Situation) -> list[Rule]:
         rules += _DOWNGRADE_RULES
     elif situation.goal.updates:
         rules += _UPGRADE_RULES
-    return [*rules, *_HEALTH_RULES]
+    return [*rules, *_STATE_RULES]
 
 
 def list_all_rules() -> list[Rule]:
     """Return every rule once, for the documentation."""
     rules = [completeness.facts_were_readable, startup.migration_is_finalized, *INVARIANTS, *STOP_EVIDENCE]
-    return list(dict.fromkeys([*rules, *_UPGRADE_RULES, *_DOWNGRADE_RULES, *_HEALTH_RULES]))
+    return list(dict.fromkeys([*rules, *_UPGRADE_RULES, *_DOWNGRADE_RULES, *_STATE_RULES, *HEALTH_CONDITIONS]))
 
 
 def apply_rules(rules: Iterable[Rule], situation: Situation) -> list[RuleResult]:
@@ -118,14 +148,6 @@ def apply_rules(rules: Iterable[Rule], situation: Situation) -> list[RuleResult]
 def collect_findings(rules: Iterable[Rule], situation: Situation) -> list[Finding]:
     """Apply the rules to the situation, and return the findings of all rules."""
     return list(chain_findings(apply_rules(rules, situation)))
-
-
-def reject_unavoidable(finding: Finding) -> Finding:
-    """Turn an unavoidable outage into a violation, for an operator who has not accepted such outages."""
-    if finding.outage is not None and finding.outage.unavoidable:
-        advice = Advice.of("that cannot be avoided by waiting; to accept it, pass --accept-unavoidable")
-        return replace(finding, severity=Severity.HAZARD, advice=advice)
-    return finding
 
 
 def validate_goal(situation: Situation) -> None:

@@ -5,6 +5,7 @@ defaults instead, so a rule must check the fact that they belong to:
 
 * A controller's ``endpoints`` and ``decommissioned`` belong to ``registered``.
 * A broker's ``registered_configs`` belong to ``log``, and ``topic_names`` belong to ``partitions``.
+* A broker's ``failed_directories`` are empty unless it was asked, so they belong to ``running``.
 * ``has_reported_kraft_version`` is assumed unless the leader shows otherwise.
 * ``patched`` is inferred by ``planner.patch_detection`` where it cannot be observed.
 
@@ -17,7 +18,7 @@ import uuid
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from types import MappingProxyType
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import Endpoint
@@ -58,6 +59,8 @@ class Controller:
     """Whether it has reported its kraft.version range to the current leader."""
     last_fetch_age_ms: int | None = None
     """The time since its last fetch, if it has stopped fetching and the leader remembers that fetch."""
+    responds: Literal[True] | Unknown | None = None
+    """Whether it responded at its listener, or why it did not. ``None`` if it was not asked."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -72,6 +75,12 @@ class Broker:
     """Whether it serves its replicas. A killed broker stays unfenced and in each ISR until its session expires."""
     is_silent: bool = False
     """Whether the leader saw no fetch from this broker during the inspection."""
+    is_fetching: bool = False
+    """Whether the leader saw a fetch with this id. It is false, like ``is_silent``, if the leader was not asked."""
+    is_lagging: bool = False
+    """Whether it fetches the metadata log, but has not reached the high watermark."""
+    failed_directories: tuple[str, ...] | Unknown = ()
+    """The paths of the log directories that it reports as failed."""
     hidden_topics: frozenset[str] | Unknown = frozenset()
     """The topics in its log directories that the source does not describe."""
     reported_min_isr: int | Unknown | None = None

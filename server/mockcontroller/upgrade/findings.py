@@ -8,7 +8,7 @@ A rule is a function that takes a situation and yields findings. A rule that yie
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
 from functools import partial
@@ -19,6 +19,7 @@ from mockcontroller.upgrade.blocker_report import Blocker
 from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.unknown import Unknown, UnknownFactError, collect_until_unknown
+from mockcontroller.upgrade.wording import format_names
 
 STATIC_CONFIGS = "the static configs"
 """The subject of a finding about a node whose static configs are unknown as a whole."""
@@ -58,7 +59,8 @@ class OutageKind(StrEnum):
 class Outage(NamedTuple):
     """A loss of availability while the node ``node_id`` is stopped, or at present if ``node_id`` is ``None``.
 
-    An outage is ``unavoidable`` if it would also occur with every voter and replica running and in sync.
+    An outage is ``unavoidable`` if it would also occur with every voter and replica running and in sync. If several
+    nodes are stopped together, ``node_id`` is the lowest, and the outage is unavoidable only if one alone causes it.
     """
 
     node_id: int | None
@@ -96,6 +98,10 @@ class Finding:
     """Whether no step can resolve the finding, because only the operator can decide how."""
     rule: str = ""
     """The name of the rule, which `Rule.apply` fills in."""
+    topics: tuple[str, ...] = ()
+    """All topics that the finding concerns, if it has no ``outage``. The text names only the first few."""
+    is_lasting: bool = False
+    """Whether it fails a gate however long the gate waits."""
 
     @property
     def is_violation(self) -> bool:
@@ -124,6 +130,19 @@ def report_unknown(subject: str, unknown: Unknown, *node_ids: int, hazard_depend
     if unknown.inherent and not hazard_depends:
         severity = Severity.ASSUMPTION
     return Finding(severity, subject, node_ids=node_ids, unknown=unknown)
+
+
+def warn_of_unknown(subject: str, reasons: Mapping[int, Unknown]) -> Iterator[Finding]:
+    """Yield a warning for each distinct reason why a fact of these nodes is unknown.
+
+    This is for facts without which ``check`` and ``ok-to-stop`` are complete, so that they need no further permission.
+    """
+    ids_by_reason: dict[str, list[int]] = {}
+    for node_id, unknown in reasons.items():
+        ids_by_reason.setdefault(unknown.reason, []).append(node_id)
+    for reason, node_ids in ids_by_reason.items():
+        text = f"Could not read {subject} of {format_names('node', node_ids)}: {reason}."
+        yield Finding(Severity.WARNING, text, node_ids=tuple(node_ids))
 
 
 def report_needed_fact(error: UnknownFactError) -> Finding:

@@ -22,7 +22,7 @@ from mockcontroller.metadata.registrations import ControllerRegistration
 from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts import Broker, ClusterFacts, Controller, LogFacts, Quorum, Ranges
 from mockcontroller.upgrade.node_settings import parse_min_isr
-from mockcontroller.upgrade.partitions import Layout, Partitions
+from mockcontroller.upgrade.partitions import Layout, OnlineReplicas, Partitions
 from mockcontroller.upgrade.unknown import Unknown
 
 if TYPE_CHECKING:
@@ -33,7 +33,9 @@ _NOT_REGISTERED = Unknown("there is no response, and no registration, as below 3
 _RANGES_REPLACED = Unknown("decommissioning has replaced the registered ranges", inherent=True)
 
 
-def build_facts(image: Image, static_voter_ids: Iterable[int], leader_id: int | None) -> ClusterFacts:
+def build_facts(
+    image: Image, static_voter_ids: Iterable[int], leader_id: int | None, online_replicas: OnlineReplicas | None = None
+) -> ClusterFacts:
     """Build the facts that a metadata image shows.
 
     ``static_voter_ids`` are the voters of a static quorum, which the image lacks. They are empty if they are unknown.
@@ -61,7 +63,7 @@ def build_facts(image: Image, static_voter_ids: Iterable[int], leader_id: int | 
         quorum=quorum,
         controllers=controllers,
         brokers=_build_brokers(image),
-        partitions=_group_partitions(image, configs),
+        partitions=_group_partitions(image, configs, online_replicas or {}),
         topic_names=tuple(image.topics.names()),
         dynamic_configs=configs,
         log=LogFacts(
@@ -111,7 +113,7 @@ def is_open(ranges: Ranges) -> bool:
     return highest == PERMISSIVE_HIGHEST
 
 
-def _group_partitions(image: Image, configs: DynamicConfigs) -> Partitions:
+def _group_partitions(image: Image, configs: DynamicConfigs, online_replicas: OnlineReplicas) -> Partitions:
     """Group the names of the image's topics by the layouts of their partitions."""
     topic_min_isrs = _read_topic_min_isrs(configs)
     # Nearly all partitions are in sync. They are first grouped by their min.insync.replicas and replica set, because
@@ -125,7 +127,13 @@ def _group_partitions(image: Image, configs: DynamicConfigs) -> Partitions:
         for partition in topic.partitions.values():
             replicas = partition.replicas
             has_full_isr = len(partition.isr) == len(replicas)
-            if has_full_isr and partition.leader >= 0 and not partition.removing_replicas:
+            if online_replicas and not online_replicas.keys().isdisjoint(replicas):
+                key = (name, partition.partition_id)
+                layout = _build_layout(partition, min_isr).exclude_failed_replicas(
+                    key, partition.leader, online_replicas
+                )
+                topics_by_layout.setdefault(layout, []).append(name)
+            elif has_full_isr and partition.leader >= 0 and not partition.removing_replicas:
                 topics_by_replicas[frozenset(replicas)].append(name)
             elif replicas:
                 # A mock without brokers has partitions without replicas, which no step can affect.
@@ -162,4 +170,5 @@ def _build_layout(partition: PartitionRecord, min_isr: int | None) -> Layout:
         has_leader=partition.leader >= 0,
         eligible=frozenset(eligible),
         removing=frozenset(partition.removing_replicas),
+        adding=frozenset(partition.adding_replicas),
     )

@@ -39,17 +39,26 @@ def render_json(assessment: Assessment) -> dict[str, Any]:
         "notChecked": list_not_checked(assessment),
         "assumptions": list_assumptions(assessment),
         "outages": [outage.as_json() for outage in assessment.outages],
-        "rules": [_render_rule_result(result) for result in assessment.results],
+        "rules": [_render_rule_result(assessment, result) for result in assessment.results],
     }
+    if situation.is_gate:
+        report["failures"] = [_render_failure(finding) for finding in assessment.blockers]
     if assessment.steps is not None:
         report["plan"] = [step.as_json() for step in assessment.steps]
     return report
 
 
-def _render_rule_result(result: RuleResult) -> dict[str, object]:
+def _render_failure(finding: Finding) -> dict[str, object]:
+    """Render a gate's blocker with all its nodes and topics, of which its text names only the first few."""
+    topics = finding.topics if finding.outage is None else finding.outage.topics
+    return {"rule": finding.rule, "nodeIds": list(finding.node_ids), "topics": list(topics)}
+
+
+def _render_rule_result(assessment: Assessment, result: RuleResult) -> dict[str, object]:
     return {
         "name": result.rule.name,
         "status": str(result.status),
+        "warningCount": sum(warning.rule == result.rule.name for warning in assessment.warnings),
         "reason": result.rule.reason,
         "source": result.rule.source,
     }

@@ -21,6 +21,7 @@ from kafkaproto.protocol.releases import (
 )
 from mockcontroller.decisions.features.validation import LACKS_IT, Update
 from mockcontroller.upgrade.facts import Broker, Controller, Ranges, StaticConfig
+from mockcontroller.upgrade.node_settings import is_controller_only
 from mockcontroller.upgrade.unknown import Unknown
 
 
@@ -43,6 +44,16 @@ class Member:
         return tuple(role for role in (self.controller, self.broker) if role is not None)
 
     @property
+    def states(self) -> list[bool | Unknown]:
+        """The facts about whether its roles run, keep up and respond."""
+        states = [role.running for role in self.roles]
+        if self.controller is not None:
+            states.append(self.controller.caught_up)
+            if self.controller.responds is not None:
+                states.append(self.controller.responds)
+        return states
+
+    @property
     def is_down(self) -> bool:
         """Whether the process is not running. A combined node whose broker is only fenced is still running."""
         return self.has_down_role and not any(role.running is True for role in self.roles)
@@ -56,6 +67,13 @@ class Member:
     def runs_as_controller(self) -> bool:
         """Whether the controller role is running, in which case ``--gone`` is rejected whatever the broker's state."""
         return self.controller is not None and self.controller.running is True
+
+    @property
+    def is_starting_broker(self) -> bool:
+        """Whether its broker is fenced but fetches the metadata log, as it does during log recovery."""
+        if self.broker is None or is_controller_only(self.config):
+            return False
+        return self.broker.fenced and self.broker.is_fetching
 
     @cached_property
     def release(self) -> str | Unknown:

@@ -19,7 +19,7 @@ from mockcontroller.metadata.bootstrap import DEFAULT_MIN_INSYNC_REPLICAS, MIN_I
 from mockcontroller.upgrade.unknown import Unknown
 
 if TYPE_CHECKING:
-    from mockcontroller.upgrade.facts import Properties
+    from mockcontroller.upgrade.facts import Properties, StaticConfig
 
 _LOCAL_HOSTS = ("localhost", "127.0.0.1", "::1")
 
@@ -80,10 +80,20 @@ def read_bootstrap_servers(properties: Properties | Unknown) -> tuple[Address, .
 
 def has_controller_role(properties: Properties | Unknown) -> bool | Unknown:
     """Return whether ``process.roles`` includes the controller role."""
+    return _has_role(properties, "controller")
+
+
+def is_controller_only(config: StaticConfig) -> bool:
+    """Return whether the running node itself has shown that it is no broker."""
+    is_controller = not config.is_from_file and has_controller_role(config.current) is True
+    return is_controller and _has_role(config.current, "broker") is False
+
+
+def _has_role(properties: Properties | Unknown, role: str) -> bool | Unknown:
     roles = read_setting(properties, PROCESS_ROLES)
     if isinstance(roles, Unknown):
         return roles
-    return "controller" in node_listeners.split_list(roles)
+    return role in node_listeners.split_list(roles)
 
 
 def read_listener_name(properties: Properties | Unknown) -> str | Unknown:

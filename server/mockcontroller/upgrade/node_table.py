@@ -160,6 +160,8 @@ def _describe_state(situation: Situation, role: Controller | Broker) -> str:
     state = _classify_state(situation, role)
     if state == "unfenced" and role.running is False:
         return "unfenced but not serving"
+    if state == "unfenced" and isinstance(role, Broker) and role.is_silent:
+        return "unfenced but not fetching"
     if state == "not fetching" and role.last_fetch_age_ms is not None:
         # A node that fetched a short while ago may only be paused.
         return f"not fetching (last fetch {role.last_fetch_age_ms // 1000} s ago)"

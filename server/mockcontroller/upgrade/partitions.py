@@ -13,6 +13,9 @@ from mockcontroller.upgrade.unknown import Unknown
 
 NO_BROKERS: frozenset[int] = frozenset()
 
+OnlineReplicas = Mapping[int, Collection[tuple[str, int]]]
+"""For each broker with a failed log directory, the topic and partition index of the replicas that it still has."""
+
 
 class Layout(NamedTuple):
     """The brokers that hold a partition's replicas, and the state of those replicas."""
@@ -30,6 +33,20 @@ class Layout(NamedTuple):
     """The number of further in-sync replicas, which a planned reassignment puts on brokers of the operator's choice."""
     is_confirmed: bool = True
     """Whether the ISR comes from the metadata log or from the partition's leader."""
+    adding: frozenset[int] = NO_BROKERS
+    """The replicas that an ongoing reassignment adds."""
+    failed: frozenset[int] = NO_BROKERS
+    """The replicas on a failed log directory. They are neither in ``isr`` nor in ``eligible``."""
+
+    def exclude_failed_replicas(self, partition: tuple[str, int], leader_id: int, online: OnlineReplicas) -> Layout:
+        """Return the layout of this partition if replicas on a failed directory neither lead nor are in sync."""
+        failed = frozenset(node_id for node_id in self.replicas & online.keys() if partition not in online[node_id])
+        if not failed:
+            return self
+        has_leader = self.has_leader and leader_id not in failed
+        return self._replace(
+            isr=self.isr - failed, eligible=self.eligible - failed, has_leader=has_leader, failed=failed
+        )
 
     @property
     def size(self) -> int:

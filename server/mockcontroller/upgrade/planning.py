@@ -123,6 +123,9 @@ class _Planner:
 
         yield from self._remove_gone_voters()
         yield from self._fix_dynamic_configs()
+        if self._includes_manual_steps and self._is_below_minimum_level:
+            # Raising the level cannot be undone, so its gate tolerates no defect.
+            yield from self._restore_redundancy()
         yield from self._raise_to_minimum_level()
 
         if self._includes_manual_steps:
@@ -224,12 +227,17 @@ class _Planner:
             outcome = transitions.edit_file(self._situation.facts, node_id, {name: _CHOSEN_BY_OPERATOR})
             yield self._simulation.apply_step(step, outcome)
 
+    @property
+    def _is_below_minimum_level(self) -> bool:
+        return needs_floor(self._situation) and self._situation.level < MINIMUM_LEVEL
+
     def _raise_to_minimum_level(self) -> Iterator[Step]:
         """Raise metadata.version to the lowest level that the target release can read."""
-        if needs_floor(self._situation) and self._situation.level < MINIMUM_LEVEL:
+        if self._is_below_minimum_level:
             updates = [Update(METADATA_VERSION, MINIMUM_LEVEL)]
             about = "Raise metadata.version with the current binaries."
-            yield self._change_levels(feature_steps.plan_raise(self._situation, updates, about, Phase.PREPARE))
+            step = feature_steps.plan_raise(self._situation, updates, about, Phase.PREPARE)
+            yield self._change_levels(self._require_health(step))
             # The old level stays in the log until a snapshot replaces its record.
             self._simulation.assume(transitions.change_log(self._situation.facts, has_legacy_level=True))
 
@@ -273,18 +281,23 @@ class _Planner:
         outcome = transitions.reassign(self._situation, self._list_reassignable_layouts(), departed_ids)
         yield self._simulation.apply_step(step, outcome)
 
+    def _restore_redundancy(self) -> Iterator[Step]:
+        """Reassign the replicas of departed brokers, and start the nodes that cannot wait for the rolling restart."""
+        if needs_migration(self._situation) or needs_floor(self._situation):
+            # Both need the present binaries, so the nodes that are down start without being upgraded.
+            yield from self._restart(restart_steps.plan_starts(self._situation))
+        elif self._list_movable_layouts() or restart_steps.plan_voter_list_restarts(self._situation):
+            # A reassignment needs its leaders and its targets to be running, and a stop needs the other replicas.
+            yield from self._restart(restart_steps.plan_rolling_restart(self._situation, edits={}, only_down=True))
+        yield from self._reassign()
+
     def _restart_nodes(self) -> Iterator[Step]:
         """Take all steps that start or restart nodes, and the reassignment that precedes the first stop."""
         must_finalize_migration = needs_migration(self._situation)
         must_write_snapshots = needs_floor(self._situation)
 
-        if must_finalize_migration or must_write_snapshots:
-            # Both need the present binaries, so the nodes that are down start without being upgraded.
-            yield from self._restart(restart_steps.plan_starts(self._situation))
-        elif self._list_movable_layouts():
-            # A reassignment needs its leaders and its targets to be running.
-            yield from self._restart(restart_steps.plan_rolling_restart(self._situation, edits={}, only_down=True))
-        yield from self._reassign()
+        yield from self._restore_redundancy()
+        yield from self._restart(restart_steps.plan_voter_list_restarts(self._situation))
 
         if must_finalize_migration:
             yield from self._finalize_migration()
@@ -301,7 +314,7 @@ class _Planner:
 
     def _finalize_migration(self) -> Iterator[Step]:
         """End the ZooKeeper migration by restarting the controllers without the migration configs."""
-        yield from self._restart(restart_steps.plan_migration_restarts(self._situation))
+        yield from self._restart(self._require_health(restart_steps.plan_migration_restarts(self._situation)))
         outcome = transitions.change_log(self._situation.facts, migration_state=_NO_MIGRATION)
         self._simulation.assume(outcome)
 
@@ -407,7 +420,15 @@ class _Planner:
             outcome = transitions.alter_configs(self._situation.facts, {ALL_BROKERS: changes})
             yield self._simulation.apply_step(Step(command, about, phase=Phase.FINALIZE), outcome)
 
-        yield self._change_levels(feature_steps.plan_finalization(self._situation, updates))
+        # Even after a level that can be lowered again, older binaries do not start until there is a new snapshot.
+        step = feature_steps.plan_finalization(self._situation, updates)
+        yield self._change_levels(self._require_health(step, self._situation.goal.release))
+
+    def _require_health(self, step: Step, release: str | None = None) -> Step:
+        """Let a step depend on a healthy cluster, in which all nodes run this release or a later one."""
+        if not self._includes_manual_steps:
+            return step
+        return replace(step, health=self._simulation.gates.format_before_commitment(release))
 
     def _change_levels(self, step: Step) -> Step:
         """Simulate a step that changes feature levels. A step that is still blocked changes nothing."""

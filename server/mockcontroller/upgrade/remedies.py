@@ -49,7 +49,6 @@ class Connection(NamedTuple):
 
 
 _NO_OPTIONS = Connection()
-_STOP_WAIT_S = 600
 
 
 def _add_expected_cluster_id(options: tuple[str, ...], cluster_id: str) -> tuple[str, ...]:
@@ -58,15 +57,6 @@ def _add_expected_cluster_id(options: tuple[str, ...], cluster_id: str) -> tuple
         if name == EXPECT_CLUSTER_ID:
             return options
     return (*options, *format_option(EXPECT_CLUSTER_ID, cluster_id))
-
-
-def wait_until_ok_to_stop(node_id: int, at: Connection, *, accept_unavoidable: bool) -> str:
-    """Return the command that waits until the node can be stopped safely."""
-    command = ["kafka-upgrade", "ok-to-stop", *at.planner_options, "--node-id", str(node_id)]
-    command += ["--wait", str(_STOP_WAIT_S)]
-    if accept_unavoidable:
-        command.append("--accept-unavoidable")
-    return shlex.join(command)
 
 
 def unregister_broker(broker_id: int | None, at: Connection = _NO_OPTIONS) -> str:

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from kafkaproto.tools.runner import visible
 from mockcontroller.upgrade import document
@@ -15,11 +15,13 @@ from mockcontroller.upgrade.document import Item, Section
 from mockcontroller.upgrade.findings import Finding, OutageKind, Severity
 from mockcontroller.upgrade.node_table import build_node_rows
 from mockcontroller.upgrade.rules.partitions import describe_outage
-from mockcontroller.upgrade.steps import Step
+from mockcontroller.upgrade.rules.voter_lists import successors_are_listed
+from mockcontroller.upgrade.steps import Phase, Step
 from mockcontroller.upgrade.unknown import Unknown
-from mockcontroller.upgrade.wording import capitalize, format_count, format_metadata_version, format_names
+from mockcontroller.upgrade.wording import capitalize, format_count, format_metadata_version, format_names, format_stop
 
 _STOP_CAUTION = "This is no lock: stop one node at a time, and ask again before the next."
+_GROUP_STOP_CAUTION = "This is no lock: stop no other node, and ask again before the next stop."
 _MAX_CONSEQUENCES_PER_STEP = 12
 _MAX_TOPICS_PER_CONSEQUENCE = 10
 
@@ -57,16 +59,18 @@ def _list_header_lines(assessment: Assessment) -> list[str]:
         lines = [f"Cluster ID: unverified, since {cluster_id.reason}."]
     else:
         lines = [f"Cluster ID: {cluster_id or '(empty)'}"]
-    if assessment.situation.stopped_id is not None and assessment.outcome is Outcome.PASSED:
-        lines.append(_STOP_CAUTION)
+    stopped_ids = assessment.situation.stopped_ids
+    if stopped_ids and assessment.outcome is Outcome.PASSED:
+        lines.append(_STOP_CAUTION if len(stopped_ids) == 1 else _GROUP_STOP_CAUTION)
     return lines
 
 
 def describe_verdict(assessment: Assessment) -> str:
     """Return the first line of a report, which states the outcome."""
-    stopped_id = assessment.situation.stopped_id
-    if stopped_id is not None:
-        return _describe_stop_verdict(stopped_id, assessment.outcome)
+    if assessment.situation.stopped_ids:
+        return _describe_stop_verdict(assessment.situation.stopped_ids, assessment.outcome)
+    if assessment.situation.health is not None:
+        return _describe_health_verdict(assessment)
 
     if assessment.outcome is Outcome.PASSED:
         result = "not blocked"
@@ -83,12 +87,30 @@ def describe_verdict(assessment: Assessment) -> str:
     return f"{_describe_subject(assessment)}: {result}"
 
 
-def _describe_stop_verdict(node_id: int, outcome: Outcome) -> str:
+def _describe_stop_verdict(node_ids: Collection[int], outcome: Outcome) -> str:
+    nodes = format_names("node", sorted(node_ids))
+    verb, together = ("is", "") if len(node_ids) == 1 else ("are", " together")
     if outcome is Outcome.PASSED:
-        return f"Node {node_id} can be stopped now."
+        return f"{capitalize(nodes)} can be stopped{together} now."
     if outcome is Outcome.BLOCKED:
-        return f"Do not stop node {node_id} now."
-    return f"Node {node_id} is not known to be safe to stop: the check is incomplete."
+        return f"Do not stop {nodes}{together} now."
+    return f"{capitalize(nodes)} {verb} not known to be safe to stop{together}: the check is incomplete."
+
+
+def _describe_health_verdict(assessment: Assessment) -> str:
+    if assessment.outcome is Outcome.BLOCKED:
+        return "The cluster is not healthy."
+    if assessment.outcome is Outcome.INCOMPLETE:
+        return "The cluster is not known to be healthy: the check is incomplete."
+
+    verdict = "The cluster is healthy"
+    if assessment.select(Severity.ASSUMPTION):
+        verdict += " as far as it was seen"
+    situation = assessment.situation
+    exempt_ids = situation.excused_ids.union(situation.goal.gone - situation.members.keys())
+    if exempt_ids:
+        verdict += f", apart from {format_names('node', sorted(exempt_ids))}"
+    return f"{verdict}."
 
 
 def _describe_subject(assessment: Assessment) -> str:
@@ -109,8 +131,7 @@ def _describe_subject(assessment: Assessment) -> str:
 def build_sections(assessment: Assessment) -> list[Section]:
     """Build the sections that follow the verdict and the cluster id. Empty sections are left out."""
     situation = assessment.situation
-    is_stop = situation.stopped_id is not None
-    node_rows = [] if is_stop else build_node_rows(situation)
+    node_rows = [] if situation.is_gate else build_node_rows(situation)
     sections = [
         Section("Nodes", rows=node_rows),
         Section("Blockers", [_build_item(finding) for finding in assessment.blockers], numbered=True),
@@ -121,7 +142,7 @@ def build_sections(assessment: Assessment) -> list[Section]:
 
     if assessment.steps is not None:
         sections.append(format_steps(assessment.steps))
-    elif not is_stop and (assessment.blockers or assessment.warnings):
+    elif not situation.is_gate and (assessment.blockers or assessment.warnings):
         instruction = "Add --plan" if situation.goal.predicts_kafka else "Run kafka-upgrade plan"
         sections.append(Section("Steps", [Item(f"{instruction} for the commands, in a safe order.")]))
     return [section for section in sections if section.items or section.rows]
@@ -167,7 +188,7 @@ def list_assumptions(assessment: Assessment) -> list[str]:
     ]
 
     lines: list[str] = []
-    if assessment.situation.stopped_id is None:
+    if not assessment.situation.is_gate:
         lines.extend(assessment.situation.facts.assumptions)
     for subjects, reason in _group_by_reason(assumptions):
         lines.append(f"Not seen, but taken to be in order: {subjects} ({reason}).")
@@ -220,8 +241,7 @@ def format_steps(steps: Sequence[Step]) -> Section:
 
 def _build_step_item(step: Step) -> Item:
     text = step.about if step.has_way_back else f"IRREVERSIBLE: {step.about}"
-    stop_checks = [restart.ok_to_stop for restart in step.restarts if restart.ok_to_stop is not None]
-    text += _describe_restart_safety(step, has_stop_checks=bool(stop_checks))
+    text += _describe_restart_safety(step)
     if step.needs_decision:
         return Item(f"FIRST: {text}", step.instructions)
 
@@ -231,29 +251,52 @@ def _build_step_item(step: Step) -> Item:
     if step.is_safe is None:
         text += ' NOT VERIFIED: see "Not checked".'
 
-    commands = [step.command] if step.command else [*step.instructions, *stop_checks]
+    commands = []
+    if step.health is not None:
+        if step.phase is Phase.FINALIZE:
+            text += " Run on the new binaries for a while first: until this step, you can go back to the old ones."
+        text += " Begin only after the first command below has found the cluster healthy."
+        commands.append(step.health)
     if step.dry_run is not None:
         text += (
-            " First repeat the dry run until it succeeds: the restarted nodes must have registered again."
+            " Repeat the dry run until it succeeds: the restarted nodes must have registered again."
             " If it keeps failing, make a new plan."
         )
-        commands.insert(0, step.dry_run)
+        commands.append(step.dry_run)
+    commands += [step.command] if step.command else [*step.instructions, *_list_restart_lines(step)]
     return Item(text, commands, details=[*step.effects, *_list_consequences(step)])
 
 
-def _describe_restart_safety(step: Step, *, has_stop_checks: bool) -> str:
-    """Return the sentences on how to stop the step's nodes safely, each with a leading space."""
-    text = ""
-    if has_stop_checks:
-        text += " Stop each node only after its command below has succeeded."
+def _list_restart_lines(step: Step) -> list[str]:
+    """Return the gates of each restart, around a comment that marks the operator's part."""
+    # A node that is down may need another one to become healthy, so all of them start before the first gate.
+    starts = [restart for restart in step.restarts if restart.ok_to_stop is None]
+    lines: list[str | None] = [f"# start node {start.node_id}" for start in starts]
+    for restart in step.restarts:
+        if restart.ok_to_stop is not None:
+            lines += [restart.ok_to_stop, f"# restart node {restart.node_id}"]
+        lines.append(restart.health)
+    return [line for line in lines if line is not None]
+
+
+def _describe_restart_safety(step: Step) -> str:
+    """Return the sentences on how to restart the step's nodes safely, each with a leading space."""
+    if not step.restarts:
+        return ""
+    text = (
+        " Go on only after each command below has succeeded. If one fails, repair or roll back the node that it names."
+    )
 
     violations = [finding for finding in step.findings if finding.is_violation]
-    # During a restart, a violation that is not an outage comes from the rules about starting a node.
-    if step.restarts and any(finding.outage is None for finding in violations):
+    if any(finding.rule == successors_are_listed.name for finding in violations):
+        text += " Correct the voter lists first, and make a new plan: ok-to-stop will reject the leader's stop."
+    elif any(finding.outage is None for finding in violations):
+        # Any other violation that is not an outage comes from the rules about starting a node.
         text += " Do not take this step: a node would not start again, which ok-to-stop does not check."
-    elif has_stop_checks and violations:
+    elif violations:
         text += (
-            " Where that is NOT SAFE, it never will: run it without --wait, and go on only if you accept each blocker."
+            " Where a stop is NOT SAFE, ok-to-stop never succeeds: run it without --wait, and go on only if you accept"
+            " each blocker."
         )
     return text
 
@@ -277,4 +320,4 @@ def _describe_consequence(finding: Finding) -> str:
     outage = finding.outage
     if outage is None or outage.kind is OutageKind.QUORUM or outage.node_id is None:
         return finding.text
-    return describe_outage(outage, f"while node {outage.node_id} is stopped", limit=_MAX_TOPICS_PER_CONSEQUENCE)
+    return describe_outage(outage, format_stop([outage.node_id]), limit=_MAX_TOPICS_PER_CONSEQUENCE)

@@ -13,8 +13,8 @@ from typing import NamedTuple
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.upgrade import transitions
 from mockcontroller.upgrade.check import STOP_INVARIANTS, collect_findings
-from mockcontroller.upgrade.rules.partitions import find_lagging_brokers
 from mockcontroller.upgrade.rules.quorum import majority_is_caught_up
+from mockcontroller.upgrade.rules.replicas import find_lagging_brokers
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.steps import Restart
 from mockcontroller.upgrade.unknown import Unknown

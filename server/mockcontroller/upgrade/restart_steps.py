@@ -18,8 +18,10 @@ from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.node_settings import read_bootstrap_servers, read_setting, read_voter_list
 from mockcontroller.upgrade.restart_order import order_restarts
 from mockcontroller.upgrade.rules.conversion import converts_quorum
+from mockcontroller.upgrade.rules.nodes import lacks_registration
 from mockcontroller.upgrade.rules.quorum import may_be_declared_gone
 from mockcontroller.upgrade.rules.startup import SNAPSHOT_FILES
+from mockcontroller.upgrade.rules.voter_lists import complete_voter_list, list_missing_voters
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.steps import Phase, Restart, Step
 from mockcontroller.upgrade.transitions import list_next_voters
@@ -111,6 +113,17 @@ def plan_starts(situation: Situation) -> Step | None:
     return _build_step(situation, restarts, Phase.PREPARE)
 
 
+def plan_voter_list_restarts(situation: Situation) -> Step | None:
+    """Plan a restart of the non-voters whose list lacks a voter, or return ``None`` if there are none."""
+    restarts = []
+    for member in situation.members.values():
+        if not member.is_voter and list_missing_voters(situation, member):
+            voter_list = complete_voter_list(situation, member)
+            if voter_list is not None:
+                restarts.append(Restart(member.node_id, properties={STATIC_VOTERS: voter_list}))
+    return _build_step(situation, restarts, Phase.PREPARE, "Each node must list every voter before the leader changes.")
+
+
 def plan_rolling_restart(situation: Situation, edits: Edits, *, only_down: bool = False) -> Step | None:
     """Plan the step that restarts each node at most once, with all the changes that the node needs.
 
@@ -121,6 +134,7 @@ def plan_rolling_restart(situation: Situation, edits: Edits, *, only_down: bool 
     for member in situation.members.values():
         restart = _plan_restart(situation, member, edits.get(member.node_id, {}))
         is_needed = restart.changes_node or situation.is_outdated(member) or member.node_id in edits
+        is_needed = is_needed or lacks_registration(situation, member)
         if member.has_down_role or (is_needed and not only_down):
             restarts.append(restart)
     return _build_step(situation, restarts, Phase.RESTART)

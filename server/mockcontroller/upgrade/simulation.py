@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from mockcontroller.upgrade import remedies, transitions
+from mockcontroller.upgrade import transitions
 from mockcontroller.upgrade.check import INVARIANTS, START_INVARIANTS, STOP_INVARIANTS, collect_findings
 from mockcontroller.upgrade.facts import ClusterFacts
 from mockcontroller.upgrade.findings import Finding, Severity
+from mockcontroller.upgrade.plan_gates import PlanGates
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.steps import Restart, Step
 
@@ -22,6 +23,7 @@ class Simulation:
 
     def __init__(self, situation: Situation) -> None:
         self.situation = situation
+        self.gates = PlanGates(situation)
         self._cached_findings: list[Finding] | None = None
 
     def _advance(self, facts: ClusterFacts) -> None:
@@ -65,40 +67,42 @@ class Simulation:
     def restart(self, step: Step) -> Step:
         """Start the step's nodes that are down, and then restart the other nodes one at a time.
 
-        In the returned step, each restart of a node that may be running has its ``ok_to_stop`` command.
+        In the returned step, each restart has its ``health`` command, and ``ok_to_stop`` if the node may be running.
         """
         starts = [restart for restart in step.restarts if self.situation.members[restart.node_id].is_down]
         restarts = [restart for restart in step.restarts if restart not in starts]
         findings: list[Finding] = []
 
-        checked_starts = [self._add_stop_check_if_unfenced(start) for start in starts]
-        for start in checked_starts:
+        gated_restarts = []
+        for start in starts:
+            stop_command = None
+            if self._may_be_running(start.node_id):
+                stop_command = self.gates.format_before_stop(self.situation, start.node_id, findings=())
             findings += self._start(start)
+            gated_restarts.append(self._add_gates(start, stop_command))
         self._advance(transitions.catch_up(self.situation, [start.node_id for start in starts]))
 
-        checked_restarts = []
         for restart in restarts:
             node_id = restart.node_id
             had_down_role = self.situation.members[node_id].has_down_role
             stop_findings = collect_findings(STOP_INVARIANTS, self.situation.focus_on(stopped_id=node_id))
-            stop_command = self._format_stop_check(node_id, stop_findings)
-            checked_restarts.append(replace(restart, ok_to_stop=stop_command))
+            stop_command = self.gates.format_before_stop(self.situation, node_id, stop_findings)
             findings += stop_findings
             findings += self._start(restart)
             if had_down_role:
                 self._advance(transitions.catch_up(self.situation, [node_id]))
+            gated_restarts.append(self._add_gates(restart, stop_command))
 
-        return replace(step, restarts=(*checked_starts, *checked_restarts), findings=tuple(findings))
+        return replace(step, restarts=tuple(gated_restarts), findings=tuple(findings))
 
-    def _add_stop_check_if_unfenced(self, restart: Restart) -> Restart:
-        """Add the ``ok_to_stop`` command for a broker that seems to be down but is not fenced.
+    def _may_be_running(self, node_id: int) -> bool:
+        """Return whether a node that does not serve has a broker that still has its session, or is starting."""
+        member = self.situation.members[node_id]
+        return member.broker is not None and (not member.broker.fenced or member.is_starting_broker)
 
-        Such a broker still has its session, so it may be running after all.
-        """
-        broker = self.situation.members[restart.node_id].broker
-        if broker is None or broker.fenced:
-            return restart
-        return replace(restart, ok_to_stop=self._format_stop_check(restart.node_id, findings=()))
+    def _add_gates(self, restart: Restart, stop_command: str | None) -> Restart:
+        """Add the commands to the restart of a node that has just started."""
+        return replace(restart, ok_to_stop=stop_command, health=self.gates.format_after_start(self.situation, restart))
 
     def _start(self, restart: Restart) -> list[Finding]:
         """Start a node, and return the findings about its start other than warnings."""
@@ -106,8 +110,3 @@ class Simulation:
         self._advance(transitions.start_node(self.situation, restart))
         findings = collect_findings(START_INVARIANTS, self.situation.focus_on(started=member_before_start))
         return [finding for finding in findings if finding.severity is not Severity.WARNING]
-
-    def _format_stop_check(self, node_id: int, findings: Sequence[Finding]) -> str:
-        """Return the ``ok-to-stop`` command, which accepts unavoidable outages only if the findings predict one."""
-        has_unavoidable = any(finding.outage is not None and finding.outage.unavoidable for finding in findings)
-        return remedies.wait_until_ok_to_stop(node_id, self.situation.connection, accept_unavoidable=has_unavoidable)

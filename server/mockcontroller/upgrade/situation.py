@@ -9,6 +9,7 @@ from functools import cached_property
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, RELEASES, is_since, release_number
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.upgrade.facts import Broker, ClusterFacts, Controller, Gap, LogFacts
+from mockcontroller.upgrade.gate_terms import HealthTerms
 from mockcontroller.upgrade.goal import Goal
 from mockcontroller.upgrade.members import Member, find_release
 from mockcontroller.upgrade.node_settings import has_controller_role, read_voter_list
@@ -29,14 +30,37 @@ class Situation:
 
     facts: ClusterFacts
     goal: Goal
-    stopped_id: int | None = None
-    """The id of the node that is being stopped. If set, rules report only what the absence of that node causes."""
+    stopped_ids: frozenset[int] = frozenset()
+    """The nodes that are being stopped together. If there are any, rules report only what their absence causes."""
     started: Member | None = None
     """The node that has just been started, as it was before. If set, rules about starting judge only that node."""
+    health: HealthTerms | None = None
+    """The terms of the health check, if the rules are applied for one."""
+
+    @property
+    def stopped_id(self) -> int | None:
+        """The node that is being stopped, or the lowest id if there are several."""
+        return min(self.stopped_ids, default=None)
+
+    @property
+    def is_gate(self) -> bool:
+        """Whether the rules judge a stop or the cluster's health, rather than a goal."""
+        return bool(self.stopped_ids) or self.health is not None
+
+    @property
+    def excused_ids(self) -> frozenset[int]:
+        """The nodes whose defects the rules about health leave out."""
+        return frozenset() if self.health is None else self.health.excused_ids
+
+    @property
+    def judged_members(self) -> list[Member]:
+        """The members that are not excused."""
+        return [member for member in self.members.values() if member.node_id not in self.excused_ids]
 
     def focus_on(self, *, stopped_id: int | None = None, started: Member | None = None) -> Situation:
         """Return the same cluster at the stop or the start of one node."""
-        focused = Situation(self.facts, self.goal, stopped_id, started)
+        stopped_ids = frozenset([] if stopped_id is None else [stopped_id])
+        focused = Situation(self.facts, self.goal, stopped_ids, started)
         # The members take long to derive and do not depend on the focus, so fill the cached property with ours.
         vars(focused)["members"] = self.members
         return focused

@@ -43,6 +43,8 @@ class Restart:
     """The command to run before stopping the node, or ``None`` if the node is down."""
     awaits_snapshot: bool = False
     """Whether the plan continues only once the node has written a new metadata snapshot."""
+    health: str | None = None
+    """The command that must pass after the node has started."""
 
     @property
     def changes_node(self) -> bool:
@@ -58,6 +60,7 @@ class Restart:
             "properties": dict(self.properties),
             "dropVoters": list(self.drop_voters),
             "okToStop": self.ok_to_stop,
+            "health": self.health,
             "waitForSnapshot": self.awaits_snapshot,
         }
 
@@ -127,6 +130,8 @@ class Step:
     """The seconds to wait after the step, for a condition that no request can show."""
     dry_run: str | None = None
     """A command that changes nothing, to be repeated until it succeeds before ``command`` is run."""
+    health: str | None = None
+    """The command that must pass before the step, if the step ends the chance to roll back."""
 
     @property
     def kind(self) -> str:
@@ -166,6 +171,7 @@ class Step:
             "phase": str(self.phase),
             "kind": self.kind,
             "command": self.command or None,
+            "health": self.health,
             "dryRun": self.dry_run,
             "about": self.about or None,
             "feature": feature,

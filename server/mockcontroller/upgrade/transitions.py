@@ -9,6 +9,7 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import TypedDict, Unpack
 
+from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, is_since
 from mockcontroller.decisions.features.validation import Update
@@ -46,6 +47,8 @@ def start_node(situation: Situation, restart: Restart) -> ClusterFacts:
     if member.broker is not None:
         facts = facts.with_brokers(_start_broker(situation, member.broker, release))
 
+    if STATIC_VOTERS in restart.properties:
+        member = replace(member, config=replace(member.config, next=config.next))
     listed_ids = list_next_voters(situation, member).difference(restart.drop_voters)
     planned_voter_ids = {**facts.quorum.planned_voter_ids, member.node_id: listed_ids}
     return replace(facts, quorum=replace(facts.quorum, planned_voter_ids=planned_voter_ids))
@@ -164,7 +167,11 @@ def _catch_up_layout(layout: Layout, running_ids: set[int], started_ids: Collect
         replicas = final_replicas
         removing = NO_BROKERS
     return layout._replace(
-        replicas=replicas, isr=replicas & running_ids, has_leader=True, eligible=NO_BROKERS, removing=removing
+        replicas=replicas,
+        isr=(replicas - layout.failed) & running_ids,
+        has_leader=True,
+        eligible=NO_BROKERS,
+        removing=removing,
     )
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 from kafkaproto.protocol.releases import METADATA_VERSION, format_level
 
@@ -17,6 +17,12 @@ def format_names(noun: str, names: Iterable[object], limit: int = 20) -> str:
     if len(distinct_names) > limit:
         name_list += f" and {len(distinct_names) - limit} more"
     return f"{pluralize(noun, len(distinct_names))} {name_list}"
+
+
+def format_stop(node_ids: Collection[int]) -> str:
+    """Format the time of a stop, as in ``while node 1 is stopped``."""
+    verb = "is" if len(node_ids) == 1 else "are"
+    return f"while {format_names('node', sorted(node_ids))} {verb} stopped"
 
 
 def pluralize(noun: str, number: int) -> str:

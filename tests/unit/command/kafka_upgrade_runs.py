@@ -4,6 +4,8 @@ import contextlib
 import json
 from typing import NamedTuple
 
+import trio
+
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.messages import CreateAclsRequest, CreateAclsResponse, CreateTopicsRequest, CreateTopicsResponse
@@ -11,7 +13,7 @@ from kafkaproto.messages.create_acls_request import AclCreation
 from kafkaproto.messages.create_topics_request import CreatableTopic, CreatableTopicConfig
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running_cluster
-from mockcontroller.command import kafka_upgrade
+from mockcontroller.planner.live import ClusterInspector
 from tests.unit.tools.command_lines import run_line
 
 NODES = "1=4.2,2=4.2,3=4.2"
@@ -33,7 +35,23 @@ def shorten_waits(monkeypatch):
     """Shorten the planner's waits for fetches, controllers and a leader."""
     monkeypatch.setattr("mockcontroller.planner.liveness.WATCH_S", 0.05)
     monkeypatch.setattr("mockcontroller.planner.live._CONTROLLER_WAIT_S", 0)
-    monkeypatch.setattr(kafka_upgrade, "LEADER_WAIT_S", 2)
+    monkeypatch.setattr("mockcontroller.planner.waiting.ROUND_PAUSE_S", 0)
+    monkeypatch.setattr("mockcontroller.command.upgrade_options.LEADER_WAIT_S", 2)
+
+
+def act_before_rounds(monkeypatch, actions):
+    """Call ``actions[N]`` before round N of a gate, counted from 1. Returns the list of the rounds that have begun."""
+    rounds = []
+    inspect = ClusterInspector.inspect
+
+    async def act_and_inspect(inspector):
+        rounds.append(len(rounds) + 1)
+        if len(rounds) in actions:
+            await trio.to_thread.run_sync(actions[len(rounds)])
+        return await inspect(inspector)
+
+    monkeypatch.setattr(ClusterInspector, "inspect", act_and_inspect)
+    return rounds
 
 
 @contextlib.contextmanager

@@ -9,7 +9,6 @@ Covers F2, D16 of docs/requirements.md.
 from __future__ import annotations
 
 import json
-import shlex
 from pathlib import Path
 
 import pytest
@@ -133,9 +132,8 @@ def test_markdown_report_escapes_config_names_and_values(tmp_path, capsys):
     assert explain(root, "--config-validation", "on", "--format", "markdown") == BLOCKED
     out = capsys.readouterr().out
     assert r"\[link\](x) !\[i\](y.png) \&amp; http\://z\n# title" in out
-    _, _, after_fence = out.partition("```sh")
-    command, _, _ = after_fence.partition("```")
-    assert shlex.split(command)[-2:] == ["--delete-config", name]
+    assert f'delete "{name}"'.replace("$", r"\$") in out
+    assert "--delete-config" not in out, "kafka-configs rejects such a name"
 
 
 @pytest.mark.parametrize(

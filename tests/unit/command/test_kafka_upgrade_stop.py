@@ -8,12 +8,12 @@ import pytest
 from kafkaproto.client.quorum_info import RUNNING_MS
 from kafkaproto.constants import AclOperation, AclResourceType
 from mockcontroller import running_cluster
-from mockcontroller.command import kafka_upgrade
 from tests.unit.command.kafka_upgrade_runs import (
     BLOCKED,
     INCOMPLETE,
     NODES,
     PASSED,
+    act_before_rounds,
     create_topic,
     deny_log,
     restrict,
@@ -96,17 +96,10 @@ def test_topic_shows_the_brokers_minimum_without_permission_on_the_cluster(clust
 
 def test_wait_asks_again_until_the_stop_is_safe(cluster, monkeypatch):
     cluster.kill(3)
-    pauses = []
-
-    def start_instead_of_pausing(seconds):
-        pauses.append(seconds)
-        if len(pauses) == 2:
-            cluster.start(3)
-
-    monkeypatch.setattr(kafka_upgrade, "sleep", start_instead_of_pausing)
+    rounds = act_before_rounds(monkeypatch, {3: lambda: cluster.start(3)})
     code, _, err = run_line(f"kafka-upgrade ok-to-stop -C {cluster.node(1).bootstrap} --node-id 2 --wait 60")
     assert code == PASSED
-    assert len(pauses) >= 2
+    assert len(rounds) >= 3
     assert err.count("waiting: The quorum loses its majority") == 1
 
 

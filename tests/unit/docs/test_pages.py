@@ -37,9 +37,9 @@ REQUIRED_COMMANDS = {
     "docs/upgrading.md": (
         "kafka-upgrade check",
         "kafka-upgrade plan",
-        "kafka-upgrade ok-to-stop",
         "mock-controller explain-upgrade",
     ),
+    "docs/gates.md": ("kafka-upgrade ok-to-stop", "kafka-upgrade health"),
     # P3
     "docs/every-fault.md": ("mock-controller every-fault",),
     # P1

@@ -7,6 +7,7 @@ from kafkaproto.messages import (
     DescribeLogDirsResponse,
     DescribeQuorumResponse,
     FetchResponse,
+    ListPartitionReassignmentsResponse,
     MetadataResponse,
     RegisterBrokerRecord,
     UpdateFeaturesResponse,
@@ -69,6 +70,7 @@ class LiveCluster(ScriptedCluster):
         self.report_levels({METADATA_VERSION: LEVEL_3_9, KRAFT_VERSION: 0})
         self.script(BROKER_ADDRESS, ApiKey.METADATA, MetadataResponse())
         self.script(BROKER_ADDRESS, ApiKey.DESCRIBE_LOG_DIRS, DescribeLogDirsResponse())
+        self.script(BROKER_ADDRESS, ApiKey.LIST_PARTITION_REASSIGNMENTS, ListPartitionReassignmentsResponse())
         self.script(LEADER, ApiKey.UPDATE_FEATURES, UpdateFeaturesResponse())
 
     def report_levels(self, levels, epoch=1):

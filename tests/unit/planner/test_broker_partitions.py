@@ -14,7 +14,12 @@ import pytest
 from kafkaproto.client.address_book import BROKER
 from kafkaproto.client.errors import AdminError
 from kafkaproto.constants import METADATA_TOPIC, ConfigResourceType, ConfigSource
-from kafkaproto.messages import DescribeConfigsResponse, DescribeLogDirsResponse, MetadataResponse
+from kafkaproto.messages import (
+    DescribeConfigsResponse,
+    DescribeLogDirsResponse,
+    ListPartitionReassignmentsResponse,
+    MetadataResponse,
+)
 from kafkaproto.messages.describe_configs_response import (
     DescribeConfigsResourceResult,
     DescribeConfigsResult,
@@ -24,6 +29,10 @@ from kafkaproto.messages.describe_log_dirs_response import (
     DescribeLogDirsPartition,
     DescribeLogDirsResult,
     DescribeLogDirsTopic,
+)
+from kafkaproto.messages.list_partition_reassignments_response import (
+    OngoingPartitionReassignment,
+    OngoingTopicReassignment,
 )
 from kafkaproto.messages.metadata_response import MetadataResponsePartition, MetadataResponseTopic
 from kafkaproto.protocol.api_keys import ApiKey
@@ -199,3 +208,12 @@ async def test_hidden_topics_are_unknown_if_no_log_directory_is_described(cluste
     cluster.script(BROKER_ADDRESS, ApiKey.DESCRIBE_LOG_DIRS, DescribeLogDirsResponse(error_code=error_code))
     facts = await read_partitions(cluster)
     assert reason in facts.brokers[BROKER_ID].hidden_topics.reason
+
+
+async def test_replica_that_a_reassignment_adds_is_recognized(cluster):
+    partition = OngoingPartitionReassignment(adding_replicas=[OTHER_BROKER_ID])
+    response = ListPartitionReassignmentsResponse(topics=[OngoingTopicReassignment(name=TOPIC, partitions=[partition])])
+    cluster.script(BROKER_ADDRESS, ApiKey.METADATA, build_metadata(isr=[BROKER_ID]))
+    cluster.script(BROKER_ADDRESS, ApiKey.LIST_PARTITION_REASSIGNMENTS, response)
+    (layout,) = (await read_partitions(cluster)).partitions.layouts
+    assert layout.adding == {OTHER_BROKER_ID}

@@ -26,7 +26,7 @@ STALE_ID = 9
 
 
 def build_situation(facts, target=None, *, stopped_id=None, **goal):
-    return Situation(facts, Goal(release_version=target, **goal), stopped_id)
+    return Situation(facts, Goal(release_version=target, **goal)).focus_on(stopped_id=stopped_id)
 
 
 def apply_rule(rule, facts, target=None, **options):

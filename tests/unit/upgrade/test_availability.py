@@ -14,9 +14,10 @@ from dataclasses import replace
 
 import pytest
 
-from mockcontroller.upgrade.assessment import check_stop
+from mockcontroller.planner import check_stop
 from mockcontroller.upgrade.findings import OutageKind, Severity
 from mockcontroller.upgrade.rules import partitions
+from mockcontroller.upgrade.rules.replicas import replicas_are_in_sync
 from tests.unit.upgrade.clusters import (
     Topic,
     build_cluster,
@@ -96,10 +97,10 @@ def test_replica_outside_the_isr_cannot_be_stopped_if_the_whole_isr_is_down():
     assert list_severities(check_availability(facts, stopped_id=4)) == [Severity.HAZARD, Severity.NOT_CHECKED]
 
 
-@pytest.mark.parametrize(("running", "outcome"), [(True, "passed"), (UNREADABLE, "blocked")])
-def test_stop_relies_on_a_silent_broker_only_if_it_responds(running, outcome):
+@pytest.mark.parametrize("running", [True, UNREADABLE])
+def test_stop_does_not_rely_on_a_broker_that_has_stopped_fetching(running):
     facts = change_broker(with_layout(CLUSTER, replicas={4, 5}), node_id=5, is_silent=True, running=running)
-    assert check_stop(facts, node_id=4).outcome == outcome
+    assert check_stop(facts, node_id=4).outcome == "blocked"
 
 
 def test_stop_of_an_unlisted_node_is_incomplete_while_the_partitions_are_unknown():
@@ -144,7 +145,7 @@ def test_only_copy_is_not_suggested_for_reassignment():
 
 def test_only_running_brokers_are_reported_as_out_of_sync():
     facts = with_layout(stop(CLUSTER, 6), replicas={4, 5, 6}, isr={4})
-    [finding] = apply_rule(partitions.replicas_are_in_sync, facts)
+    [finding] = apply_rule(replicas_are_in_sync, facts)
     assert finding.node_ids == (5,)
 
 

@@ -71,7 +71,7 @@ def test_outage_due_to_a_lagging_replica_is_avoidable(topic, kind):
     [
         pytest.param(Topic(replicas=(4, 5, 6), min_isr=2), id="two of three remain"),
         pytest.param(Topic(replicas=(4, 5), min_isr=1), id="one of two remains"),
-        pytest.param(Topic(replicas=(4, 5, 6), min_isr=2, isr=(5,)), id="stopped replica is out of sync"),
+        pytest.param(Topic(replicas=(4, 5, 6), min_isr=2, isr=(5, 6)), id="stopped replica is out of sync"),
         pytest.param(Topic(replicas=(5,), min_isr=1), id="no replica on the broker"),
     ],
 )
@@ -91,7 +91,7 @@ def test_broker_in_the_isr_does_not_count_unless_it_is_known_to_run(running, exi
 
 @pytest.mark.parametrize(("running", "exit_code"), [(True, PASSED), (False, BLOCKED), (Unknown("hidden"), INCOMPLETE)])
 def test_replica_outside_the_isr_is_needed_once_the_whole_isr_is_killed(running, exit_code):
-    facts = with_topics(SEPARATE, orders=Topic(replicas=(4, 5), min_isr=2, isr=(5,)))
+    facts = with_topics(SEPARATE, orders=Topic(replicas=(4, 5), min_isr=1, isr=(5,)))
     facts = facts.with_brokers(replace(facts.brokers[5], running=running))
     assert check_stop(facts, node_id=4).exit_code == exit_code
     assert check_stop(facts, node_id=6).exit_code == PASSED

@@ -16,6 +16,7 @@ from mockcontroller.upgrade.findings import Severity
 from mockcontroller.upgrade.rules import (
     quorum,
 )
+from mockcontroller.upgrade.rules.nodes import nodes_are_running
 from tests.unit.upgrade.clusters import (
     VOTERS,
     build_cluster,
@@ -94,7 +95,7 @@ def test_each_kind_of_impaired_node_gets_its_own_warning():
     facts = stop(build_cluster(brokers=(1,)), 3)
     facts = change_broker(facts, node_id=1, running=False)
     facts = change_controller(facts, node_id=2, caught_up=False)
-    assert [finding.text for finding in apply_rule(quorum.nodes_are_running, facts)] == [
+    assert [finding.text for finding in apply_rule(nodes_are_running, facts)] == [
         "Down: node 3.",
         "Running as a controller, but not as a broker: node 1.",
         "Running, but not caught up with the leader: voter 2.",

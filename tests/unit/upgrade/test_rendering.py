@@ -12,9 +12,7 @@ from mockcontroller.upgrade.assessment import Assessment
 from mockcontroller.upgrade.blocker_report import OBSTACLES_MAX, Blocker, Report
 from mockcontroller.upgrade.findings import Finding, Outage, OutageKind, RuleResult, Severity, report_unknown, rule
 from mockcontroller.upgrade.json_report import render_json
-from mockcontroller.upgrade.rules import (
-    quorum,
-)
+from mockcontroller.upgrade.rules.nodes import nodes_are_running
 from mockcontroller.upgrade.steps import Restart, Step
 from tests.unit.upgrade.clusters import CLUSTER_ID, build_cluster
 from tests.unit.upgrade.situations import UNREADABLE, build_situation
@@ -28,7 +26,7 @@ OBSTACLE = Blocker.of(UPDATE, Rejection(UPDATE, Cause.MIGRATION), role=None, adv
 
 
 def build_assessment(*findings, facts=CLUSTER, **options):
-    return Assessment(build_situation(facts, **options), results=(RuleResult(quorum.nodes_are_running, findings),))
+    return Assessment(build_situation(facts, **options), results=(RuleResult(nodes_are_running, findings),))
 
 
 def build_outage_finding(severity, node_id=2):
@@ -106,8 +104,8 @@ def test_assumptions_of_the_inspection_are_listed():
 
 def test_safe_restart_lists_its_stop_checks():
     item = render_step(RESTART)
-    assert item.text == "Restart. Stop each node only after its command below has succeeded."
-    assert item.commands == ["stop-check"]
+    assert item.text.startswith("Restart. Go on only after each command below has succeeded.")
+    assert item.commands == ["stop-check", "# restart node 2"]
 
 
 def test_restart_that_a_node_would_not_survive_is_advised_against():

@@ -66,4 +66,8 @@ def find_loss_of_metadata(steps: Sequence[Step]) -> Step | None:
 def describe_commands(steps: Sequence[Step], loses_metadata: Step | None) -> dict[str, object]:
     """Return the JSON fields for the steps, and for the number of the step that loses metadata, counted from 1."""
     step_number = None if loses_metadata is None else steps.index(loses_metadata) + 1
-    return {"steps": [step.as_json() for step in steps], "losesMetadataFromStep": step_number}
+    commands = [step.as_json() for step in steps]
+    for command in commands:
+        # These steps only predict Kafka's responses. The gates are in ``plan``.
+        del command["health"]
+    return {"steps": commands, "losesMetadataFromStep": step_number}

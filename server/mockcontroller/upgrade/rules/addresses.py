@@ -276,13 +276,13 @@ def next_leader_is_reachable(situation: Situation) -> Iterator[Finding]:
     for finding in _check_addresses(situation):
         if finding.is_violation:
             yield Finding(Severity.WARNING, finding.text, node_ids=finding.node_ids)
-    if situation.stopped_id == situation.facts.quorum.leader_id:
+    if situation.facts.quorum.leader_id in situation.stopped_ids:
         yield from _check_next_election(situation)
 
 
 def _check_next_election(situation: Situation) -> Iterator[Finding]:
     """Yield a finding if replacing the stopped leader depends on voters that may be unreachable."""
-    survivor_ids = situation.voter_ids - {situation.stopped_id}
+    survivor_ids = situation.voter_ids - situation.stopped_ids
     voting_states = {node_id: is_voting(situation.facts.controllers.get(node_id)) for node_id in survivor_ids}
     possible_ids = {node_id for node_id, state in voting_states.items() if state is not False}
     doubted_ids = possible_ids & _find_doubted_voters(situation)

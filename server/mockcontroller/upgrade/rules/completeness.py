@@ -85,7 +85,7 @@ def _iter_member_facts(member: Member) -> Iterator[tuple[str, object]]:
 
 @rule(source="The inspect stage")
 def cluster_was_observed(situation: Situation) -> Iterator[Finding]:
-    """A node may be stopped only on what was seen during the call, so nothing about that may be assumed."""
+    """A gate may pass only on what was seen during the call, so nothing about that may be assumed."""
     has_leader = situation.facts.quorum.has_leader
     if isinstance(has_leader, Unknown):
         yield report_unknown("whether the quorum has a leader", has_leader)
@@ -94,7 +94,7 @@ def cluster_was_observed(situation: Situation) -> Iterator[Finding]:
         severity = Severity.NOT_CHECKED if gap.affects_stop_safety else Severity.ASSUMPTION
         yield Finding(severity, gap.subject, unknown=gap.unknown)
 
-    if not situation.is_dynamic:
+    if situation.health is None and not situation.is_dynamic:
         # Only the controllers show whether they count the majority by different lists.
         for member in situation.voting_members:
             voter_list = read_voter_list(member.config.current)

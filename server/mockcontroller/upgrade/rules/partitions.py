@@ -9,7 +9,6 @@ The docstring of a rule is output: reports quote it as the reason for the rule.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain
 
 from mockcontroller.decisions.release_changes import CAPS_MIN_ISR
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
@@ -24,14 +23,15 @@ from mockcontroller.upgrade.findings import (
     report_unknown_setting,
     rule,
 )
+from mockcontroller.upgrade.node_settings import is_controller_only
 from mockcontroller.upgrade.partitions import Layout
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.unknown import Unknown
-from mockcontroller.upgrade.wording import format_names
+from mockcontroller.upgrade.wording import format_names, format_stop
 
 _OUTAGE_LABELS = {
     OutageKind.OFFLINE: "Offline",
-    OutageKind.UNDER_MIN_ISR: f"Below {MIN_INSYNC_REPLICAS} (acks=all fails)",
+    OutageKind.UNDER_MIN_ISR: f"Below {MIN_INSYNC_REPLICAS} (acks=all fails; from 3.7 on, consumers stall too)",
 }
 
 
@@ -44,18 +44,20 @@ def describe_outage(outage: Outage, time_clause: str, limit: int = 20) -> str:
     return f"{_OUTAGE_LABELS[outage.kind]} {time_clause}: partitions of {topics}."
 
 
-def _format_topics(situation: Situation, layouts: Iterable[Layout]) -> str:
+def format_topics(situation: Situation, layouts: Iterable[Layout]) -> str:
+    """Format the names of the topics that have these layouts."""
     return format_names("topic", situation.partitions.list_topics(layouts))
 
 
 @rule(source="min.insync.replicas, KIP-966; measured on real nodes")
 def partitions_are_available(situation: Situation) -> Iterator[Finding]:
     """A partition needs a running in-sync replica to have a leader, and min.insync.replicas of them for acks=all."""
-    if situation.stopped_id is not None and not _may_be_broker(situation, situation.stopped_id):
+    if situation.stopped_ids and not any(_may_be_broker(situation, node_id) for node_id in situation.stopped_ids):
         return
     availability = Availability(situation)
     outages = availability.find_outages()
-    yield from map(_report_outage, outages)
+    for outage in outages:
+        yield _report_outage(situation, outage)
 
     # An unknown broker state matters only if the outages would differ with those brokers down.
     doubtful_brokers = availability.doubtful_brokers
@@ -75,31 +77,54 @@ def _report_uncertain_layouts(situation: Situation, layouts: Sequence[Layout]) -
     if unreadable:
         unknown = unreadable[0].min_isr
         assert isinstance(unknown, Unknown)
-        yield report_unknown(f"the {MIN_INSYNC_REPLICAS} of {_format_topics(situation, unreadable)}", unknown)
+        yield report_unknown(f"the {MIN_INSYNC_REPLICAS} of {format_topics(situation, unreadable)}", unknown)
 
     unconfirmed = [layout for layout in layouts if not layout.is_confirmed]
     if unconfirmed:
-        unknown = Unknown("their leaders did not confirm them")
-        yield report_unknown(f"the ISRs of {_format_topics(situation, unconfirmed)}", unknown)
+        yield report_unconfirmed(situation, unconfirmed)
+
+
+def report_unconfirmed(situation: Situation, layouts: Iterable[Layout]) -> Finding:
+    """Report the ISRs of these layouts as not checked."""
+    unknown = Unknown("their leaders did not confirm them")
+    return report_unknown(f"the ISRs of {format_topics(situation, layouts)}", unknown)
 
 
 def _may_be_broker(situation: Situation, node_id: int) -> bool:
+    facts = situation.facts
+    if node_id in facts.brokers:
+        return True
     # Only the log or a broker's own metadata lists the brokers. If the partitions are unknown, neither was read.
-    return node_id in situation.facts.brokers or isinstance(situation.facts.partitions, Unknown)
+    return isinstance(facts.partitions, Unknown) and not is_controller_only(facts.get_static_config(node_id))
 
 
-def _report_outage(outage: Outage) -> Finding:
+def _advise_on_present_outage(situation: Situation, outage: Outage) -> Advice:
+    if _involves_failed_directory(situation, outage):
+        return Advice.of("repair the failed log directories, and start any replicas that are down")
+    # A reassignment needs a leader.
+    is_offline = outage.kind is OutageKind.OFFLINE
+    return Advice.of("start their replicas" if is_offline else "start their replicas, or reassign them")
+
+
+def _involves_failed_directory(situation: Situation, outage: Outage) -> bool:
+    failed_layouts = [layout for layout in situation.partitions.unsettled if layout.failed]
+    return not set(outage.topics).isdisjoint(situation.partitions.list_topics(failed_layouts))
+
+
+def _report_outage(situation: Situation, outage: Outage) -> Finding:
     if outage.node_id is None:
-        # A reassignment needs a leader.
-        is_offline = outage.kind is OutageKind.OFFLINE
-        advice = Advice.of("start their replicas" if is_offline else "start their replicas, or reassign them")
+        advice = _advise_on_present_outage(situation, outage)
         return Finding(Severity.HAZARD, describe_outage(outage, "now"), advice, outage=outage)
 
-    text = describe_outage(outage, f"while node {outage.node_id} is stopped")
+    text = describe_outage(outage, format_stop(situation.stopped_ids))
     if outage.unavoidable:
         return Finding(Severity.WARNING, text, outage=outage)
-    advice = Advice.of("wait until their other replicas run and are in sync")
-    return Finding(Severity.HAZARD, text, advice, outage=outage)
+    remedy = "wait until their other replicas run and are in sync"
+    if _involves_failed_directory(situation, outage):
+        remedy = f"repair the failed log directories, and {remedy}"
+    elif len(situation.stopped_ids) > 1:
+        remedy = f"stop fewer brokers together, or {remedy}"
+    return Finding(Severity.HAZARD, text, Advice.of(remedy), outage=outage)
 
 
 @rule(source="Metadata omits topics without DESCRIBE permission; DescribeLogDirs does not")
@@ -108,8 +133,8 @@ def topics_are_visible(situation: Situation) -> Iterator[Finding]:
     hidden_topics: set[str] = set()
     for broker_id, broker in situation.facts.brokers.items():
         # A stop affects only the topics on the stopped broker.
-        is_affected = situation.stopped_id in (None, broker_id)
-        if not is_affected or broker.running is False:
+        is_affected = not situation.stopped_ids or broker_id in situation.stopped_ids
+        if not is_affected or broker.running is False or broker_id in situation.excused_ids:
             continue
         if isinstance(broker.hidden_topics, Unknown):
             yield report_unknown("the log directories", broker.hidden_topics, broker_id)
@@ -161,7 +186,7 @@ def _report_only_copies(situation: Situation, layouts: Sequence[Layout], *, is_c
     """Report the departed brokers that hold these layouts. Only a certain loss justifies deleting a topic."""
     holder_ids = _list_copy_holders(situation, layouts)
     holders = format_names("broker", holder_ids)
-    topics = _format_topics(situation, layouts)
+    topics = format_topics(situation, layouts)
     if is_certain:
         text = f"Data loss: the only complete copy of partitions of {topics} is on {holders}."
         advice = Advice.of(
@@ -199,38 +224,12 @@ def replicas_are_on_remaining_brokers(situation: Situation) -> Iterator[Finding]
     # no_only_copy_is_given_up reports the layouts that cannot be reassigned.
     layouts.difference_update(find_only_copies(situation))
     if layouts:
-        topics = _format_topics(situation, layouts)
+        topics = format_topics(situation, layouts)
         text = f"Gone, but still with replicas of {topics}: {format_names('broker', sorted(departed_ids))}."
         advice = "reassign them before any restart"
         if not all(layout.has_leader for layout in layouts):
             advice = f"restore a leader for those that have none, then {advice}"
         yield Finding(Severity.WARNING, text, Advice.of(advice))
-
-
-def find_lagging_brokers(situation: Situation) -> dict[int, list[Layout]]:
-    """Return, by broker id, the layouts that have a leader but lack that running broker in their ISR."""
-    if isinstance(situation.facts.partitions, Unknown):
-        return {}
-    running_ids = {member.node_id for member in situation.broker_members if not member.has_down_role}
-    layouts_by_broker: dict[int, list[Layout]] = {}
-    for layout in situation.partitions.unsettled:
-        if layout.has_leader:
-            for broker_id in running_ids.intersection(layout.replicas - layout.isr):
-                layouts_by_broker.setdefault(broker_id, []).append(layout)
-    return layouts_by_broker
-
-
-@rule(source="The ISR")
-def replicas_are_in_sync(situation: Situation) -> Iterator[Finding]:
-    """A replica that never catches up, as on a failed disk, keeps ok-to-stop from passing for the other replicas."""
-    layouts_by_broker = find_lagging_brokers(situation)
-    if not layouts_by_broker:
-        return
-    broker_ids = tuple(sorted(layouts_by_broker))
-    topics = _format_topics(situation, chain.from_iterable(layouts_by_broker.values()))
-    text = f"Out of sync: replicas of {topics} on {format_names('broker', broker_ids)}."
-    advice = Advice.of("a plan assumes that they catch up; if they do not, repair them before you begin")
-    yield Finding(Severity.WARNING, text, advice, node_ids=broker_ids)
 
 
 @rule(source="KAFKA-15583")

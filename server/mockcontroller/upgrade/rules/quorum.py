@@ -31,7 +31,7 @@ from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.node_settings import read_voter_list
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.unknown import Unknown
-from mockcontroller.upgrade.wording import capitalize, format_names
+from mockcontroller.upgrade.wording import capitalize, format_names, format_stop
 
 
 class _Election(NamedTuple):
@@ -155,7 +155,7 @@ def majority_is_caught_up(situation: Situation) -> Iterator[Finding]:
     shortfalls = []
     doubts_per_election = []
     for candidate_id, voter_ids in _list_elections(situation):
-        staying_ids = sorted(voter_ids - {situation.stopped_id})
+        staying_ids = sorted(voter_ids - situation.stopped_ids)
         votes = {node_id: _will_vote(situation, node_id, candidate_id) for node_id in staying_ids}
         missing_ids = [node_id for node_id, vote in votes.items() if vote is False]
         unknown_votes = {node_id: vote for node_id, vote in votes.items() if isinstance(vote, Unknown)}
@@ -220,7 +220,7 @@ def _list_elections(situation: Situation) -> list[_Election]:
         # All voters of a dynamic quorum count by the same voter set.
         return [shared_election]
 
-    staying_members = [member for member in situation.voting_members if member.node_id != situation.stopped_id]
+    staying_members = [member for member in situation.voting_members if member.node_id not in situation.stopped_ids]
     candidates = [member for member in staying_members if not member.is_down]
     # Candidates that lag come last, so that a report explains the count of a candidate that could win.
     candidates.sort(key=lambda member: is_voting(member.controller) is False)
@@ -236,7 +236,9 @@ def _report_shortfall(situation: Situation, voter_ids: frozenset[int], missing_i
     """Report an election that cannot be won. ``missing_ids`` are the voters that would not vote."""
     stopped_id = situation.stopped_id
     majority = count_majority(voter_ids)
-    is_unavoidable = len(voter_ids - {stopped_id}) < majority
+    remaining_count = len(voter_ids - situation.stopped_ids)
+    stops_too_many = remaining_count < majority
+    is_unavoidable = stops_too_many and len(voter_ids) - 1 < majority
     outage = Outage(stopped_id, OutageKind.QUORUM, is_unavoidable)
     if is_unavoidable:
         text = f"The quorum has no leader while a voter is stopped: the majority is {majority} of {len(voter_ids)}."
@@ -245,7 +247,10 @@ def _report_shortfall(situation: Situation, voter_ids: frozenset[int], missing_i
     if stopped_id is None:
         consequence = "The quorum lacks a caught-up majority"
     else:
-        consequence = f"The quorum loses its majority, and so its leader, while node {stopped_id} is stopped"
+        consequence = f"The quorum loses its majority, and so its leader, {format_stop(situation.stopped_ids)}"
+    if stops_too_many:
+        text = f"{consequence}: it needs {majority} of {len(voter_ids)}, and keeps at most {remaining_count}."
+        return Finding(Severity.HAZARD, text, Advice.of("stop fewer voters together"), outage=outage, is_lasting=True)
     text = f"{consequence}: it needs {majority} of {len(voter_ids)}, and lacks {format_names('voter', missing_ids)}."
 
     lacks_gone_voter = not situation.goal.gone.isdisjoint(missing_ids)
@@ -263,6 +268,8 @@ def _report_shortfall(situation: Situation, voter_ids: frozenset[int], missing_i
 def voters_have_their_directories(situation: Situation) -> Iterator[Finding]:
     """A voter is an id with a directory id. After a disk is replaced, the node runs but only observes."""
     for voter in list_displaced_voters(situation):
+        if voter.voter_id in situation.excused_ids:
+            continue
         text = f"Controller {voter.voter_id} runs with another directory than its voter has, so it does not vote."
         advice = Advice.of(
             "remove the old directory from the voters, then add the node again from its own machine",
@@ -270,36 +277,6 @@ def voters_have_their_directories(situation: Situation) -> Iterator[Finding]:
             remedies.add_controller(situation.connection),
         )
         yield Finding(Severity.WARNING, text, advice, node_ids=(voter.voter_id,))
-
-
-@rule(source="DescribeQuorum (KIP-836)")
-def nodes_are_running(situation: Situation) -> Iterator[Finding]:
-    """Each node that is down or lags leaves less room for a restart or a failure."""
-    if situation.facts.quorum.has_leader is False:
-        return
-
-    impaired_members = [member for member in situation.members.values() if member.has_down_role]
-    down_ids = tuple(member.node_id for member in impaired_members if not member.runs_as_controller)
-    if down_ids:
-        if any(may_be_declared_gone(situation, member) for member in impaired_members):
-            advice = Advice.of("start each, or pass --gone ID if it is permanently gone")
-        else:
-            advice = Advice.of("start each")
-        yield Finding(Severity.WARNING, f"Down: {format_names('node', down_ids)}.", advice, node_ids=down_ids)
-
-    controller_only_ids = tuple(member.node_id for member in impaired_members if member.runs_as_controller)
-    if controller_only_ids:
-        text = f"Running as a controller, but not as a broker: {format_names('node', controller_only_ids)}."
-        yield Finding(Severity.WARNING, text, node_ids=controller_only_ids)
-
-    lagging_ids = tuple(member.node_id for member in situation.voting_members if _is_lagging(member.controller))
-    if lagging_ids:
-        text = f"Running, but not caught up with the leader: {format_names('voter', lagging_ids)}."
-        yield Finding(Severity.WARNING, text, node_ids=lagging_ids)
-
-
-def _is_lagging(controller: Controller | None) -> bool:
-    return controller is not None and controller.running is True and controller.caught_up is False
 
 
 @rule(source="KIP-919")

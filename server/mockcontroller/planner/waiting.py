@@ -1,0 +1,83 @@
+"""Repeats a gate on a running cluster until it passes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import aclosing
+from functools import partial
+from typing import Any
+
+import trio
+
+from kafkaproto.client.errors import ClientError
+from mockcontroller.planner.inputs import Inputs
+from mockcontroller.planner.live import ClusterInspector
+from mockcontroller.planner.partial_inspection import is_transient
+from mockcontroller.upgrade.assessment import Assessment, Outcome
+from mockcontroller.upgrade.facts import ClusterFacts
+from mockcontroller.upgrade.rendering import list_not_checked
+
+ROUND_PAUSE_S = 1.0
+
+
+def wait_until_passed(check: Callable[[ClusterFacts], Assessment], **options: Any) -> Assessment:
+    """Run `wait_until_passed_async`. This blocks, and must not be called in a trio run."""
+    return trio.run(partial(wait_until_passed_async, check, **options))
+
+
+async def wait_until_passed_async(
+    check: Callable[[ClusterFacts], Assessment],
+    *,
+    wait_s: float = 0.0,
+    stable_for_s: float = 0.0,
+    on_wait: Callable[[str], object] = lambda _: None,
+    **options: Any,
+) -> Assessment:
+    """Inspect a cluster in rounds, and return the last result of ``check``, such as `check_health`.
+
+    The rounds end once all have passed for ``stable_for_s`` seconds, or at a failed round if ``wait_s`` seconds are up
+    or waiting cannot help. ``on_wait`` receives the reason for each further round. ``options`` and the errors are those
+    of `inspect_cluster`.
+    """
+    async with aclosing(ClusterInspector(Inputs(**{**options, "for_gate": True}))) as inspector:
+        deadline = trio.current_time() + wait_s
+        passing_since: float | None = None
+        was_lasting = False
+        while True:
+            round_start = trio.current_time()
+            try:
+                assessment = check(await inspector.inspect())
+            except ClientError as error:
+                # The bootstrap node may be the one that was restarted last.
+                if not is_transient(error) or trio.current_time() >= deadline:
+                    raise
+                passing_since = None
+                on_wait(str(error))
+                await trio.sleep(ROUND_PAUSE_S)
+                continue
+
+            is_lasting = any(finding.is_lasting for finding in assessment.findings)
+            if assessment.outcome is Outcome.PASSED:
+                # The first round vouches only for its end, and the last only for its start.
+                if passing_since is None:
+                    passing_since = trio.current_time()
+                if not stable_for_s or round_start - passing_since >= stable_for_s:
+                    return assessment
+                on_wait(f"the check passes, and must keep passing for {stable_for_s:g} s")
+            else:
+                passing_since = None
+                if trio.current_time() >= deadline or (is_lasting and was_lasting):
+                    return assessment
+                if not is_lasting:
+                    on_wait(_describe_failure(assessment))
+
+            # One lost connection can look like a lack of access, so a lasting failure is confirmed, without a pause.
+            was_lasting = is_lasting
+            if not is_lasting:
+                await trio.sleep(ROUND_PAUSE_S)
+
+
+def _describe_failure(assessment: Assessment) -> str:
+    if assessment.blockers:
+        return assessment.blockers[0].text
+    return f"not checked: {list_not_checked(assessment)[0]}"
