@@ -19,6 +19,8 @@ WATCH_S = 3.0
 """How long to wait for a recently active node to fetch again. A node normally fetches twice a second."""
 DETECTION_S = 1.0
 """How long after its end a node may still seem to fetch. The leader holds a fetch for up to half of this time."""
+_MAX_FETCH_AGE_MS = 3_000
+"""An older fetch is no sign of life, even if it came during an inspection that a slow node has prolonged."""
 _FIRST_POLL_S = 0.002
 _LONGEST_POLL_S = 0.2
 
@@ -75,10 +77,11 @@ class FetchActivity:
         return all(self.is_caught_up(replica) for replica in _list_replicas(self.after) if self._has_fetched(replica))
 
     def _has_fetched(self, replica: Replica) -> bool:
-        """Return whether the replica has fetched since the first description. The leader always counts."""
+        """Return whether the replica has fetched since the first description, and lately. The leader always counts."""
         if replica.replica_id == self.after.leader_id:
             return True
-        return replica.last_fetch_timestamp > _read_leader_clock(self.before)
+        is_fresh = _read_leader_clock(self.after) - replica.last_fetch_timestamp <= _MAX_FETCH_AGE_MS
+        return is_fresh and replica.last_fetch_timestamp > _read_leader_clock(self.before)
 
 
 def _list_replicas(quorum: QuorumInfo) -> list[Replica]:

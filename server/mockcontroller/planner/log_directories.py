@@ -21,14 +21,12 @@ from kafkaproto.messages import DescribeLogDirsRequest, DescribeLogDirsResponse
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.planner.observations import Responses
 from mockcontroller.planner.probing import explain_failure
-from mockcontroller.upgrade.facts import ClusterFacts
+from mockcontroller.upgrade.facts import DIRECTORIES_DENIED, ClusterFacts
 from mockcontroller.upgrade.partitions import OnlineReplicas
 from mockcontroller.upgrade.unknown import Unknown
 
 MAX_CONCURRENT_BROKERS = 16
 """Bounds the number of requests in flight in a cluster with many brokers."""
-
-_NO_PERMISSION = Unknown("that needs DESCRIBE permission on the cluster, and shows whether ACLs hide topics")
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,7 +53,7 @@ async def read_directories(connection: Connection, deadline: float, *, with_repl
     # Before version 3, a broker rejects the request by returning no directory.
     is_silently_denied = not response.error_code and not response.results
     if response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED or is_silently_denied:
-        return _NO_PERMISSION
+        return DIRECTORIES_DENIED
     check("DescribeLogDirs", response.error_code, message=None, connection=connection)
 
     failed_paths = []

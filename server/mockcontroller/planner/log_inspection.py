@@ -67,17 +67,20 @@ class LogInspection:
         first_leader_id = observer.leader_id
         quorum = await describe_quorum_if_permitted(observer)
         controller_responses, broker_responses = await self._probe_nodes(log.image, quorum)
+        directories = await self._state.directory_reader.ask(self._get_broker_discovery(), broker_responses)
+        if quorum is not None:
+            await watch_fetches(quorum, observer.describe_metadata_quorum)
 
+        # All that may have taken a while, and the ISRs and the fetches must be current.
+        log = await follower.catch_up(observer)
         activity: FetchActivity | Unknown = NEEDS_DESCRIBE
         voter_ids = log.announced_voters
+        has_leader_changed = observer.leader_id != first_leader_id
         if quorum is not None:
-            activity = await watch_fetches(quorum, observer.describe_metadata_quorum)
+            activity = FetchActivity(before=quorum, after=await observer.describe_metadata_quorum())
             voter_ids = tuple(voter.replica_id for voter in activity.after.voters)
+            has_leader_changed = activity.after.leader_epoch != quorum.leader_epoch
 
-        # Reading and probing may have taken a while, and the directories and ISRs must be current.
-        directories = await self._state.directory_reader.ask(self._get_broker_discovery(), broker_responses)
-        log = await follower.catch_up(observer)
-        has_leader_changed = await self._has_leader_changed(first_leader_id, quorum)
         facts = describe_log(
             log,
             follower.unknown_records,
@@ -107,13 +110,6 @@ class LogInspection:
             brokers=self._choose_bootstrap_brokers(log.image, broker_responses),
             needed_files=needed_files,
         )
-
-    async def _has_leader_changed(self, first_leader_id: int, first_quorum: QuorumInfo | None) -> bool:
-        """Return whether there has been an election since the nodes were first observed."""
-        if first_quorum is None:
-            return self._observer.leader_id != first_leader_id
-        last_quorum = await self._observer.describe_metadata_quorum()
-        return last_quorum.leader_epoch != first_quorum.leader_epoch
 
     def _add_node_facts(
         self,

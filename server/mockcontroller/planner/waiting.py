@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import aclosing
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -42,11 +43,12 @@ async def wait_until_passed_async(
     async with aclosing(ClusterInspector(Inputs(**{**options, "for_gate": True}))) as inspector:
         deadline = trio.current_time() + wait_s
         passing_since: float | None = None
+        previous_facts: ClusterFacts | None = None
         was_lasting = False
         while True:
             round_start = trio.current_time()
             try:
-                assessment = check(await inspector.inspect())
+                facts = await inspector.inspect()
             except ClientError as error:
                 # The bootstrap node may be the one that was restarted last.
                 if not is_transient(error) or trio.current_time() >= deadline:
@@ -55,6 +57,11 @@ async def wait_until_passed_async(
                 on_wait(str(error))
                 await trio.sleep(ROUND_PAUSE_S)
                 continue
+
+            if passing_since is not None and previous_facts is not None:
+                facts = replace(facts, restarted_ids=_find_restarted_nodes(previous_facts, facts))
+            previous_facts = facts
+            assessment = check(facts)
 
             is_lasting = any(finding.is_lasting for finding in assessment.findings)
             if assessment.outcome is Outcome.PASSED:
@@ -75,6 +82,22 @@ async def wait_until_passed_async(
             was_lasting = is_lasting
             if not is_lasting:
                 await trio.sleep(ROUND_PAUSE_S)
+
+
+def _find_restarted_nodes(before: ClusterFacts, after: ClusterFacts) -> frozenset[int]:
+    """Return the nodes with a new registration, which reveals a crash that fell between two rounds."""
+    node_ids = set()
+    for node_id in before.brokers.keys() & after.brokers.keys():
+        if _is_known_to_differ(before.brokers[node_id].epoch, after.brokers[node_id].epoch):
+            node_ids.add(node_id)
+    for node_id in before.controllers.keys() & after.controllers.keys():
+        if _is_known_to_differ(before.controllers[node_id].incarnation_id, after.controllers[node_id].incarnation_id):
+            node_ids.add(node_id)
+    return frozenset(node_ids)
+
+
+def _is_known_to_differ(first: object, second: object) -> bool:
+    return first is not None and second is not None and first != second
 
 
 def _describe_failure(assessment: Assessment) -> str:

@@ -33,6 +33,8 @@ Ranges = Mapping[str, tuple[int, int]]
 Properties = Mapping[str, str | Unknown]
 """The configs that a node's server.properties sets."""
 
+DIRECTORIES_DENIED = Unknown("that needs DESCRIBE permission on the cluster")
+"""The directories of a broker that works, unlike one that fails to describe them."""
 _NOT_READ = Unknown("pass --server-properties", inherent=True)
 
 
@@ -59,6 +61,8 @@ class Controller:
     """Whether it has reported its kraft.version range to the current leader."""
     last_fetch_age_ms: int | None = None
     """The time since its last fetch, if it has stopped fetching and the leader remembers that fetch."""
+    incarnation_id: uuid.UUID | None = None
+    """The id of the process that wrote its registration."""
     responds: Literal[True] | Unknown | None = None
     """Whether it responded at its listener, or why it did not. ``None`` if it was not asked."""
 
@@ -75,6 +79,8 @@ class Broker:
     """Whether it serves its replicas. A killed broker stays unfenced and in each ISR until its session expires."""
     is_silent: bool = False
     """Whether the leader saw no fetch from this broker during the inspection."""
+    epoch: int | None = None
+    """The epoch of its registration, which each start changes."""
     is_fetching: bool = False
     """Whether the leader saw a fetch with this id. It is false, like ``is_silent``, if the leader was not asked."""
     is_lagging: bool = False
@@ -199,6 +205,8 @@ class ClusterFacts:
     """Kafka's own validation of the target, or ``None`` if it was not requested."""
     verdicts: BinaryVerdicts | None = None
     """The verdicts of the target's own binaries, or ``None`` if those were not run."""
+    restarted_ids: frozenset[int] = frozenset()
+    """The nodes that have registered again since the previous inspection, while the cluster had to be stable."""
     gaps: tuple[Gap, ...] = ()
     assumptions: tuple[str, ...] = ()
     """Sentences for the report that state what the inspection assumed."""

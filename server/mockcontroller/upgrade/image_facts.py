@@ -82,6 +82,7 @@ def _build_brokers(image: Image) -> dict[int, Broker]:
             ranges=range_map(registration.features),
             fenced=registration.fenced,
             running=registration.active,
+            epoch=registration.epoch,
             registered_configs=registration.static_configs,
         )
     return brokers
@@ -103,6 +104,7 @@ def build_controller(node_id: int, registration: ControllerRegistration | None =
         running=NOT_IN_THE_LOG,
         caught_up=NOT_IN_THE_LOG,
         endpoints=registration.endpoints,
+        incarnation_id=registration.incarnation_id,
         decommissioned=registration.decommissioned,
     )
 

@@ -84,7 +84,7 @@ def has_controller_role(properties: Properties | Unknown) -> bool | Unknown:
 
 
 def is_controller_only(config: StaticConfig) -> bool:
-    """Return whether the running node itself has shown that it is no broker."""
+    """Return whether the running node itself has shown that it lacks the broker role."""
     is_controller = not config.is_from_file and has_controller_role(config.current) is True
     return is_controller and _has_role(config.current, "broker") is False
 

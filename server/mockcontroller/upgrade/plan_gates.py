@@ -10,8 +10,8 @@ from collections.abc import Iterable, Sequence
 
 from mockcontroller.upgrade.announcements import format_announcement
 from mockcontroller.upgrade.findings import Finding
+from mockcontroller.upgrade.gate_access import has_hidden_topics, list_unseen_nodes
 from mockcontroller.upgrade.gate_terms import UNSEEN_TOPICS
-from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.rules.partitions import find_departed_brokers
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.steps import Restart
@@ -29,7 +29,7 @@ class PlanGates:
         self._connection_options = inspected.connection.planner_options
         self._common_options = [
             *_format_list("--gone", sorted(inspected.goal.gone)),
-            *_format_list("--expect-nodes", _list_forgettable_nodes(inspected)),
+            *_format_list("--expect-nodes", _list_expected_nodes(inspected)),
             *_format_list("--accept-unseen", _list_unseen(inspected)),
         ]
 
@@ -53,7 +53,7 @@ class PlanGates:
             options += ["--release-version", restart.release]
         return self._format("health", [*options, "--wait", str(_WAIT_S)], _list_awaiting_repair(situation))
 
-    def format_before_commitment(self, release: str | None) -> str:
+    def format_before_irreversible_step(self, release: str | None) -> str:
         """Return the ``health`` command before a step that ends the chance to roll back. It tolerates no defect."""
         options = [] if release is None else ["--release-version", release]
         return self._format("health", [*options, "--wait", str(_WAIT_S), "--stable-for", str(_STABLE_S)], ())
@@ -75,7 +75,7 @@ def _list_awaiting_repair(situation: Situation) -> set[int]:
     return node_ids
 
 
-def _list_forgettable_nodes(situation: Situation) -> list[int]:
+def _list_expected_nodes(situation: Situation) -> list[int]:
     """Return the members whose death a gate would not notice by itself.
 
     A stopped controller that is not a voter looks like a stale registration. Without the log, a fenced broker is not
@@ -87,50 +87,8 @@ def _list_forgettable_nodes(situation: Situation) -> list[int]:
 
 
 def _list_unseen(situation: Situation) -> list[int | str]:
-    """Return the entries of ``--accept-unseen``: what the plan's access does not show, even of a healthy cluster."""
-    if situation.is_copy:
-        # Files say nothing about the access that the gates will have.
-        return []
-
-    unseen_ids: set[int] = set()
-    controllers = [member for member in situation.members.values() if member.broker is None]
-    for peers in (controllers, situation.broker_members):
-        alive = [member for member in peers if _is_alive(member)]
-        unseen = [member for member in alive if _has_unseen_fact(member)]
-        if alive and len(unseen) == len(alive):
-            # The access is to blame, so a node that is down now will be out of sight too.
-            unseen_ids.update(member.node_id for member in peers)
-        else:
-            # A node that is the exception may be broken, and an earlier plan's gate may have stopped at it.
-            unseen_ids.update(member.node_id for member in unseen if _awaits_upgrade(situation, member))
-
-    entries: list[int | str] = [*sorted(unseen_ids)]
-    if _has_unseen_topics(situation, unseen_ids):
+    """Return the entries of ``--accept-unseen``. They never excuse seeing no broker at all, since all may be dead."""
+    entries: list[int | str] = [*list_unseen_nodes(situation)]
+    if has_hidden_topics(situation):
         entries.append(UNSEEN_TOPICS)
     return entries
-
-
-def _awaits_upgrade(situation: Situation, member: Member) -> bool:
-    return not isinstance(member.release, Unknown) and situation.needs_new_binaries(member)
-
-
-def _is_alive(member: Member) -> bool:
-    return not member.has_down_role and not (member.broker is not None and member.broker.is_silent)
-
-
-def _has_unseen_fact(member: Member) -> bool:
-    facts: list[object] = [member.release, *member.states]
-    if member.broker is not None:
-        facts.append(member.broker.failed_directories)
-    return any(isinstance(fact, Unknown) for fact in facts)
-
-
-def _has_unseen_topics(situation: Situation, unseen_ids: set[int]) -> bool:
-    if isinstance(situation.facts.partitions, Unknown):
-        return True
-    for broker in situation.facts.brokers.values():
-        topics = broker.hidden_topics
-        may_hide_topics = broker.node_id in unseen_ids if isinstance(topics, Unknown) else bool(topics)
-        if may_hide_topics:
-            return True
-    return False

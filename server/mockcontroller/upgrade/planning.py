@@ -25,6 +25,7 @@ from mockcontroller.upgrade.config_hazards import find_all_hazards
 from mockcontroller.upgrade.facts import Controller
 from mockcontroller.upgrade.finalization import select_downgrades, select_updates
 from mockcontroller.upgrade.findings import Finding, Severity
+from mockcontroller.upgrade.gate_access import describe_missing_access
 from mockcontroller.upgrade.members import supports
 from mockcontroller.upgrade.partitions import Layout
 from mockcontroller.upgrade.rules.min_isr import compare_min_isr
@@ -58,12 +59,25 @@ def plan_steps(situation: Situation, present_findings: Sequence[Finding], *, com
     """
     planner = _Planner(situation, commands_only=commands_only)
     steps = collect_until_unknown(partial(planner.iter_steps, present_findings), decision_steps.plan_early_end)
+    steps = _warn_of_missing_access(situation, steps)
 
     # A fact that should have been readable may hide a hazard for any step.
     unreadable = [
         finding for finding in present_findings if finding.unknown is not None and not finding.unknown.inherent
     ]
     return [replace(step, findings=(*step.findings, *unreadable)) for step in steps]
+
+
+def _warn_of_missing_access(situation: Situation, steps: list[Step]) -> list[Step]:
+    """Say in the first gated step what any gate will lack, so that the operator does not find out halfway through."""
+    gated_steps = [step for step in steps if step.restarts or step.health]
+    if not gated_steps:
+        return steps
+    stopped_ids = {restart.node_id for step in gated_steps for restart in step.restarts if restart.ok_to_stop}
+    warning = describe_missing_access(situation, stops_brokers=not stopped_ids.isdisjoint(situation.facts.brokers))
+    if warning is None:
+        return steps
+    return [replace(step, about=f"{step.about} {warning}") if step is gated_steps[0] else step for step in steps]
 
 
 class _Planner:
@@ -428,7 +442,7 @@ class _Planner:
         """Let a step depend on a healthy cluster, in which all nodes run this release or a later one."""
         if not self._includes_manual_steps:
             return step
-        return replace(step, health=self._simulation.gates.format_before_commitment(release))
+        return replace(step, health=self._simulation.gates.format_before_irreversible_step(release))
 
     def _change_levels(self, step: Step) -> Step:
         """Simulate a step that changes feature levels. A step that is still blocked changes nothing."""

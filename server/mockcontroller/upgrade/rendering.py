@@ -20,8 +20,8 @@ from mockcontroller.upgrade.steps import Phase, Step
 from mockcontroller.upgrade.unknown import Unknown
 from mockcontroller.upgrade.wording import capitalize, format_count, format_metadata_version, format_names, format_stop
 
-_STOP_CAUTION = "This is no lock: stop one node at a time, and ask again before the next."
-_GROUP_STOP_CAUTION = "This is no lock: stop no other node, and ask again before the next stop."
+_STOP_CAUTION = "This check takes no lock: stop one node at a time, and ask again before the next."
+_GROUP_STOP_CAUTION = "This check takes no lock: stop no other node, and ask again before the next stop."
 _MAX_CONSEQUENCES_PER_STEP = 12
 _MAX_TOPICS_PER_CONSEQUENCE = 10
 

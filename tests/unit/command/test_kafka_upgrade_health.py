@@ -102,6 +102,16 @@ def test_kept_connection_does_not_vouch_for_a_node_that_has_stopped_responding(c
     assert run_json(f"health -C {cluster.node(1).bootstrap} --stable-for 20").code == INCOMPLETE
 
 
+def test_restart_between_two_rounds_is_not_stable(cluster, monkeypatch):
+    def restart():
+        cluster.kill(3)
+        cluster.start(3)
+
+    act_before_rounds(monkeypatch, {2: restart})
+    report = run_json(f"health -C {cluster.node(1).bootstrap} --stable-for 20").report
+    assert "Restarted during the check: node 3." in report["blockers"]
+
+
 def test_repeated_or_listed_nodes_are_judged_together(cluster):
     for nodes in ("2,3", "2 --node-id 3"):
         code, report = run_json(f"ok-to-stop -C {cluster.bootstrap} --node-id {nodes} --wait 600")

@@ -96,3 +96,8 @@ async def test_watch_starts_over_after_an_election(autojump_clock):
     later = build_quorum(build_replica(FOLLOWER_ID), epoch=EPOCH + 1)
     activity = await watch_fetches(build_quorum(), describe=AsyncMock(side_effect=[elected, later]))
     assert activity == FetchActivity(before=elected, after=later)
+
+
+def test_fetch_at_the_beginning_of_a_long_inspection_does_not_count():
+    after = build_quorum(build_replica(FOLLOWER_ID), now_ms=NOW_MS + 20_000)
+    assert not FetchActivity(before=build_quorum(now_ms=START_MS), after=after).is_fetching(FOLLOWER_ID)

@@ -43,7 +43,7 @@ def script_directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
         ("kafka-features upgrade --dr", "--dry-run"),
         ("kafka-metadata-quorum remove-controller --controller-i", "--controller-id"),
         ("kafka-storage form", "format"),
-        ("kafka-upgrade ok-to-stop --accept", "--accept-unavoidable"),
+        ("kafka-upgrade ok-to-stop --accept-una", "--accept-unavoidable"),
         ("kafkaproto explain --fi", "--file"),
         ("kafkaproto dump-log --deep", "--deep-iteration"),
         ("kafkaproto kafka-features upgrade --dr", "--dry-run"),

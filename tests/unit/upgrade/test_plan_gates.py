@@ -73,7 +73,7 @@ def test_nodes_are_started_before_the_level_is_raised_to_the_minimum():
     assert run_gate(assessment.steps[1].health, stop(facts, 6)) == BLOCKED
 
 
-def test_finalization_misses_a_controller_that_is_not_a_voter():
+def test_finalization_waits_for_a_controller_that_is_not_a_voter():
     facts = NEW.with_controllers(build_controller(7, "4.2"))
     assert run_gate(plan(facts).steps[-1].health, stop(facts, 7)) == BLOCKED
 
@@ -90,11 +90,29 @@ def test_stop_accepts_only_the_outages_that_the_plan_announced(topic_count):
 
 
 @pytest.mark.parametrize(("unseen_ids", "exit_code"), [(BROKERS, PASSED), ((6,), INCOMPLETE)])
-def test_upgraded_broker_may_be_out_of_sight_only_if_all_are(unseen_ids, exit_code):
-    facts = NEW
+def test_broker_is_taken_to_be_out_of_reach_only_if_all_are(unseen_ids, exit_code):
+    facts = NEW.with_brokers(*(replace(broker, is_fetching=True) for broker in NEW.brokers.values()))
     for node_id in unseen_ids:
         facts = change_broker(facts, node_id, running=UNREADABLE, failed_directories=UNREADABLE)
     assert run_gate(plan(facts).steps[-1].health, facts) == exit_code
+
+
+def test_finalization_passes_through_a_port_forward_to_the_leader():
+    facts = change_controller(change_controller(NEW, 2, responds=UNREADABLE), 3, responds=UNREADABLE)
+    assert run_gate(plan(facts).steps[-1].health, facts) == PASSED
+
+
+@pytest.mark.parametrize(
+    ("facts", "need"),
+    [
+        pytest.param(replace(NEW, brokers={}, partitions=UNREADABLE), "--bootstrap-server", id="no broker is seen"),
+        pytest.param(change_broker(NEW, 6, is_fetching=True, failed_directories=UNREADABLE), "node 6", id="disk hangs"),
+    ],
+)
+def test_plan_says_what_its_gate_needs_instead_of_excusing_a_possible_failure(facts, need):
+    finalization = plan(facts).steps[-1]
+    assert run_gate(finalization.health, facts) == INCOMPLETE
+    assert need in finalization.about
 
 
 def test_plan_ends_at_a_failed_directory():

@@ -56,7 +56,7 @@ def test_permitted_stop_has_a_caution_and_no_sections():
     assert rendering.render_text(build_assessment(stopped_id=2)).splitlines() == [
         "Node 2 can be stopped now.",
         f"Cluster ID: {CLUSTER_ID}",
-        "This is no lock: stop one node at a time, and ask again before the next.",
+        "This check takes no lock: stop one node at a time, and ask again before the next.",
     ]
 
 

@@ -29,7 +29,10 @@ def nodes_are_running(situation: Situation) -> Iterator[Finding]:
     down_members = [member for member in situation.judged_members if _is_down(member)]
     if down_members:
         down_ids = tuple(member.node_id for member in down_members)
-        if any(may_be_declared_gone(situation, member) for member in down_members):
+        if situation.is_gate:
+            # The node may have just been restarted, and declaring it gone would let the roll continue.
+            advice = None
+        elif any(may_be_declared_gone(situation, member) for member in down_members):
             advice = Advice.of("start each, or pass --gone ID if it is permanently gone")
         else:
             advice = Advice.of("start each")
@@ -102,9 +105,17 @@ def nodes_were_seen(situation: Situation) -> Iterator[Finding]:
         text = f"Expected, but not seen running: {format_names('node', missing_ids)}."
         yield Finding(Severity.WARNING, text, node_ids=tuple(missing_ids))
 
-    if isinstance(situation.facts.log, Unknown):
-        subject = "stopped nodes that neither vote nor have replicas, and that --expect-nodes does not name"
-        yield Finding(Severity.ASSUMPTION, subject, unknown=situation.facts.log)
+    facts = situation.facts
+    restarted_ids = tuple(
+        member.node_id for member in situation.judged_members if member.node_id in facts.restarted_ids
+    )
+    if restarted_ids:
+        text = f"Restarted during the check: {format_names('node', restarted_ids)}."
+        yield Finding(Severity.WARNING, text, node_ids=restarted_ids)
+
+    if isinstance(facts.log, Unknown) and not isinstance(facts.partitions, Unknown):
+        unknown = Unknown("before Kafka 4.0, only the metadata log lists them", inherent=True)
+        yield report_unknown("fenced brokers without replicas", unknown, hazard_depends=False)
 
 
 @rule(source="KIP-584, KIP-778")

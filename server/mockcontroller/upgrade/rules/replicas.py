@@ -18,7 +18,7 @@ from mockcontroller.upgrade.node_settings import read_setting
 from mockcontroller.upgrade.partitions import Layout
 from mockcontroller.upgrade.rules.partitions import format_topics, report_unconfirmed
 from mockcontroller.upgrade.situation import Situation
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.unknown import Unknown, require
 from mockcontroller.upgrade.wording import format_names
 
 _CONTROLLED_SHUTDOWN = "controlled.shutdown.enable"
@@ -90,7 +90,7 @@ def _report_replicas(
 @rule(source="The ISR")
 def replicas_are_in_sync(situation: Situation) -> Iterator[Finding]:
     """A replica that never catches up keeps a plan's gates from passing."""
-    advice = None
+    advice = Advice.of("wait for them; if they are stuck, repair or restart their broker")
     if situation.health is None:
         advice = Advice.of("a plan's gates wait until they catch up; if they do not, repair them before you begin")
     yield from _report_replicas(situation, "Out of sync", find_lagging_brokers(situation), advice)
@@ -101,7 +101,7 @@ def replicas_are_in_sync(situation: Situation) -> Iterator[Finding]:
 @rule(source="The ISR")
 def replicas_are_served(situation: Situation) -> Iterator[Finding]:
     """A partition is fully replicated only with a leader, and with each assigned replica on a running broker."""
-    partitions = situation.partitions
+    partitions = require("the brokers, their log directories and the partitions", situation.facts.partitions)
     running_ids = {member.node_id for member in situation.broker_members if not member.has_down_role}
     gone_ids = situation.goal.gone - running_ids
     absent_ids = partitions.broker_ids - running_ids - gone_ids - situation.excused_ids
@@ -110,7 +110,7 @@ def replicas_are_served(situation: Situation) -> Iterator[Finding]:
         layouts = [layout for layout in partitions.find_layouts_on([broker_id]) if broker_id not in layout.adding]
         if layouts:
             unserved[broker_id] = layouts
-    yield from _report_replicas(situation, "Not served", unserved)
+    yield from _report_replicas(situation, "Offline", unserved)
 
     leaderless = [layout for layout in partitions.unsettled if not layout.has_leader]
     unexcused = [
