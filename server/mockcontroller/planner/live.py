@@ -36,6 +36,8 @@ _CONTROLLER_WAIT_S = 1.0
 
 The wait is short because controllers are often unreachable from outside the cluster.
 """
+_FIRST_BROKER_WAIT_S = 4.0
+"""How long one broker may take to reach the leader before another is asked."""
 _MAX_OBSERVATIONS = 3
 """How often a cluster is observed if its leader changes each time. The last result then has a gap."""
 
@@ -227,15 +229,25 @@ class ClusterInspector:
         assert facts is not None, "a broker has responded"
         return facts
 
+    async def _find_controllers(self) -> MetadataObserver:
+        """Ask a broker for the controllers. Raises ``TooSlowError`` if no leader describes the quorum in time."""
+        make_observer = partial(self._client.make_observer, self._inputs.for_controllers, self._observer_retries)
+        book = self._client.discovery.book
+        with trio.fail_after(self._inputs.leader_wait_s):
+            # A broker holds DescribeQuorum while it reaches no leader, and it may be the only one that is cut off.
+            if len(book.seeds) > 1:
+                with trio.move_on_after(_FIRST_BROKER_WAIT_S):
+                    return await make_observer()
+                book.demote(book.seeds[0])
+            return await make_observer()
+
     async def _try_log_inspection(self) -> ClusterFacts | _LogUnavailable:
         """Find the controllers through a broker and read their log, or return why that failed."""
         inputs = self._inputs
         retries = self._observer_retries
         retries.reset(_CONTROLLER_WAIT_S)
         try:
-            # Without a leader, a broker holds DescribeQuorum until it times out.
-            with trio.fail_after(inputs.leader_wait_s):
-                observer = self._reuse_observer(await self._client.make_observer(inputs.for_controllers, retries))
+            observer = self._reuse_observer(await self._find_controllers())
         except trio.TooSlowError:
             reason = Unknown(f"no leader described the quorum within {inputs.leader_wait_s:g} s")
             return _LogUnavailable(reason, lacks_leader=True)

@@ -6,7 +6,17 @@ import trio
 from kafkaproto.messages import BeginTransactionRecord, EndTransactionRecord, RegisterBrokerRecord
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.planner import check_health, check_stop, wait_until_passed_async
-from tests.unit.client.scripted_cluster import FOLLOWER, FOLLOWER_ID, LEADER, LEADER_ID, THIRD, THIRD_ID
+from tests.unit.client.scripted import SILENCE
+from tests.unit.client.scripted_cluster import (
+    BROKER_ADDRESS,
+    FOLLOWER,
+    FOLLOWER_ID,
+    FORWARD,
+    LEADER,
+    LEADER_ID,
+    THIRD,
+    THIRD_ID,
+)
 
 
 async def run_rounds(cluster, actions, **options):
@@ -80,3 +90,10 @@ async def test_quorum_that_keeps_electing_gets_no_verdict(cluster, autojump_cloc
     facts = await cluster.inspect(LEADER)
     assert check_stop(facts, FOLLOWER_ID).outcome == "incomplete"
     assert check_health(facts).outcome == "incomplete"
+
+
+async def test_broker_that_is_cut_off_does_not_hide_the_leader(cluster, autojump_clock):
+    cluster.brokers[5] = FORWARD
+    cluster.add_node(5, FORWARD)
+    cluster.script(BROKER_ADDRESS, ApiKey.DESCRIBE_QUORUM, SILENCE)
+    assert (await cluster.inspect(BROKER_ADDRESS)).quorum.leader_id == LEADER_ID
