@@ -98,13 +98,17 @@ class Cluster(ExitStack):
         self.start(*self.nodes.values())
         self.probe.wait_until_registered()
 
-    def start(self, *nodes):
-        """Launch all these nodes before waiting for any, since a voter may need the others to become ready."""
+    def launch(self, *nodes):
+        """Start the processes of these nodes, and return at once."""
         for node in nodes:
             node.prepare()
         for node in nodes:
             self.log(f"start node {node.node_id} with {node.release}")
             node.launch()
+
+    def start(self, *nodes):
+        """Launch all these nodes before waiting for any, since a voter may need the others to become ready."""
+        self.launch(*nodes)
         for node in nodes:
             node.wait_until_ready()
 

@@ -1,5 +1,8 @@
 """Executes the steps of a plan literally. It waits only where the plan says so.
 
+The executor stops, installs and launches a node. Only the plan's gates, its ``okToStop`` and ``health`` commands, find
+out whether the node has recovered. The observer waits only before and after the plan, and while a node is stopped.
+
 docs/upgrading.md describes the JSON fields of a step.
 """
 
@@ -15,11 +18,20 @@ from mockcontroller.real_kafka.distribution import parse_version
 
 from .node import VERSIONS, VOTERS
 from .outages import list_topics
-from .planner import BLOCKED, PASSED, can_succeed, request_report
+from .planner import ask_to_stop, can_succeed, request_report, run_gate
 from .polling import TIMEOUT_S, eventually
 
 _ONLY_PARTITION = 0
 """Each topic of these clusters has one partition."""
+
+
+class GateError(AssertionError):
+    """A gate of the plan did not pass, which ends the execution."""
+
+    def __init__(self, command, report):
+        super().__init__(f"{command} is {report['outcome']}: {report['blockers'] + report['notChecked']}")
+        self.command = command
+        self.report = report
 
 
 class Executor:
@@ -28,10 +40,12 @@ class Executor:
     def __init__(self, cluster, observer):
         self._cluster = cluster
         self.observer = observer
+        self.gate_wait_s = TIMEOUT_S
+        """How long each gate of a plan may wait."""
         self._reassigned_topics = set()
 
     def execute_plan(self, report):
-        """Execute each step, and check that only the announced outages occur."""
+        """Execute each step, and check that only the announced outages occur. Raises `GateError`."""
         actions = {
             "command": self._run_command,
             "restart": self._restart_nodes,
@@ -43,21 +57,33 @@ class Executor:
             assert can_succeed(step), step
             assert step["kind"] in actions, step
             self._cluster.log(f"step: {step['about']}")
+            if step["health"] is not None:
+                self._pass_gate(step["health"])
             actions[step["kind"]](step)
             time.sleep(step["pauseSeconds"])
-            # After a restart, this check would add a wait that the plan lacks. The next stop checks availability.
-            if step["kind"] != "restart":
-                self.observer.check_available(f"after {step['about']!r}", excused=list_topics(report["outages"]))
+        self.observer.check_available("after the last step", excused=list_topics(report["outages"]))
 
     def restart_each_node(self, release=None, properties=()):
-        """Perform a rolling restart outside a plan, guarded by ``ok-to-stop``."""
+        """Perform a rolling restart outside a plan, guarded by ``ok-to-stop`` and ``health``."""
         for node in self._cluster.nodes.values():
-            options = ["--node-id", str(node.node_id), "--wait", str(TIMEOUT_S), "--accept-unavoidable"]
-            report = request_report(self._cluster, "ok-to-stop", *options)
+            options = ["--wait", str(TIMEOUT_S), "--require-healthy", "--accept-unavoidable"]
+            report = ask_to_stop(self._cluster, *options, node_id=node.node_id)
             assert report["outcome"] == "passed", report
             self._stop(node, report["outages"])
-            node.change(release, properties)
-            self._cluster.start(node)
+            self.start_node(node, release, properties)
+
+    def start_node(self, node, release=None, properties=()):
+        """Launch a stopped node outside a plan, and let ``health`` wait for it."""
+        node.change(release, properties)
+        self._cluster.launch(node)
+        report = request_report(self._cluster, "health", "--wait", str(TIMEOUT_S), "--expect-nodes", str(node.node_id))
+        assert report["outcome"] == "passed", report
+        self.observer.check_recovered(node)
+
+    def _pass_gate(self, command):
+        report = run_gate(self._cluster, command, self.gate_wait_s)
+        if report["outcome"] != "passed":
+            raise GateError(command, report)
 
     def _run_command(self, step):
         if step["dryRun"] is not None:
@@ -107,14 +133,11 @@ class Executor:
 
     def _run_ok_to_stop(self, command, outages, step):
         if all(outage["unavoidable"] for outage in outages):
-            result = self._cluster.shell.run(command)
-            assert result.returncode == PASSED, result.stdout + result.stderr
+            self._pass_gate(command)
             return
-        # With an avoidable outage, ok-to-stop never passes. Wait for the previous node as an operator would.
+        # With an avoidable outage, ok-to-stop never passes. The operator decides to stop the node regardless.
         assert step["safe"] is False, step
-        self._cluster.probe.wait_until_caught_up()
-        self._cluster.probe.wait_until_in_sync()
-        assert self._cluster.shell.run(f"{command} --wait 0").returncode == BLOCKED
+        assert run_gate(self._cluster, command, wait_s=0)["outcome"] == "blocked"
 
     def _stop(self, node, outages):
         self._cluster.log(f"stop node {node.node_id}")
@@ -124,8 +147,10 @@ class Executor:
     def _start(self, restarts):
         nodes = [self._apply_changes(restart) for restart in restarts]
         snapshot_offsets = [node.find_snapshot_offset() for node in nodes]
-        self._cluster.start(*nodes)
+        self._cluster.launch(*nodes)
         for restart, node, previous_offset in zip(restarts, nodes, snapshot_offsets, strict=True):
+            self._pass_gate(restart["health"])
+            self.observer.check_recovered(node)
             if restart["waitForSnapshot"]:
                 node.wait_for_snapshot(previous_offset)
 

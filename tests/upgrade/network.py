@@ -25,6 +25,7 @@ class Network(ExitStack):
         super().__init__()
         self.connect_to = {}
         self._node_ids = set()
+        self._redirects = {}
 
     def reserve_port(self):
         """Hold a port on 127.0.0.1, where it rejects connections. Nodes bind it on their own addresses."""
@@ -39,8 +40,13 @@ class Network(ExitStack):
         self.connect_to[f"{format_host_name(node_id)}:{port}"] = f"{format_ip(node_id)}:{port}"
         return port
 
+    def redirect(self, *, client_id, server_id, ip):
+        """Make one node resolve another's host name to ``ip``, from its next start on."""
+        self._redirects.setdefault(client_id, {})[server_id] = ip
+
     def format_hosts_file(self, own_id):
         """Return a node's hosts file. It maps ``localhost`` to that node, so the name never leads to a peer."""
-        lines = [f"{format_ip(node_id)} {format_host_name(node_id)}\n" for node_id in sorted(self._node_ids)]
+        ips = {node_id: format_ip(node_id) for node_id in sorted(self._node_ids)} | self._redirects.get(own_id, {})
+        lines = [f"{ip} {format_host_name(node_id)}\n" for node_id, ip in ips.items()]
         lines.append(f"{format_ip(own_id)} localhost {socket.gethostname()}\n")
         return "".join(lines)

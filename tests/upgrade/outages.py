@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from .node import CONTROLLER, MIN_ISR
+from .node import BROKER, CONTROLLER, MIN_ISR
 from .polling import poll
 
 _RECOVERY_S = 45
@@ -63,6 +63,17 @@ class OutageObserver:
         # Without a quorum no ISR can shrink, so the announcement extends to the node's own partitions.
         hosted = {topic for topic, replicas in self.replicas.items() if node_id in replicas}
         self._check_topics(when, announced - hosted, excused=hosted)
+
+    def check_recovered(self, node):
+        """Check, without waiting, that a restarted node is back, since ``health`` has just passed."""
+        assert node.alive, f"health passed, but {node} has exited"
+        if BROKER not in node.roles:
+            return
+        # The metadata may still describe the previous process, but the log file is this one's.
+        assert "The broker has been unfenced" in node.log(), f"health passed, but {node} is still starting"
+        for topic, partition in self._cluster.probe.read_partitions().items():
+            if node.node_id in partition.replicas:
+                assert node.node_id in partition.isr, f"health passed, but {node} is not in the ISR of {topic}"
 
     def _check_unavoidable(self, outages):
         """Check that an outage is called unavoidable only if there are too few voters or replicas to prevent it."""

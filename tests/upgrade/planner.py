@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shlex
 
 # The exit codes of the planner's commands.
@@ -26,7 +27,20 @@ def run_planner(cluster, command, *options):
 
 def request_report(cluster, subcommand, *options):
     """The JSON of ``kafka-upgrade``, whose outcome must match its exit code."""
-    result = run_planner(cluster, f"kafka-upgrade {subcommand}", *options, "--format", "json")
+    return _parse_report(run_planner(cluster, f"kafka-upgrade {subcommand}", *options, "--format", "json"))
+
+
+def ask_to_stop(cluster, *options, node_id):
+    return request_report(cluster, "ok-to-stop", "--node-id", str(node_id), *options)
+
+
+def run_gate(cluster, command, wait_s):
+    """The JSON of a plan's ``okToStop`` or ``health`` command. Its ``--wait`` is shortened, but never added."""
+    shortened = re.sub(r"(?<=--wait )\d+", lambda planned: str(min(int(planned[0]), wait_s)), command)
+    return _parse_report(cluster.shell.run(f"{shortened} --format json"))
+
+
+def _parse_report(result):
     assert result.stdout, result.stderr
     report = json.loads(result.stdout)
     assert result.returncode == _EXIT_CODES[report["outcome"]]

@@ -10,7 +10,7 @@ from functools import partial
 
 from .node import BOOTSTRAP_SERVERS, BROKER, COMBINED, CONTROLLER, MIN_ISR
 from .outages import list_topics
-from .planner import PASSED, can_succeed, check_with_binaries, request_plan, request_report, run_planner
+from .planner import PASSED, ask_to_stop, can_succeed, check_with_binaries, request_plan, request_report, run_planner
 from .polling import eventually, poll
 from .security import allow, allow_on_cluster, boot_with_separate_credentials
 
@@ -47,10 +47,6 @@ def check_healthy(cluster):
     _check_second_voter_may_not_stop(cluster, through_broker, killed_id=follower_id)
 
 
-def _ask_to_stop(cluster, *options, node_id):
-    return request_report(cluster, "ok-to-stop", "--node-id", str(node_id), *options)
-
-
 def _check_report_is_clean(cluster, source):
     result = run_planner(cluster, "kafka-upgrade check", *source)
     assert result.returncode == PASSED, result.stdout + result.stderr
@@ -70,12 +66,12 @@ def _check_binaries_find_nothing(cluster, source):
 
 def _check_any_node_may_stop(cluster, through_broker):
     for node_id in cluster.nodes:
-        assert _ask_to_stop(cluster, *through_broker, node_id=node_id)["outcome"] == "passed"
+        assert ask_to_stop(cluster, *through_broker, node_id=node_id)["outcome"] == "passed"
 
 
 def _check_second_broker_may_not_stop(cluster, through_broker):
     """A killed replica does not count, although it is still in the ISR."""
-    report = _ask_to_stop(cluster, "--accept-unavoidable", *through_broker, node_id=_BROKER_TO_STOP)
+    report = ask_to_stop(cluster, "--accept-unavoidable", *through_broker, node_id=_BROKER_TO_STOP)
     assert _KILLED_BROKER in cluster.probe.read_partitions()["orders"].isr
     assert report["outcome"] == "blocked"
     assert list_topics(report["outages"]) == {"orders"}
@@ -83,7 +79,7 @@ def _check_second_broker_may_not_stop(cluster, through_broker):
 
 def _check_second_voter_may_not_stop(cluster, through_broker, *, killed_id):
     other_follower_id = min(set(_VOTER_IDS) - {killed_id, cluster.probe.find_leader_id()})
-    report = _ask_to_stop(cluster, *through_broker, node_id=other_follower_id)
+    report = ask_to_stop(cluster, *through_broker, node_id=other_follower_id)
     assert report["outcome"] == "blocked"
     assert [outage["kind"] for outage in report["outages"]] == ["quorum"]
 
@@ -99,10 +95,10 @@ def check_hidden_topics(cluster):
     read_operations = ["--operation=Describe", "--operation=DescribeConfigs"]
     allow(cluster, "operator", "--topic=visible", *read_operations)
     as_operator = ["--bootstrap-server", cluster.broker_addresses, "--command-config", files.operator]
-    assert _ask_to_stop(cluster, *as_operator, node_id=2)["outcome"] == "incomplete"
+    assert ask_to_stop(cluster, *as_operator, node_id=2)["outcome"] == "incomplete"
 
     allow(cluster, "operator", "--topic=hidden", *read_operations)
-    report = _ask_to_stop(cluster, *as_operator, node_id=2)
+    report = ask_to_stop(cluster, *as_operator, node_id=2)
     assert report["outcome"] == "blocked"
     assert list_topics(report["outages"]) == {"hidden"}
 
@@ -120,7 +116,7 @@ def check_lost_majority(cluster, *, dynamic):
         report = request_plan(cluster, "4.4", "--bootstrap-controller", bootstrap)
         _check_plan_cannot_begin(report)
         assert any("majority" in blocker for blocker in report["blockers"]), report["blockers"]
-    assert _ask_to_stop(cluster, node_id=1)["outcome"] != "passed"
+    assert ask_to_stop(cluster, node_id=1)["outcome"] != "passed"
 
 
 def _check_plan_cannot_begin(report):

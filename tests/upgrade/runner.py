@@ -16,6 +16,7 @@ from .cases import CASES
 from .claims import HAZARD_CHECKS
 from .cluster import Cluster
 from .fallback import FALLBACK_CHECKS
+from .gates import GATE_CHECKS
 from .random_clusters import make_random_cases
 from .reports import REPORT_CHECKS
 from .scenario_pages import PAGE_CHECKS
@@ -23,7 +24,8 @@ from .scenario_pages import PAGE_CHECKS
 
 def list_checks(seed, random_count):
     """Return all checks by name. Each takes an empty cluster, and may return its row of the summary table."""
-    return REPORT_CHECKS | make_random_cases(seed, random_count) | CASES | HAZARD_CHECKS | PAGE_CHECKS | FALLBACK_CHECKS
+    random_cases = make_random_cases(seed, random_count)
+    return REPORT_CHECKS | GATE_CHECKS | random_cases | CASES | HAZARD_CHECKS | PAGE_CHECKS | FALLBACK_CHECKS
 
 
 def read_attempts(directory):

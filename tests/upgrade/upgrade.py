@@ -60,15 +60,18 @@ def _find_expected_levels(cluster, report, omitted_features):
 
 
 @contextmanager
-def under_load(cluster):
-    """Yield an executor while a producer runs. Afterwards each node restarts once more, and no record may be lost."""
+def under_load(cluster, *, final_roll=True):
+    """Yield an executor while a producer runs. Afterwards all nodes must run, and no record may be lost.
+
+    With ``final_roll``, each node then restarts once more, since some harm shows only at the next start or failover.
+    """
     with Traffic(cluster.topics) as traffic:
         observer = OutageObserver(cluster, traffic)
         executor = Executor(cluster, observer)
         yield executor
         assert [str(node) for node in cluster.nodes.values() if not node.alive] == []
-        # Some harm shows only at the next start or failover.
-        executor.restart_each_node()
+        if final_roll:
+            executor.restart_each_node()
         observer.check_available("after the last restart")
         cluster.probe.wait_until_caught_up()
         cluster.probe.wait_until_in_sync()
