@@ -11,12 +11,13 @@ from typing import TYPE_CHECKING
 from kafkaproto.tools.arguments import int32
 from kafkaproto.tools.runner import ToolError
 from mockcontroller.command import upgrade_options
-from mockcontroller.upgrade.gate_terms import UNSEEN_TOPICS, Tolerances
+from mockcontroller.upgrade.gate_terms import UNSEEN_DIRECTORIES, UNSEEN_TOPICS, Tolerances
 
 if TYPE_CHECKING:
     from mockcontroller.planner import Assessment, ClusterFacts
 
 PROGRAM = "kafka-upgrade"
+_UNSEEN_KINDS = (UNSEEN_TOPICS, UNSEEN_DIRECTORIES)
 
 
 def add_stop_options(parser: argparse.ArgumentParser) -> None:
@@ -76,8 +77,8 @@ def _add_common_options(parser: argparse.ArgumentParser) -> None:
         type=_parse_unseen,
         action="extend",
         default=[],
-        help=f"nodes that cannot be asked from here, and '{UNSEEN_TOPICS}' if some are hidden; what is not seen of "
-        "them is listed as assumed",
+        help=f"nodes that cannot be asked from here, and {' or '.join(_UNSEEN_KINDS)} if ACLs hide those; "
+        "what is not seen is listed as assumed",
     )
 
 
@@ -94,9 +95,9 @@ def _parse_ids(text: str) -> list[int]:
 def _parse_unseen(text: str) -> list[int | str]:
     entries = [entry.strip() for entry in text.split(",")]
     try:
-        return [entry if entry == UNSEEN_TOPICS else int32(entry) for entry in entries]
+        return [entry if entry in _UNSEEN_KINDS else int32(entry) for entry in entries]
     except argparse.ArgumentTypeError:
-        raise argparse.ArgumentTypeError(f"expected node ids or '{UNSEEN_TOPICS}', not {text!r}") from None
+        raise argparse.ArgumentTypeError(f"expected node ids, {' or '.join(_UNSEEN_KINDS)}, not {text!r}") from None
 
 
 def _parse_seconds(text: str) -> float:
@@ -174,6 +175,7 @@ def _build_tolerances(options: argparse.Namespace) -> Tolerances:
     return Tolerances(
         gone=upgrade_options.read_gone_ids(options),
         awaiting_repair=frozenset(options.awaiting_repair),
-        unseen_nodes=frozenset(options.accept_unseen) - {UNSEEN_TOPICS},
+        unseen_nodes=frozenset(options.accept_unseen).difference(_UNSEEN_KINDS),
+        unseen_directories=UNSEEN_DIRECTORIES in options.accept_unseen,
         unseen_topics=UNSEEN_TOPICS in options.accept_unseen,
     )

@@ -33,7 +33,7 @@ Ranges = Mapping[str, tuple[int, int]]
 Properties = Mapping[str, str | Unknown]
 """The configs that a node's server.properties sets."""
 
-DIRECTORIES_DENIED = Unknown("that needs DESCRIBE permission on the cluster")
+DIRECTORIES_DENIED = Unknown("DescribeLogDirs needs DESCRIBE permission on the cluster")
 """The directories of a broker that works, unlike one that fails to describe them."""
 _NOT_READ = Unknown("pass --server-properties", inherent=True)
 

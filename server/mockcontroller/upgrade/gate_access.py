@@ -8,6 +8,8 @@ fetch, and if its peers do not respond either.
 
 from __future__ import annotations
 
+from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
+from mockcontroller.upgrade.availability import find_default_min_isr
 from mockcontroller.upgrade.facts import DIRECTORIES_DENIED
 from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.situation import Situation
@@ -20,9 +22,10 @@ def list_unseen_nodes(situation: Situation) -> list[int]:
     node_ids: list[int] = []
     for peers in _group_peers(situation):
         fetching = [member for member in peers if _is_fetching(member)]
-        # A port-forward may lead to the leader alone.
-        followers = [member for member in fetching if member.node_id != situation.facts.quorum.leader_id]
-        if fetching and all(map(_may_be_out_of_reach, followers or fetching)):
+        # A port-forward may lead to the active controller alone. No broker has such a special place.
+        leader_id = situation.facts.quorum.leader_id
+        witnesses = [member for member in fetching if member.node_id != leader_id or member.broker is not None]
+        if fetching and all(map(_has_unknown_state, witnesses or fetching)):
             # A peer that is down now will be out of reach too.
             node_ids += [member.node_id for member in peers]
     return sorted(node_ids)
@@ -30,11 +33,10 @@ def list_unseen_nodes(situation: Situation) -> list[int]:
 
 def _group_peers(situation: Situation) -> list[list[Member]]:
     """Group the members that are reached in the same way."""
-    lacks_log = isinstance(situation.facts.log, Unknown)
     groups: dict[tuple[bool, bool], list[Member]] = {}
     for member in situation.members.values():
-        # Without the log, no address is known for a node that only fetches.
-        is_anonymous = lacks_log and member.broker is None and not member.is_voter
+        # No address is known for a node that neither votes nor has a readable registration.
+        is_anonymous = member.broker is None and not member.is_voter and isinstance(member.release, Unknown)
         groups.setdefault((member.broker is None, is_anonymous), []).append(member)
     return list(groups.values())
 
@@ -45,10 +47,13 @@ def _is_fetching(member: Member) -> bool:
     return member.runs_as_controller
 
 
-def _may_be_out_of_reach(member: Member) -> bool:
-    if member.broker is not None and member.broker.failed_directories == DIRECTORIES_DENIED:
-        return True
+def _has_unknown_state(member: Member) -> bool:
     return any(isinstance(fact, Unknown) for fact in (member.release, *member.states))
+
+
+def are_directories_denied(situation: Situation) -> bool:
+    """Return whether a broker denies the permission to describe its log directories."""
+    return any(broker.failed_directories == DIRECTORIES_DENIED for broker in situation.facts.brokers.values())
 
 
 def has_hidden_topics(situation: Situation) -> bool:
@@ -66,24 +71,43 @@ def describe_missing_access(situation: Situation, *, stops_brokers: bool) -> str
     needs = [gap.subject for gap in facts.gaps if gap.affects_stop_safety]
     if isinstance(facts.partitions, Unknown):
         needs.append("the partitions, which --bootstrap-server can read from the brokers")
-    if stops_brokers and has_hidden_topics(situation):
-        needs.append("the hidden topics")
+    elif stops_brokers:
+        needs += _list_needs_of_broker_stops(situation)
 
-    unseen_ids = list_unseen_nodes(situation)
-    needed_ids = []
-    for member in situation.members.values():
-        states: list[object] = [*member.states]
-        is_accepted = member.node_id in unseen_ids
-        if member.broker is not None:
-            if not is_accepted:
-                states.append(member.broker.failed_directories)
-            # A stop never relies on a broker that was not seen.
-            is_accepted = is_accepted and not stops_brokers
-        if not is_accepted and not member.has_down_role and any(isinstance(state, Unknown) for state in states):
-            needed_ids.append(member.node_id)
+    unseen_ids = set(list_unseen_nodes(situation))
+    if stops_brokers:
+        # A stop never relies on a broker that was not seen.
+        unseen_ids -= {node_id for node_id, broker in facts.brokers.items() if isinstance(broker.running, Unknown)}
+    needed_ids = [
+        node_id
+        for node_id, member in situation.members.items()
+        if node_id not in unseen_ids and not member.has_down_role and _lacks_health_fact(member)
+    ]
     if needed_ids:
         needs.append(f"the state of {format_names('node', needed_ids)}")
 
     if not needs:
         return None
     return f"The gates may fail for lack of access, so first make this readable and plan again: {'; '.join(needs)}."
+
+
+def _lacks_health_fact(member: Member) -> bool:
+    directories = () if member.broker is None else member.broker.failed_directories
+    return _has_unknown_state(member) or (isinstance(directories, Unknown) and directories != DIRECTORIES_DENIED)
+
+
+def _list_needs_of_broker_stops(situation: Situation) -> list[str]:
+    facts = situation.facts
+    needs = []
+    if has_hidden_topics(situation):
+        needs.append("the hidden topics")
+    if are_directories_denied(situation) and isinstance(facts.log, Unknown):
+        needs.append("the log directories, which show whether topics are hidden")
+
+    min_isrs = {layout.min_isr for layout in situation.partitions.layouts}
+    if None in min_isrs:
+        running_ids = [node_id for node_id, broker in facts.brokers.items() if broker.running is not False]
+        min_isrs.update(find_default_min_isr(facts, node_id) for node_id in running_ids)
+    if any(isinstance(min_isr, Unknown) for min_isr in min_isrs):
+        needs.append(MIN_INSYNC_REPLICAS)
+    return needs

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 
+# The entries of ``--accept-unseen`` besides node ids.
 UNSEEN_TOPICS = "topics"
-"""The entry of ``--accept-unseen`` for `Tolerances.unseen_topics`."""
+UNSEEN_DIRECTORIES = "directories"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -21,6 +22,8 @@ class Tolerances:
     """The nodes that cannot be asked with this access. A defect that other nodes reveal still counts."""
     unseen_topics: bool = False
     """Whether this access may hide partitions. A defect of a visible partition still counts."""
+    unseen_directories: bool = False
+    """Whether brokers may deny the permission to describe their log directories. Any other failure still counts."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -16,7 +16,7 @@ from mockcontroller.upgrade.advice import Advice
 from mockcontroller.upgrade.announcements import Announcements
 from mockcontroller.upgrade.assessment import Assessment
 from mockcontroller.upgrade.availability import Availability
-from mockcontroller.upgrade.facts import ClusterFacts
+from mockcontroller.upgrade.facts import DIRECTORIES_DENIED, ClusterFacts
 from mockcontroller.upgrade.findings import Finding, Rule, RuleResult, Severity, warn_of_unknown
 from mockcontroller.upgrade.gate_terms import HealthTerms, Tolerances
 from mockcontroller.upgrade.goal import Goal, GoalError
@@ -157,7 +157,9 @@ def _enforce_condition(tolerances: Tolerances, finding: Finding) -> Finding:
     if finding.severity is not Severity.NOT_CHECKED:
         return finding
 
-    if finding.node_ids:
+    if tolerances.unseen_directories and finding.unknown == DIRECTORIES_DENIED:
+        is_accepted = True
+    elif finding.node_ids:
         is_accepted = set(finding.node_ids).issubset(tolerances.unseen_nodes)
     else:
         is_accepted = tolerances.unseen_topics and finding.rule in (replicas_are_served.name, topics_are_visible.name)

@@ -10,8 +10,8 @@ from collections.abc import Iterable, Sequence
 
 from mockcontroller.upgrade.announcements import format_announcement
 from mockcontroller.upgrade.findings import Finding
-from mockcontroller.upgrade.gate_access import has_hidden_topics, list_unseen_nodes
-from mockcontroller.upgrade.gate_terms import UNSEEN_TOPICS
+from mockcontroller.upgrade.gate_access import are_directories_denied, has_hidden_topics, list_unseen_nodes
+from mockcontroller.upgrade.gate_terms import UNSEEN_DIRECTORIES, UNSEEN_TOPICS
 from mockcontroller.upgrade.rules.partitions import find_departed_brokers
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.steps import Restart
@@ -91,4 +91,6 @@ def _list_unseen(situation: Situation) -> list[int | str]:
     entries: list[int | str] = [*list_unseen_nodes(situation)]
     if has_hidden_topics(situation):
         entries.append(UNSEEN_TOPICS)
+    if are_directories_denied(situation):
+        entries.append(UNSEEN_DIRECTORIES)
     return entries

@@ -3,12 +3,19 @@
 import pytest
 import trio
 
-from kafkaproto.messages import BeginTransactionRecord, EndTransactionRecord, RegisterBrokerRecord
+from kafkaproto.messages import (
+    BeginTransactionRecord,
+    DescribeLogDirsResponse,
+    EndTransactionRecord,
+    RegisterBrokerRecord,
+)
+from kafkaproto.messages.describe_log_dirs_response import DescribeLogDirsResult
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.planner import check_health, check_stop, wait_until_passed_async
 from tests.unit.client.scripted import SILENCE
 from tests.unit.client.scripted_cluster import (
     BROKER_ADDRESS,
+    BROKER_ID,
     FOLLOWER,
     FOLLOWER_ID,
     FORWARD,
@@ -63,6 +70,14 @@ async def test_failure_starts_the_stable_time_again(cluster, autojump_clock):
 async def test_failure_during_the_stable_time_is_final_without_waiting(cluster, autojump_clock):
     assessment, rounds = await run_rounds(cluster, {3: lambda: cluster.silent_ids.add(THIRD_ID)}, stable_for_s=10)
     assert (assessment.outcome, len(rounds)) == ("blocked", 4)
+
+
+async def test_new_broker_epoch_ends_the_stable_time(cluster, autojump_clock):
+    cluster.register_broker()
+    cluster.script(BROKER_ADDRESS, ApiKey.DESCRIBE_LOG_DIRS, DescribeLogDirsResponse(results=[DescribeLogDirsResult()]))
+    registration = RegisterBrokerRecord(broker_id=BROKER_ID, broker_epoch=9, fenced=False)
+    assessment, _ = await run_rounds(cluster, {1: lambda: cluster.commit(registration)}, stable_for_s=10)
+    assert assessment.blockers[0].text == f"Restarted during the check: node {BROKER_ID}."
 
 
 async def test_leader_that_dies_at_the_last_fetch_does_not_count(cluster, autojump_clock):

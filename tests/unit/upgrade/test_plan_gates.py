@@ -6,6 +6,7 @@ from dataclasses import replace
 import pytest
 
 from mockcontroller.command import gate_commands, kafka_upgrade
+from mockcontroller.upgrade.facts import DIRECTORIES_DENIED
 from mockcontroller.upgrade.members import find_release_ranges
 from tests.unit.upgrade.clusters import (
     BLOCKED,
@@ -113,6 +114,32 @@ def test_plan_says_what_its_gate_needs_instead_of_excusing_a_possible_failure(fa
     finalization = plan(facts).steps[-1]
     assert run_gate(finalization.health, facts) == INCOMPLETE
     assert need in finalization.about
+
+
+def test_broker_of_the_leader_shows_that_the_other_brokers_are_in_reach():
+    facts = change_broker(build_cluster("4.2", brokers=(1, 2, 3), level="4.1"), 1, is_fetching=True)
+    for node_id in (2, 3):
+        facts = change_broker(facts, node_id, is_fetching=True, running=UNREADABLE)
+    assert run_gate(plan(facts).steps[-1].health, facts) == INCOMPLETE
+
+
+def test_denied_directories_excuse_nothing_else():
+    facts = NEW.with_brokers(
+        *(replace(broker, failed_directories=DIRECTORIES_DENIED) for broker in NEW.brokers.values())
+    )
+    command = plan(facts).steps[-1].health
+    assert run_gate(command, facts) == PASSED
+    assert run_gate(command, change_broker(facts, 6, running=UNREADABLE)) == INCOMPLETE
+
+
+def test_gate_passes_for_a_controller_that_cannot_register_yet():
+    facts = NEW.with_controllers(replace(build_controller(7, "4.2"), registered=None, ranges=UNREADABLE))
+    assert run_gate(find_restart(facts, 7).health, facts) == PASSED
+
+
+def test_first_restart_names_a_minimum_that_a_later_stop_cannot_read():
+    facts = with_topics(OLD, orders=Topic(replicas=BROKERS, min_isr=UNREADABLE))
+    assert plan(facts).steps[0].about.endswith("plan again: min.insync.replicas.")
 
 
 def test_plan_ends_at_a_failed_directory():

@@ -19,6 +19,9 @@ from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.unknown import Unknown, require
 from mockcontroller.upgrade.wording import format_names
 
+_LISTS_FENCED_BROKERS = "4.0"
+"""The first release whose DescribeCluster can include fenced brokers (KIP-1073)."""
+
 
 @rule(source="DescribeQuorum (KIP-836)")
 def nodes_are_running(situation: Situation) -> Iterator[Finding]:
@@ -113,8 +116,9 @@ def nodes_were_seen(situation: Situation) -> Iterator[Finding]:
         text = f"Restarted during the check: {format_names('node', restarted_ids)}."
         yield Finding(Severity.WARNING, text, node_ids=restarted_ids)
 
-    if isinstance(facts.log, Unknown) and not isinstance(facts.partitions, Unknown):
-        unknown = Unknown("before Kafka 4.0, only the metadata log lists them", inherent=True)
+    has_old_broker = any(member.predates(_LISTS_FENCED_BROKERS) for member in situation.broker_members)
+    if isinstance(facts.log, Unknown) and has_old_broker:
+        unknown = Unknown(f"before Kafka {_LISTS_FENCED_BROKERS}, only the metadata log lists them", inherent=True)
         yield report_unknown("fenced brokers without replicas", unknown, hazard_depends=False)
 
 

@@ -101,7 +101,7 @@ def replicas_are_in_sync(situation: Situation) -> Iterator[Finding]:
 @rule(source="The ISR")
 def replicas_are_served(situation: Situation) -> Iterator[Finding]:
     """A partition is fully replicated only with a leader, and with each assigned replica on a running broker."""
-    partitions = require("the brokers, their log directories and the partitions", situation.facts.partitions)
+    partitions = require("the brokers, their log directories and their replicas", situation.facts.partitions)
     running_ids = {member.node_id for member in situation.broker_members if not member.has_down_role}
     gone_ids = situation.goal.gone - running_ids
     absent_ids = partitions.broker_ids - running_ids - gone_ids - situation.excused_ids
