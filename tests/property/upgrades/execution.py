@@ -5,7 +5,6 @@ docs/upgrading.md describes the JSON fields of a step.
 
 from __future__ import annotations
 
-import argparse
 import random
 import shlex
 from collections import Counter
@@ -18,9 +17,7 @@ from kafkaproto.messages.alter_partition_reassignments_request import Reassignab
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.uuids import uuid_from_text
-from mockcontroller.command import kafka_upgrade
-from mockcontroller.planner import check_stop
-from mockcontroller.upgrade.facts import ClusterFacts
+from tests.property.upgrades.gates import parse_gate, run_gate
 from tests.property.upgrades.membership import list_visible_voters, read_membership, verify_removals
 from tests.property.upgrades.observer import (
     QUORUM_OUTAGE,
@@ -29,7 +26,7 @@ from tests.property.upgrades.observer import (
     list_unsupported_levels,
     observe,
 )
-from tests.property.upgrades.reports import Json, inspect
+from tests.property.upgrades.reports import Json, group_restarts, inspect
 from tests.property.upgrades.simulation import SimulatedCluster, build_controller_listener
 from tests.property.upgrades.specs import Condition
 from tests.property.upgrades.stops import Stop
@@ -37,9 +34,12 @@ from tests.property.upgrades.tools import run_command
 from tests.property.upgrades.twins import choose_worst_targets, describe_healthy_twin
 from tests.unit.controller.harness import Peer
 
-_UPGRADE_PARSER = kafka_upgrade.build_parser()
 _VALIDATE_ONLY_VERSION = 1
 """The first version of UpdateFeatures that has ``validate_only``."""
+
+
+class _OutdatedPlanError(Exception):
+    """A gate is blocked, after a started node has revealed a stopped voter that the plan could not know."""
 
 
 class PlanExecution:
@@ -67,25 +67,32 @@ class PlanExecution:
         }
         for number, step in enumerate(steps, 1):
             # In a plan, "done" means that the step can succeed after the earlier ones.
-            if not step["done"] or self._needs_new_plan(step):
+            if not step["done"]:
+                return step
+            if step["kind"] == "command" and self._needs_new_plan(step):
                 return step
             try:
+                assert step["wayBack"] or step["health"], "an irreversible step has no gate"
+                if step["health"] is not None:
+                    await self._pass_gate(step, f"{step['health']} --stable-for 0")
                 before = await observe(self._cluster)
                 members = read_membership(self._cluster)
                 await actions[step["kind"]](step)
                 await self._verify_health(before)
                 verify_removals(self._cluster, before=members)
+            except _OutdatedPlanError:
+                return step
             except AssertionError as error:
                 error.add_note(f"in step {number}: {step['command'] or step['about']}")
                 raise
         return None
 
     def _needs_new_plan(self, step: Json) -> bool:
-        """Whether a command is marked as unverified, and a started voter lists an id that no other voter listed."""
+        """Whether a step is marked as unverified, and a started voter lists an id that no other voter listed."""
         cluster = self._cluster
         discovered_ids = list_visible_voters(cluster) - self._visible_voters - cluster.processes.keys()
         is_unverified = step["safe"] is None
-        return step["kind"] == "command" and is_unverified and bool(discovered_ids)
+        return is_unverified and bool(discovered_ids)
 
     async def _verify_health(self, before: Observation) -> None:
         """Check that a step left no new outage, no unsupported level, and no unrequested dynamic quorum."""
@@ -128,57 +135,70 @@ class PlanExecution:
         self._counts["check: finalization under a leader"] += 1
 
     async def _restart_nodes(self, step: Json) -> None:
-        cluster = self._cluster
         self._counts["step: restart"] += 1
-        for restart in step["restarts"]:
-            node_id = restart["nodeId"]
-            assert node_id not in cluster.spec.gone, f"node {node_id} is gone, but is to be started"
-            is_reported_down = restart["okToStop"] is None
-            if is_reported_down:
-                assert node_id not in cluster.processes, f"node {node_id} runs, but is taken for down"
-                self._counts["node: started"] += 1
-                self.started_ids.append(node_id)
-            else:
-                # A broker that is not fenced yet may only be paused.
-                may_run = node_id in cluster.processes or cluster.nodes[node_id].condition is Condition.JUST_KILLED
-                assert may_run, f"node {node_id} is down, but is taken for running"
-                await self._stop_node(step, restart)
-            assert not restart["properties"], "no generated node needs other properties"
-            await cluster.start(node_id, restart["release"], restart["dropVoters"])
-            assert not list_unsupported_levels(cluster), list_unsupported_levels(cluster)
+        for restarts in group_restarts(step):
+            for restart in restarts:
+                await self._restart_node(step, restart)
+            for restart in restarts:
+                await self._pass_gate(step, restart["health"])
 
-    async def _wait_until_ok_to_stop(self, step: Json, restart: Json) -> tuple[Observation, ClusterFacts]:
-        """Simulate the restart's ``ok-to-stop --wait``. Return the availability and the facts when it ends."""
+    async def _restart_node(self, step: Json, restart: Json) -> None:
         cluster = self._cluster
         node_id = restart["nodeId"]
-        accept_unavoidable = _parse_stop_gate(restart).accept_unavoidable
-        before = await observe(cluster)
-        facts = await inspect(cluster)
-        if cluster.has_lag and check_stop(facts, node_id, accept_unavoidable=accept_unavoidable).outcome != "passed":
+        assert node_id not in cluster.spec.gone, f"node {node_id} is gone, but is to be started"
+        is_reported_down = restart["okToStop"] is None
+        if is_reported_down:
+            assert node_id not in cluster.processes, f"node {node_id} runs, but is taken for down"
+            self._counts["node: started"] += 1
+            self.started_ids.append(node_id)
+        else:
+            # A broker that is not fenced yet may only be paused.
+            may_run = node_id in cluster.processes or cluster.nodes[node_id].condition is Condition.JUST_KILLED
+            assert may_run, f"node {node_id} is down, but is taken for running"
+            await self._stop_node(step, restart)
+        if restart["properties"]:
+            self._counts["node: given another voter list"] += 1
+        cluster.install(node_id, restart["release"], restart["dropVoters"], restart["properties"])
+        await cluster.start(node_id)
+        assert not list_unsupported_levels(cluster), list_unsupported_levels(cluster)
+
+    async def _pass_gate(self, step: Json, command_line: str) -> None:
+        """Run a gate, which must pass if its step is safe. One round suffices, because the cluster settles first."""
+        cluster = self._cluster
+        options = parse_gate(command_line)
+        assert options.wait > 0, f"a gate does not wait: {command_line}"
+        single_round = f"{command_line} --wait 0"
+        await cluster.settle()
+        result = await run_gate(single_round)
+        if cluster.has_lag and not result.passed:
             # Lag lasts until the plan waits for it.
             self._counts["node: waited for"] += 1
             await cluster.end_lag()
-            before = await observe(cluster)
-            facts = await inspect(cluster)
-        report = check_stop(facts, node_id, accept_unavoidable=accept_unavoidable)
-        assert report.outcome == "passed" or not step["safe"], f"ok-to-stop of node {node_id} would wait forever"
-        return before, facts
+            result = await run_gate(single_round)
+        if not result.passed and self._needs_new_plan(step):
+            raise _OutdatedPlanError
+        assert result.passed or step["safe"] is False, f"a gate would wait forever:\n{result.output}"
+        verdict = "passed" if result.passed else "overridden in a step that is not safe"
+        self._counts[f"gate: {options.command} {verdict}"] += 1
 
     async def _stop_node(self, step: Json, restart: Json) -> None:
         """Stop a node once that is permitted, and compare the outages with those announced."""
         cluster = self._cluster
         node_id = restart["nodeId"]
-        before, facts = await self._wait_until_ok_to_stop(step, restart)
+        await self._pass_gate(step, restart["okToStop"])
         if node_id not in cluster.processes:
             # The node was killed just before the plan was made, so it only needs to be started.
             self.started_ids.append(node_id)
             return
 
+        before = await observe(cluster)
+        facts = await inspect(cluster)
         # The plan may call an outage unavoidable only if a healthy copy of the cluster, its twin, has it too.
         twin = describe_healthy_twin(cluster, node_id, self.started_ids)
         twin = choose_worst_targets(twin, node_id, self._new_replicas)
         stop = Stop(cluster, node_id)
         await stop.perform(before)
+        assert not (step["safe"] and any(stop.hazards.values())), f"a safe step stops {node_id} despite {stop.hazards}"
         await stop.verify_announcement(step["outages"], "the plan", twin)
         await stop.verify_check_stop_prediction(facts)
         self._record_stop(stop)
@@ -236,17 +256,6 @@ class PlanExecution:
         if not leaving.isdisjoint(read_membership(cluster).replicas):
             await cluster.end_lag()
         assert leaving.isdisjoint(read_membership(cluster).replicas), "the reassignment never completes"
-
-
-def _parse_stop_gate(restart: Json) -> argparse.Namespace:
-    """Parse a restart's ok-to-stop command, which must wait for the node that restarts."""
-    program, *arguments = shlex.split(restart["okToStop"])
-    options = _UPGRADE_PARSER.parse_args(arguments)
-    assert program == kafka_upgrade.PROGRAM
-    assert options.command == "ok-to-stop"
-    assert options.node_id == restart["nodeId"]
-    assert options.wait > 0
-    return options
 
 
 def _name_command(command: str) -> str:

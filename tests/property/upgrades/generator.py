@@ -41,9 +41,11 @@ class Chance:
     MAJORITY_IS_SPARED = 0.9
     NO_LEFTOVER = 0.65
     LEFTOVER_IS_UNLISTED = 0.45
+    INCOMPLETE_VOTER_LIST = 0.3
     DECLARED_GONE = 0.6
     CONVERSION = 0.4
     THROUGH_BROKER = 0.3
+    HIDDEN_CONTROLLERS = 0.3
     DROPS_PACKETS = 0.3
 
 
@@ -55,7 +57,20 @@ def generate_cluster(rng: random.Random) -> ClusterSpec:
     if rng.random() < Chance.IMPAIRED:
         spec = _draw_conditions(rng, spec)
         spec = _draw_leftover(rng, spec)
+        spec = _draw_incomplete_voter_list(rng, spec)
     return _draw_upgrade(rng, spec, oldest)
+
+
+def generate_healthy_cluster(rng: random.Random) -> ClusterSpec:
+    """Draw a healthy cluster, of which the planner may reach only the brokers."""
+    oldest = rng.choice(RELEASES[:-1])
+    spec = _draw_nodes(rng, oldest)
+    spec = _draw_topics(rng, spec)
+    spec = _draw_upgrade(rng, spec, oldest)
+    has_broker = any(node.is_broker for node in spec.nodes)
+    if has_broker and rng.random() < Chance.HIDDEN_CONTROLLERS:
+        return replace(spec, through_broker=True, hides_controllers=True)
+    return spec
 
 
 def _list_releases_since(oldest: str) -> tuple[str, ...]:
@@ -164,6 +179,18 @@ def _draw_conditions(rng: random.Random, spec: ClusterSpec) -> ClusterSpec:
     if all(node.condition in (Condition.DOWN, Condition.JUST_KILLED) for node in nodes.values()):
         return spec
     return replace(spec, nodes=tuple(nodes.values()))
+
+
+def _draw_incomplete_voter_list(rng: random.Random, spec: ClusterSpec) -> ClusterSpec:
+    """Sometimes remove a follower from the controller.quorum.voters of a broker."""
+    brokers = [node for node in spec.nodes if not node.is_controller and len(node.voter_list) > 1]
+    if not brokers or rng.random() >= Chance.INCOMPLETE_VOTER_LIST:
+        return spec
+    broker = rng.choice(brokers)
+    leader_id = spec.nodes[0].node_id
+    omitted_id = rng.choice([voter_id for voter_id in spec.voters if voter_id != leader_id])
+    changed = replace(broker, voter_list=tuple(voter_id for voter_id in spec.voters if voter_id != omitted_id))
+    return replace(spec, nodes=tuple(changed if node is broker else node for node in spec.nodes))
 
 
 def _draw_leftover(rng: random.Random, spec: ClusterSpec) -> ClusterSpec:

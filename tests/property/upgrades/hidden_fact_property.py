@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Callable
 from functools import partial
 
-from mockcontroller.planner import Assessment, Goal, check_cluster, check_stop, plan_upgrade, render_text
+from mockcontroller.planner import Assessment, Goal, check_cluster, check_health, check_stop, plan_upgrade, render_text
 from mockcontroller.upgrade.facts import ClusterFacts
 from tests.property.upgrades.hiding import HIDDEN, hide_each_fact
 from tests.property.upgrades.reports import Json, build_goal, inspect, to_json
@@ -17,6 +17,7 @@ from tests.property.upgrades.startup import simulate
 Check = Callable[[ClusterFacts], Assessment]
 
 _ACCEPT_UNAVOIDABLE_CHANCE = 0.3
+_REQUIRE_HEALTHY_CHANCE = 0.5
 
 
 def _draw_checks(rng: random.Random, facts: ClusterFacts, goal: Goal, node_ids: list[int]) -> dict[str, Check]:
@@ -25,11 +26,13 @@ def _draw_checks(rng: random.Random, facts: ClusterFacts, goal: Goal, node_ids: 
     stop_options = {
         "node_id": rng.choice(blocked_ids or node_ids),
         "accept_unavoidable": rng.random() < _ACCEPT_UNAVOIDABLE_CHANCE,
+        "require_healthy": rng.random() < _REQUIRE_HEALTHY_CHANCE,
     }
     return {
         "check": partial(check_cluster, goal=goal),
         "check without a target": partial(check_cluster, goal=Goal()),
         "plan": partial(plan_upgrade, goal=goal),
+        "health": check_health,
         f"check_stop with {stop_options}": partial(check_stop, **stop_options),
     }
 

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import NoOpRecord, PartitionRecord
-from kafkaproto.protocol.releases import KRAFT_VERSION
+from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, release_facts
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.image import Image
 from tests.property.upgrades.simulation import ALL_BROKERS, SimulatedCluster
@@ -107,6 +107,32 @@ def _find_min_isr(image: Image, topic: str, leader_id: int) -> int:
 def read_min_isr(image: Image, resource_type: ConfigResourceType, name: str) -> int | None:
     value = image.configs.get(Resource(resource_type, name), {}).get("min.insync.replicas")
     return None if value is None else int(value)
+
+
+def is_ending_outage(cluster: SimulatedCluster, node_id: int, observation: Observation) -> bool:
+    """Return whether the node has a replica that is catching up with an ISR below the minimum."""
+    return any(
+        observation.partitions[topic, partition.partition_id] is Availability.UNDER_MIN_ISR
+        for topic, partition in iter_partitions(cluster.image)
+        if node_id in partition.replicas and node_id not in partition.isr
+    )
+
+
+def has_unlisted_successor(cluster: SimulatedCluster, node_id: int) -> bool:
+    """Return whether the node leads a static quorum, and another node's voter list lacks a possible next leader.
+
+    A real node would not find that leader, while a mock node does.
+    """
+    if node_id != cluster.raft.leader_id or cluster.image.quorum.kraft_version > 0:
+        return False
+    remaining_ids = cluster.processes.keys() - {node_id}
+    successor_ids = remaining_ids.intersection(cluster.nodes[node_id].voter_list)
+    return any(successor_ids.difference(cluster.nodes[other_id].voter_list) for other_id in remaining_ids)
+
+
+def has_target_level(cluster: SimulatedCluster) -> bool:
+    target_version = release_facts(cluster.spec.target).latest_production_metadata_version
+    return cluster.image.features[METADATA_VERSION] == target_version.level
 
 
 def list_unsupported_levels(cluster: SimulatedCluster) -> list[str]:

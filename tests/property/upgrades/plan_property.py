@@ -10,11 +10,10 @@ from collections import Counter
 from dataclasses import replace
 from enum import StrEnum
 
-from kafkaproto.protocol.releases import METADATA_VERSION, release_facts
 from mockcontroller.planner import Assessment, check_cluster, plan_upgrade, render_text
 from tests.property.upgrades.execution import PlanExecution
 from tests.property.upgrades.membership import find_only_copies
-from tests.property.upgrades.observer import Observation, observe
+from tests.property.upgrades.observer import Observation, has_target_level, observe
 from tests.property.upgrades.orders import count_necessary_losses
 from tests.property.upgrades.reports import Json, build_goal, inspect, read_outages, to_json
 from tests.property.upgrades.simulation import SimulatedCluster
@@ -30,7 +29,7 @@ class Ending(StrEnum):
     """The valid reasons for the execution of a plan to end."""
 
     COMPLETED = "completed"
-    NEEDS_NEW_PLAN = "ends at an unverified command, for a new plan"
+    NEEDS_NEW_PLAN = "ends at an unverified step, for a new plan"
     NO_LEADER = "ends without a leader"
     VOTER_LISTS_DISAGREE = "ends at voter lists that disagree"
     ONLY_COPY_IS_GONE = "ends at an only copy"
@@ -137,6 +136,6 @@ async def _verify_result(cluster: SimulatedCluster) -> None:
     remaining_voters = set(spec.voters) - spec.gone
     assert remaining_voters <= set(cluster.list_candidates()), "a voter is still down, or does not vote"
     assert image.brokers.keys() <= cluster.processes.keys(), "a registered broker is still down"
-    assert image.features[METADATA_VERSION] == release_facts(spec.target).latest_production_metadata_version.level
+    assert has_target_level(cluster)
     if spec.dynamic_quorum:
         assert image.quorum.kraft_version == 1, "the quorum is still static"

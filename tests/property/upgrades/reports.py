@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from itertools import takewhile
 from typing import Any
 
 from mockcontroller.planner import Assessment, Goal, inspect_cluster_async, render_json
@@ -43,6 +44,13 @@ async def inspect(cluster: SimulatedCluster) -> ClusterFacts:
 def to_json(report: Assessment) -> Json:
     """The report as a script would read it."""
     return json.loads(json.dumps(render_json(report)))
+
+
+def group_restarts(step: Json) -> list[list[Json]]:
+    """Group the restarts that precede a wait: first all nodes that are down, then each running node alone."""
+    starts = list(takewhile(lambda restart: restart["okToStop"] is None, step["restarts"]))
+    groups = [[restart] for restart in step["restarts"][len(starts) :]]
+    return [starts, *groups] if starts else groups
 
 
 def read_outages(entries: list[Json], node_id: int | None, *, only_unavoidable: bool = False) -> set[Outage]:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import copy
 import random
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
+from unittest import mock
 
 import trio
 import trio.testing
@@ -15,13 +17,14 @@ from kafkaproto import messages
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.controller.combined_nodes import reconcile
 from mockcontroller.controller.controller import Controller
+from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.listener.server import Server
 from mockcontroller.metadata.image import Image
-from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.node.node import endpoint_of
 from mockcontroller.node.peer_client import probe_api_versions
 from mockcontroller.options.listener_config import ListenerConfig
 from mockcontroller.options.node import NodeConfig, StaleRegistration
+from mockcontroller.state.broker_state import BrokerState
 from mockcontroller.state.raft import Raft
 from tests.property.upgrades.specs import ClusterSpec, Condition, NodeSpec
 from tests.unit.controller.harness import NOW_S
@@ -36,6 +39,7 @@ ELECTION_S = 3
 """The fetch timeout and an election."""
 SESSION_S = 12
 """After this time a stopped broker is fenced, and a stopped node may be declared gone."""
+_VOTERS_PROPERTY = "controller.quorum.voters"
 
 
 class Process(NamedTuple):
@@ -77,6 +81,10 @@ class SimulatedCluster:
         self.raft = Raft()
         self.nodes = {node.node_id: node for node in spec.nodes}
         self.processes: dict[int, Process] = {}
+        self.isolated_ids: set[int] = set()
+        """The running nodes that are cut off from the quorum."""
+        self.handle_request = Controller.answer
+        """Handles each request of a client at any node. A test may replace it."""
         self._nursery = nursery
         self._random = random.Random(1)  # Any fixed seed makes a run repeatable.
         self._latest_image = Image()
@@ -112,9 +120,10 @@ class SimulatedCluster:
     async def connect(self, host: str, port: int) -> trio.abc.Stream:
         """Stands in for ``trio.open_tcp_stream``."""
         await trio.lowlevel.checkpoint()
+        is_hidden = self.spec.hides_controllers and port == CONTROLLER_PORT
         for process in self.processes.values():
             for listener in process.controller.state.listeners:
-                if listener.listen == (host, port):
+                if listener.listen == (host, port) and not is_hidden:
                     client, served = trio.testing.memory_stream_pair()
                     process.nursery.start_soon(process.server.serve_stream, served, CLIENT_ADDRESS, listener)
                     return client
@@ -122,12 +131,25 @@ class SimulatedCluster:
             await trio.sleep_forever()
         raise ConnectionRefusedError(f"nothing listens at {host}:{port}")
 
-    async def start(self, node_id: int, release: str | None = None, drop_voters: Sequence[int] = ()) -> None:
-        """Start a node, optionally with another release or without some ids in its voter list."""
+    def install(
+        self, node_id: int, release: str | None, drop_voters: Sequence[int], properties: Mapping[str, str | None]
+    ) -> None:
+        """Change what a node starts with next. Without a ``release`` it keeps its binaries."""
+        assert properties.keys() <= {_VOTERS_PROPERTY}, "no generated node needs other properties"
         node = self.nodes[node_id]
-        voter_list = tuple(voter_id for voter_id in node.voter_list if voter_id not in drop_voters)
-        node = replace(node, release=release or node.release, voter_list=voter_list)
-        self.nodes[node_id] = node
+        listed_ids = node.voter_list
+        if properties:
+            listed_ids = self._parse_voter_list(properties[_VOTERS_PROPERTY])
+        voter_list = tuple(voter_id for voter_id in listed_ids if voter_id not in drop_voters)
+        self.nodes[node_id] = replace(node, release=release or node.release, voter_list=voter_list)
+
+    def _parse_voter_list(self, value: str) -> list[int]:
+        """Return the ids in a controller.quorum.voters, whose addresses must be those of the nodes."""
+        ids_by_entry = {f"{node_id}@{Address(*address)}": node_id for node_id, address in self.raft.addresses.items()}
+        return [ids_by_entry[entry] for entry in value.split(",")]
+
+    async def start(self, node_id: int) -> None:
+        node = self.nodes[node_id]
         config = self._build_config(node)
         listeners = list_listeners(node)
         if node.is_broker:
@@ -149,24 +171,39 @@ class SimulatedCluster:
 
     async def stop(self, node_id: int) -> None:
         """End the node as a crash would."""
-        self._remember_latest_image()
+        if node_id not in self.isolated_ids:
+            self._leave_quorum(node_id)
+        self.isolated_ids.discard(node_id)
         process = self.processes.pop(node_id)
-        state = process.controller.state
-        # A real leader remembers the last fetch of a node that has crashed.
+        process.nursery.cancel_scope.cancel()
+        await process.ended.wait()
+
+    def isolate(self, node_id: int) -> None:
+        """End a node's fetches and heartbeats until it restarts. It still serves clients from its last metadata."""
+        # A mock node reads its own roles and listeners from the shared state, which is about to forget them.
+        last_view = copy.copy(self.raft)
+        last_view.broker_state = BrokerState()
+        last_view.broker_state.endpoints.update(self.raft.broker_state.endpoints)
+        self._leave_quorum(node_id)
+        self.processes[node_id].controller.state.raft = last_view
+        self.isolated_ids.add(node_id)
+
+    def _leave_quorum(self, node_id: int) -> None:
+        self._remember_latest_image()
+        state = self.processes[node_id].controller.state
+        # A real leader remembers the last fetch of a node that is silent.
         directory_id = self.raft.directory_id(node_id, self._random)
         followers = self.raft.replication.followers
         followers.fetched(node_id, directory_id, state.committed.end_offset, self.raft.high_watermark, state.now_ms)
         self.raft.broker_state.lagging.discard(node_id)
         self.raft.kill(node_id)
-        process.nursery.cancel_scope.cancel()
-        await process.ended.wait()
 
     async def elect(self, node_id: int) -> None:
         await self.processes[node_id].controller.lead()
         await trio.testing.wait_all_tasks_blocked()
 
     async def write(self, *records: messages.base.Message) -> None:
-        await self.leader.append(PendingBatch.data(*records))
+        await self.leader.append(data_batch(self.leader.state, *records))
 
     async def settle(self) -> None:
         """Wait for elections, registrations and the fencing of stopped brokers."""
@@ -219,11 +256,15 @@ class SimulatedCluster:
         ended = trio.Event()
         async with trio.open_nursery() as nursery:
             await nursery.start(controller.run)
-            self.processes[controller.node_id] = Process(controller, Server(controller), nursery, ended)
+            server = Server(controller)
+            server.set_request_handler(lambda context: self.handle_request(controller, context))
+            self.processes[controller.node_id] = Process(controller, server, nursery, ended)
             task_status.started()
         ended.set()
 
 
 def run_virtually(function, *arguments):
     """Run an async function on a clock that jumps whenever all tasks wait."""
-    return trio.run(function, *arguments, clock=trio.testing.MockClock(autojump_threshold=0))
+    # Trio shuffles its tasks. With these hooks, which it has for Hypothesis, a seed repeats a race too.
+    with mock.patch.multiple("trio._core._run", _ALLOW_DETERMINISTIC_SCHEDULING=True, _r=random.Random(1)):
+        return trio.run(function, *arguments, clock=trio.testing.MockClock(autojump_threshold=0))

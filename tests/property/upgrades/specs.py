@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import StrEnum
 
-from kafkaproto.protocol.releases import RELEASES
+from kafkaproto.protocol.releases import RELEASES, is_since
 
 
 class Condition(StrEnum):
@@ -95,6 +95,8 @@ class ClusterSpec:
     """Whether the operator asks to convert a static quorum. ``is_dynamic`` is the state before the upgrade."""
     through_broker: bool = False
     """Whether the bootstrap addresses are those of brokers."""
+    hides_controllers: bool = False
+    """Whether the controllers, and so the metadata log, are unreachable for clients."""
     drops_packets: bool = False
     """Whether a connection to a stopped node hangs. Otherwise it is refused."""
 
@@ -108,6 +110,10 @@ class ClusterSpec:
         """Return the ids of the nodes that are in one of these conditions."""
         return [node.node_id for node in self.nodes if node.condition in conditions]
 
+    def list_outdated_ids(self) -> list[int]:
+        """Return the ids of the nodes whose release is older than the target."""
+        return [node.node_id for node in self.nodes if not is_since(node.release, self.target)]
+
     def list_kinds(self) -> Iterator[str]:
         """The labels under which a run counts this cluster."""
         yield f"{len(self.voters)} voters"
@@ -119,10 +125,12 @@ class ClusterSpec:
             "all nodes healthy": self.is_healthy,
             "mixed releases": len({node.release for node in self.nodes if node.condition not in NEVER_RAN}) > 1,
             "different voter lists": len({node.voter_list for node in self.nodes if node.node_id in self.voters}) > 1,
+            "an incomplete voter list": any(0 < len(node.voter_list) < len(self.voters) for node in self.nodes),
             "a per-broker min.insync.replicas": any(node.min_isr for node in self.nodes),
             "--gone": bool(self.gone),
             "--dynamic-quorum": self.dynamic_quorum,
             "--bootstrap-server": self.through_broker,
+            "no access to the metadata log": self.hides_controllers,
         }
         yield from (label for label, applies in traits.items() if applies)
 

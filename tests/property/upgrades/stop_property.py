@@ -28,3 +28,4 @@ async def verify_stop_check(spec: ClusterSpec, rng: random.Random, counts: Count
         if spec.is_healthy:
             assert outcome != "incomplete", "check_stop is incomplete on a healthy cluster"
         counts[f"check_stop: {outcome}"] += 1
+        counts.update(f"hazard: {cause}" for cause, is_present in stop.hazards.items() if is_present)

@@ -9,7 +9,15 @@ from __future__ import annotations
 from kafkaproto.messages import PartitionRecord
 from mockcontroller.planner import check_stop
 from mockcontroller.upgrade.facts import ClusterFacts
-from tests.property.upgrades.observer import QUORUM_OUTAGE, Observation, Outage, iter_partitions, observe
+from tests.property.upgrades.observer import (
+    QUORUM_OUTAGE,
+    Observation,
+    Outage,
+    has_unlisted_successor,
+    is_ending_outage,
+    iter_partitions,
+    observe,
+)
 from tests.property.upgrades.reports import Json, read_outages, to_json
 from tests.property.upgrades.simulation import SimulatedCluster
 from tests.property.upgrades.specs import ClusterSpec
@@ -19,6 +27,8 @@ from tests.property.upgrades.twins import describe_healthy_twin
 # What an outage makes unavailable: a topic, by name, or the quorum, whose outage has no topic.
 Resource = str | None
 QUORUM: Resource = QUORUM_OUTAGE.topic
+_INTERRUPTED_RECOVERY = "no_recovery_is_interrupted"
+_UNLISTED_SUCCESSOR = "successors_are_listed"
 
 
 def assert_announced(observed: set[Outage], announced: set[Outage], label: str) -> None:
@@ -38,25 +48,32 @@ class Stop:
 
     Attributes:
         new_outages: The outages that began with the stop.
+        hazards: For each cause of a rejection that is not an outage, whether the observer saw it.
     """
 
     def __init__(self, cluster: SimulatedCluster, node_id: int) -> None:
         self.node_id = node_id
         self.new_outages: set[Outage] = set()
+        self.hazards: dict[str, bool] = {}
         self._cluster = cluster
         self._twin_before_stop = describe_healthy_twin(cluster, node_id)
-        # What a report may warn about without raising a false alarm. `perform` adds to it.
-        self._affected_resources: set[Resource] = {
+        self._topics_awaiting_election = {
             topic
             for topic, partition in iter_partitions(cluster.image)
             if node_id in partition.replicas and _awaits_election(cluster, partition)
         }
+        # What a report may warn about without raising a false alarm. `perform` adds to it.
+        self._affected_resources: set[Resource] = set(self._topics_awaiting_election)
         self._outages_by_twin: dict[ClusterSpec, set[Outage]] = {}
 
     async def perform(self, before: Observation) -> None:
         """Stop the node, and record the new outages and the affected resources."""
         cluster = self._cluster
         hosted_topics = {topic for topic, partition in iter_partitions(cluster.image) if self.node_id in partition.isr}
+        self.hazards = {
+            _INTERRUPTED_RECOVERY: is_ending_outage(cluster, self.node_id, before),
+            _UNLISTED_SUCCESSOR: has_unlisted_successor(cluster, self.node_id),
+        }
         await cluster.stop(self.node_id)
         after = await observe(cluster)
         self.new_outages = after.find_new_outages(before)
@@ -98,11 +115,15 @@ class Stop:
         await self.verify_announcement(report["outages"], "check_stop", self._twin_before_stop)
         if report["outcome"] == "passed":
             assert not self.new_outages, f"{self._check_stop_label} passed, but the stop caused {self.new_outages}"
+            assert not any(self.hazards.values()), f"{self._check_stop_label} passed despite {self.hazards}"
 
     def _verify_no_false_alarm(self, report: Json) -> None:
         """Check that the report neither blocks nor warns without cause, which would hold up a safe restart."""
-        if report["outcome"] == "blocked":
-            assert self._affected_resources, f"{self._check_stop_label} is a false alarm: {report['blockers']}"
+        assert report["obstacles"] or not report["blocked"], f"{self._check_stop_label} blocks without an obstacle"
+        for obstacle in report["obstacles"]:
+            is_justified = self.hazards.get(obstacle["cause"], bool(self._affected_resources))
+            may_end_outage = obstacle["cause"] == _INTERRUPTED_RECOVERY and self._topics_awaiting_election
+            assert is_justified or may_end_outage, f"{self._check_stop_label} is a false alarm: {report['blockers']}"
         announced_resources = {outage.topic for outage in read_outages(report["outages"], self.node_id)}
         false_alarms = announced_resources - self._affected_resources
         assert not false_alarms, f"{self._check_stop_label} names what the stop left available: {false_alarms}"

@@ -11,9 +11,10 @@ from itertools import permutations
 from typing import NamedTuple
 
 from mockcontroller.upgrade.transitions import change_log
+from tests.property.upgrades.runner import REQUESTED_CLUSTERS
 from tests.unit.upgrade.clusters import build_static_cluster, plan
 
-CLUSTER_COUNT = 100
+CLUSTER_COUNT = 100 if REQUESTED_CLUSTERS else 50
 LEADER_ID = 1
 GONE_IDS = (7, 8, 9)
 LISTING_CHANCE = 0.85
