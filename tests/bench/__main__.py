@@ -19,6 +19,7 @@ from tests.bench import (
     codec,
     compilation,
     explain_usage,
+    gates,
     inspection,
     peers,
     planner,
@@ -40,6 +41,7 @@ _PARTS = (
     inspection.PART,
     explain_usage.PART,
     planner.PART,
+    gates.PART,
     real_brokers.PART,
 )
 
@@ -62,6 +64,7 @@ def main() -> int:
         *inspection.TARGETS,
         *explain_usage.TARGETS,
         *planner.TARGETS,
+        *gates.TARGETS,
         *real_brokers.TARGETS,
         *proxy.TARGETS,
     )
@@ -96,6 +99,8 @@ def _measure_parts(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[
         yield from explain_usage.measure_rows()
     if planner.PART in parts:
         yield from planner.measure_rows()
+    if gates.PART in parts:
+        yield from gates.measure_rows(rounds)
     if real_brokers.PART in parts:
         yield from real_brokers.measure_rows()
         yield from proxy.measure_rows()

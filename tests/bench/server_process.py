@@ -40,12 +40,16 @@ class Server:
         self._addresses = json.loads(ready_line)
         self.startup_cpu_ms = self._read_cpu_ms()
 
+    @property
+    def controller_address(self):
+        return self._addresses["bootstrap_controller"]
+
     def connect_to_broker(self):
         # kfake reports its only listener as bootstrap_controller.
-        return _connect(self._addresses.get("bootstrap_server", self._addresses["bootstrap_controller"]))
+        return _connect(self._addresses.get("bootstrap_server", self.controller_address))
 
     def connect_to_controller(self):
-        return _connect(self._addresses["bootstrap_controller"])
+        return _connect(self.controller_address)
 
     def call_control_api(self, path, body=None):
         """Send an HTTP request about the mock's first cluster, and discard the response."""
