@@ -44,7 +44,7 @@ def check_leader_crash(cluster):
 
     def kill_at_last_fetch(api_key):
         # Two descriptions show which voters fetch. The Fetch after them only brings the metadata up to date.
-        if api_key == ApiKey.FETCH and api_keys[-2:] == [ApiKey.DESCRIBE_QUORUM] * 2:
+        if api_key == ApiKey.FETCH and api_keys.count(ApiKey.DESCRIBE_QUORUM) >= 2:
             leader.kill()
         api_keys.append(api_key)
         return True
