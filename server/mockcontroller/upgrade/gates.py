@@ -100,6 +100,9 @@ def check_stop(
             return replace(finding, severity=Severity.WARNING, advice=None)
         if finding.outage is None or not finding.outage.unavoidable:
             return finding
+        if require_healthy and not accept_unavoidable and stopped_ids <= silent_ids and finding.outage.topics:
+            # A plan announces no outage for a broker that has just died, since fencing will show that it is down.
+            return replace(finding, severity=Severity.HAZARD, advice=Advice.of("wait until the broker is fenced"))
         if not accept_unavoidable:
             return _reject(finding, "that cannot be avoided by waiting; to accept it, pass --accept-unavoidable")
         return finding if announcements is None else _reject_unannounced(situation, announcements, finding)

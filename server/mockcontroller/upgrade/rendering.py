@@ -254,7 +254,7 @@ def _build_step_item(step: Step) -> Item:
     commands = []
     if step.health is not None:
         if step.phase is Phase.FINALIZE:
-            text += " Run on the new binaries for a while first: until this step, you can go back to the old ones."
+            text += " Run on the new binaries for a while first, since this is the last point for a rollback."
         text += " Begin only after the first command below has found the cluster healthy."
         commands.append(step.health)
     if step.dry_run is not None:

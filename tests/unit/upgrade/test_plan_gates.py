@@ -142,6 +142,15 @@ def test_first_restart_names_a_minimum_that_a_later_stop_cannot_read():
     assert plan(facts).steps[0].about.endswith("plan again: min.insync.replicas.")
 
 
+def test_gate_of_a_broker_that_has_just_died_waits_for_its_fencing():
+    facts = with_topics(OLD, single=Topic(replicas=(4,), min_isr=1))
+    facts = change_broker(facts, 4, running=False, is_silent=True)
+    command = find_restart(facts, 4).ok_to_stop
+    (blocker,) = gate_commands.build_check(parse(command))(facts).blockers
+    assert not blocker.is_lasting
+    assert run_gate(command, stop(facts, 4)) == PASSED
+
+
 def test_plan_ends_at_a_failed_directory():
     (step,) = plan(change_broker(NEW, 6, failed_directories=("/disk2",))).steps
     assert step.needs_decision
