@@ -12,7 +12,7 @@ from collections.abc import Iterable, Sequence
 from mockcontroller.upgrade.findings import Outage, OutageKind
 from mockcontroller.upgrade.goal import GoalError
 
-_MAX_LIST_LENGTH = 1_000
+_MAX_LISTED_TOPICS = 50
 """Keeps a command readable, and far below the length that a shell accepts."""
 _DIGEST_PREFIX = "sha256:"
 """No topic name has a colon."""
@@ -24,7 +24,7 @@ def format_announcement(outage: Outage) -> str:
     if outage.kind is OutageKind.QUORUM:
         return str(outage.kind)
     topic_list = ",".join(outage.topics)
-    if len(topic_list) > _MAX_LIST_LENGTH:
+    if len(outage.topics) > _MAX_LISTED_TOPICS:
         topic_list = _compute_digest(outage.topics)
     return f"{outage.kind}={topic_list}"
 
