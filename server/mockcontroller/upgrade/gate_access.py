@@ -106,7 +106,8 @@ def _list_needs_of_broker_stops(situation: Situation) -> list[str]:
 
     min_isrs = {layout.min_isr for layout in situation.partitions.layouts}
     if None in min_isrs:
-        running_ids = [node_id for node_id, broker in facts.brokers.items() if broker.running is not False]
+        # A broker that is down shows its value once it runs.
+        running_ids = [member.node_id for member in situation.broker_members if _is_fetching(member)]
         min_isrs.update(find_default_min_isr(facts, node_id) for node_id in running_ids)
     if any(isinstance(min_isr, Unknown) for min_isr in min_isrs):
         needs.append(MIN_INSYNC_REPLICAS)
