@@ -56,5 +56,9 @@ class DefectHistory:
             if broker.fenced:
                 yield Defect(node_id, "is fenced")
         for topic, partition in iter_partitions(image):
+            complete_ids = {*partition.isr, *(partition.eligible_leader_replicas or ())}
+            if partition.leader < 0 and complete_ids and complete_ids.isdisjoint(cluster.processes):
+                # No replica can catch up until one of those nodes starts, and their being down is a defect already.
+                continue
             for node_id in set(partition.replicas).difference(partition.isr):
                 yield Defect(node_id, f"is out of sync in {topic}")
