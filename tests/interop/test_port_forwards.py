@@ -1,7 +1,7 @@
 """Unblocks an upgrade through port-forwards, on real mTLS controllers whose names resolve only inside their own JVMs.
 
-As in the README, the operator runs ``explain-upgrade``, and then the two commands of its plan: one decommissions the
-stale controller, and the other finalizes the metadata.version.
+As in the README, the operator runs ``explain-upgrade``, and then the commands of its plan. They decommission the
+stale controller, check the cluster's health, and finalize the metadata.version.
 """
 
 import shlex
@@ -160,11 +160,14 @@ def plan_blocked_upgrade(connection_options):
 
 def upgrade_by_plan(admin, connection_options):
     """Upgrade to 3.9 with the planned commands, and return the output of the one that decommissions."""
-    decommission, finalize = plan_blocked_upgrade(connection_options)
+    decommission, health, finalize = plan_blocked_upgrade(connection_options)
     assert f"Controller {STALE_ID} only supports" in run_command(finalize).stdout
 
     decommissioned = run_command(decommission)
     assert decommissioned.returncode == 0, decommissioned.stderr
+
+    gate = run_command(health)
+    assert gate.returncode == 0, gate.stdout + gate.stderr
 
     assert run_command(finalize).stdout == f"metadata.version was upgraded to {MV_3_9_IV0}.\n"
     wait_until(lambda: admin.describe_features().finalized_features["metadata.version"] == MV_3_9_IV0, "the new level")
