@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from mockcontroller.upgrade.check import list_all_rules
+from mockcontroller.upgrade.checks.rule_sets import list_all_rules
 
 RULES_PAGE = Path(__file__).resolve().parent.parent / "docs/upgrade-rules.md"
 _HEADER = "| Rule | Reason | Source |\n| --- | --- | --- |\n"

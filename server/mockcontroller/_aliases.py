@@ -35,7 +35,7 @@ MODULES = {
     "mockcontroller.conversation": "mockcontroller.listener.session",
     "mockcontroller.decisions.broker_loggers": "mockcontroller.decisions.configs.loggers",
     "mockcontroller.decisions.broker_view": "mockcontroller.broker_role.metadata_cache",
-    "mockcontroller.decisions.commands": "mockcontroller.upgrade.remedies",
+    "mockcontroller.decisions.commands": "mockcontroller.upgrade.text.remedies",
     "mockcontroller.decisions.config_audit": "mockcontroller.decisions.configs.audit",
     "mockcontroller.decisions.config_changes": "mockcontroller.decisions.configs.changes",
     "mockcontroller.decisions.config_forwarding": "mockcontroller.broker_role.config_validation",
@@ -54,7 +54,7 @@ MODULES = {
     "mockcontroller.decisions.retirement": "mockcontroller.decisions.quorum.decommission",
     "mockcontroller.decisions.upgrade_plan": "mockcontroller.upgrade.released.plans",
     "mockcontroller.decisions.voter_changes": "mockcontroller.decisions.quorum.voter_changes",
-    "mockcontroller.decisions.why_blocked": "mockcontroller.upgrade.blockers",
+    "mockcontroller.decisions.why_blocked": "mockcontroller.upgrade.checks.blockers",
     "mockcontroller.embedded_cluster": "mockcontroller.embedded.start",
     "mockcontroller.embedding": "mockcontroller.embedded.start",
     "mockcontroller.explain_upgrade": "mockcontroller.command.explain_upgrade",
@@ -137,13 +137,17 @@ MODULES = {
     "mockcontroller.testing.running": "mockcontroller.embedded.start",
     "mockcontroller.testing.runs": "mockcontroller.embedded.portal",
     "mockcontroller.testing.waiting": "mockcontroller.embedded.handle",
+    "mockcontroller.upgrade.blockers": "mockcontroller.upgrade.checks.blockers",
     "mockcontroller.upgrade.cluster": "mockcontroller.upgrade.released.cluster",
+    "mockcontroller.upgrade.document": "mockcontroller.upgrade.text.document",
     "mockcontroller.upgrade.hazards": "mockcontroller.upgrade.released.rules",
     "mockcontroller.upgrade.min_isr": "mockcontroller.upgrade.released.rules",
     "mockcontroller.upgrade.plan": "mockcontroller.upgrade.released.plans",
+    "mockcontroller.upgrade.remedies": "mockcontroller.upgrade.text.remedies",
     "mockcontroller.upgrade.report": "mockcontroller.upgrade.released.report",
     "mockcontroller.upgrade.restarts": "mockcontroller.upgrade.released.plans",
-    "mockcontroller.why_blocked": "mockcontroller.upgrade.blockers",
+    "mockcontroller.upgrade.steps": "mockcontroller.upgrade.planning.steps",
+    "mockcontroller.why_blocked": "mockcontroller.upgrade.checks.blockers",
 }
 
 NAMES = {
@@ -467,12 +471,12 @@ NAMES = {
     },
     "mockcontroller.storage.startup": {"logger": "mockcontroller.storage.store:logger"},
     "mockcontroller.testing.plugin": {"W": "HandleT"},
-    "mockcontroller.upgrade.blockers": {
+    "mockcontroller.upgrade.checks.blockers": {
         "Surroundings": "UpgradeContext",
         "Obstacle": "Blocker",
-        "CONFIG": "mockcontroller.upgrade.blocker_report:CONFIG",
-        "escaped": "mockcontroller.upgrade.document:escape_markdown",
+        "CONFIG": "mockcontroller.upgrade.checks.blocker_report:CONFIG",
+        "escaped": "mockcontroller.upgrade.text.document:escape_markdown",
         "why_blocked": "find_blockers",
     },
-    "mockcontroller.upgrade.steps": {"format_steps": "mockcontroller.upgrade.rendering:format_steps"},
+    "mockcontroller.upgrade.planning.steps": {"format_steps": "mockcontroller.upgrade.rendering.report:format_steps"},
 }

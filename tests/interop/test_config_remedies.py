@@ -7,7 +7,7 @@ import shlex
 from kafkaproto.messages import ConfigRecord
 from mockcontroller.metadata.configs import ALL_BROKERS
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
-from mockcontroller.upgrade import remedies
+from mockcontroller.upgrade.text import remedies
 
 VALUES = {
     "plugin.plain": "1",

@@ -16,8 +16,8 @@ from kafkaproto.sets import SchemaSet
 from mockcontroller import running
 from mockcontroller.planner import Goal, check_cluster, inspect_cluster, render_json
 from mockcontroller.real_kafka.input_validator import InputValidator
-from mockcontroller.upgrade import check
-from mockcontroller.upgrade.rules import configs, startup
+from mockcontroller.upgrade.checks import rule_sets
+from mockcontroller.upgrade.checks.rules import configs, startup
 from tests.golden.reported_clusters import NODE, extract_clusters
 from tests.unit.tools.command_lines import run_line
 from tests.written_log import write_log
@@ -62,12 +62,12 @@ def home(kafka_tools):
 
 @pytest.fixture
 def overlapping_rules_disabled(monkeypatch):
-    apply_rules = check.apply_rules
+    apply_rules = rule_sets.apply_rules
 
     def apply_other_rules(rules, *arguments):
         return apply_rules([rule for rule in rules if rule not in OVERLAPPING_RULES], *arguments)
 
-    monkeypatch.setattr(check, "apply_rules", apply_other_rules)
+    monkeypatch.setattr(rule_sets, "apply_rules", apply_other_rules)
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from kafkaproto.tools.arguments import int32
 from kafkaproto.tools.runner import ToolError
 from mockcontroller.command import upgrade_options
-from mockcontroller.upgrade.gate_terms import UNSEEN_DIRECTORIES, UNSEEN_TOPICS, Tolerances
+from mockcontroller.upgrade.facts.gate_terms import UNSEEN_DIRECTORIES, UNSEEN_TOPICS, Tolerances
 
 if TYPE_CHECKING:
     from mockcontroller.planner import Assessment, ClusterFacts

@@ -19,8 +19,8 @@ from mockcontroller.options.table import OPTIONS
 
 if TYPE_CHECKING:
     from mockcontroller.upgrade.assessment import Assessment
-    from mockcontroller.upgrade.facts import ClusterFacts
-    from mockcontroller.upgrade.goal import Goal
+    from mockcontroller.upgrade.facts.cluster import ClusterFacts
+    from mockcontroller.upgrade.facts.goal import Goal
 
 LEADER_WAIT_S = 10.0
 """How long ``kafka-upgrade`` waits for a leader. An election takes a few seconds, so then a report is more useful."""
@@ -127,7 +127,7 @@ def read_gone_ids(options: argparse.Namespace) -> frozenset[int]:
 def exit_on_error(program: str) -> Iterator[None]:
     """Turn invalid input and an unreadable cluster into one line on stderr and the exit code 2."""
     from kafkaproto.client import ClientError
-    from mockcontroller.upgrade.goal import GoalError
+    from mockcontroller.upgrade.facts.goal import GoalError
 
     try:
         yield
@@ -142,8 +142,8 @@ def build_goal(options: argparse.Namespace, *, predicts_kafka: bool = False) -> 
     Raises ``GoalError`` or ``ToolError`` if an option is invalid.
     """
     from mockcontroller.options.configs import ConfigSettings
-    from mockcontroller.upgrade.blockers import rules_if_checked
-    from mockcontroller.upgrade.goal import Goal
+    from mockcontroller.upgrade.checks.blockers import rules_if_checked
+    from mockcontroller.upgrade.facts.goal import Goal
 
     try:
         rules = rules_if_checked(ConfigSettings.of(vars(options)))

@@ -16,9 +16,9 @@ from mockcontroller.metadata.quorum import Voter
 from mockcontroller.planner import ClusterFacts, Goal, Unknown, inspect_cluster, inspect_directory
 from mockcontroller.planner.file_facts import add_listed_controllers
 from mockcontroller.storage.replay import Progress
-from mockcontroller.upgrade.image_facts import NOT_IN_THE_LOG
+from mockcontroller.upgrade.facts.image_facts import NOT_IN_THE_LOG
+from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.released.cluster import Upgrade
-from mockcontroller.upgrade.situation import Situation
 
 if TYPE_CHECKING:
     from mockcontroller.decisions.configs.rules import ConfigRules

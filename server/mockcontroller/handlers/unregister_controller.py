@@ -39,7 +39,7 @@ from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.node import NodeState
-from mockcontroller.upgrade import remedies
+from mockcontroller.upgrade.text import remedies
 
 if TYPE_CHECKING:
     from kafkaproto.messages import UnregisterControllerRequest

@@ -36,8 +36,8 @@ from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.state.node import NodeState
-from mockcontroller.upgrade.blocker_report import Report
-from mockcontroller.upgrade.blockers import UpgradeContext, find_blockers
+from mockcontroller.upgrade.checks.blocker_report import Report
+from mockcontroller.upgrade.checks.blockers import UpgradeContext, find_blockers
 
 RESULTS_LAST_VERSION = 1
 """The last version whose response has a result for each feature."""

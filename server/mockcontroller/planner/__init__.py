@@ -12,13 +12,13 @@ from mockcontroller.planner.directory import inspect_directory
 from mockcontroller.planner.live import inspect_cluster, inspect_cluster_async
 from mockcontroller.planner.waiting import wait_until_passed, wait_until_passed_async
 from mockcontroller.upgrade.assessment import Assessment, Outcome, check_cluster, plan_upgrade
-from mockcontroller.upgrade.facts import ClusterFacts
-from mockcontroller.upgrade.gate_terms import Tolerances
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.gate_terms import Tolerances
+from mockcontroller.upgrade.facts.goal import Goal, GoalError
+from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.gates import check_health, check_stop
-from mockcontroller.upgrade.goal import Goal, GoalError
-from mockcontroller.upgrade.json_report import render_json
-from mockcontroller.upgrade.rendering import render_markdown, render_text
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.rendering.json_report import render_json
+from mockcontroller.upgrade.rendering.report import render_markdown, render_text
 
 __all__ = [
     "Assessment",

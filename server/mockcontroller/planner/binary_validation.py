@@ -19,13 +19,13 @@ from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.input_validator import InputValidator, Rejection
 from mockcontroller.storage.record_copy import RecordCopy
 from mockcontroller.storage.replay import Progress
-from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
-from mockcontroller.upgrade.facts import ClusterFacts, Properties
-from mockcontroller.upgrade.goal import Goal
-from mockcontroller.upgrade.static_validation import hide_unknowns, is_whole_file
-from mockcontroller.upgrade.unknown import Unknown
-from mockcontroller.upgrade.verdicts import BinaryVerdicts, Objection
-from mockcontroller.upgrade.wording import format_count, format_names
+from mockcontroller.upgrade.checks.static_validation import hide_unknowns, is_whole_file
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, Properties
+from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
+from mockcontroller.upgrade.facts.goal import Goal
+from mockcontroller.upgrade.facts.unknown import Unknown
+from mockcontroller.upgrade.facts.verdicts import BinaryVerdicts, Objection
+from mockcontroller.upgrade.text.wording import format_count, format_names
 
 _RECORDS_PER_PROGRESS_REPORT = 1_000
 

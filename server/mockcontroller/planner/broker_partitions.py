@@ -47,12 +47,12 @@ from mockcontroller.planner.log_directories import (
     select_online_replicas,
 )
 from mockcontroller.planner.probing import explain_failure
-from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
-from mockcontroller.upgrade.facts import Broker, ClusterFacts, Gap
-from mockcontroller.upgrade.node_settings import parse_min_isr
-from mockcontroller.upgrade.partitions import NO_BROKERS, Layout, Partitions
-from mockcontroller.upgrade.unknown import Unknown
-from mockcontroller.upgrade.wording import format_names
+from mockcontroller.upgrade.facts.cluster import Broker, ClusterFacts, Gap
+from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
+from mockcontroller.upgrade.facts.node_settings import parse_min_isr
+from mockcontroller.upgrade.facts.partitions import NO_BROKERS, Layout, Partitions
+from mockcontroller.upgrade.facts.unknown import Unknown
+from mockcontroller.upgrade.text.wording import format_names
 
 _TOPICS_PER_REQUEST = 1_000
 """Bounds the size of a DescribeConfigs request and its response in a cluster with many topics."""

@@ -14,9 +14,9 @@ from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.planner.node_files import NodeFile
-from mockcontroller.upgrade.facts import ClusterFacts
-from mockcontroller.upgrade.remedies import Connection
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.unknown import Unknown
+from mockcontroller.upgrade.text.remedies import Connection
 
 BROKER_COMMAND_CONFIG = "--broker-command-config"
 CONTROLLER_COMMAND_CONFIG = "--controller-command-config"

@@ -23,10 +23,10 @@ from mockcontroller.storage.effective_options import voters_of
 from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.loader import formatted_level, load
 from mockcontroller.storage.replay import LoadResult, pause_gc
-from mockcontroller.upgrade.facts import ClusterFacts, Gap
-from mockcontroller.upgrade.image_facts import NOT_IN_THE_LOG
-from mockcontroller.upgrade.node_settings import read_voter_list
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, Gap
+from mockcontroller.upgrade.facts.image_facts import NOT_IN_THE_LOG
+from mockcontroller.upgrade.facts.node_settings import read_voter_list
+from mockcontroller.upgrade.facts.unknown import Unknown
 
 _COPY_IS_CURRENT_ASSUMPTION = "The copy is current. The commands use the addresses in it, or HOST:PORT if it has none."
 

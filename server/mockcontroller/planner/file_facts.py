@@ -11,10 +11,10 @@ from kafkaproto.config.node_listeners import split_list
 from kafkaproto.records.errors import FileError
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, read_meta_properties
 from mockcontroller.planner.node_files import NodeFile
-from mockcontroller.upgrade.facts import ClusterFacts, Gap, Properties, StaticConfig, StoredIdentity
-from mockcontroller.upgrade.image_facts import build_controller
-from mockcontroller.upgrade.node_settings import read_setting, read_voter_list
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, Gap, Properties, StaticConfig, StoredIdentity
+from mockcontroller.upgrade.facts.image_facts import build_controller
+from mockcontroller.upgrade.facts.node_settings import read_setting, read_voter_list
+from mockcontroller.upgrade.facts.unknown import Unknown
 
 _UNEDITED_FILES_ASSUMPTION = (
     "Each node's file still has the configs that it runs with. If not, pass --server-properties."

@@ -28,8 +28,8 @@ from mockcontroller.planner.log_inspection import LogInspection
 from mockcontroller.planner.partial_inspection import PartialClient, PartialInspection, is_transient
 from mockcontroller.planner.probing import explain_failure
 from mockcontroller.storage.replay import pause_gc
-from mockcontroller.upgrade.facts import ClusterFacts
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.unknown import Unknown
 
 _CONTROLLER_WAIT_S = 1.0
 """How long to retry the controllers after a broker has reached the leader.

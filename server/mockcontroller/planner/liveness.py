@@ -12,8 +12,8 @@ from dataclasses import dataclass
 import trio
 
 from kafkaproto.client.quorum_info import RUNNING_MS, QuorumInfo, Replica
-from mockcontroller.upgrade.facts import Gap
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.facts.cluster import Gap
+from mockcontroller.upgrade.facts.unknown import Unknown
 
 WATCH_S = 3.0
 """How long to wait for a recently active node to fetch again. A node normally fetches twice a second."""

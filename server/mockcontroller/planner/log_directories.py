@@ -21,9 +21,9 @@ from kafkaproto.messages import DescribeLogDirsRequest, DescribeLogDirsResponse
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.planner.observations import Responses
 from mockcontroller.planner.probing import explain_failure
-from mockcontroller.upgrade.facts import DIRECTORIES_DENIED, ClusterFacts
-from mockcontroller.upgrade.partitions import OnlineReplicas
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.facts.cluster import DIRECTORIES_DENIED, ClusterFacts
+from mockcontroller.upgrade.facts.partitions import OnlineReplicas
+from mockcontroller.upgrade.facts.unknown import Unknown
 
 MAX_CONCURRENT_BROKERS = 16
 """Bounds the number of requests in flight in a cluster with many brokers."""

@@ -9,10 +9,10 @@ from kafkaproto.protocol.releases import KRAFT_VERSION
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.storage.replay import Conflict, LoadResult
 from mockcontroller.storage.unknown_records import UnknownRecords
-from mockcontroller.upgrade.facts import ClusterFacts, Gap, LogFacts, UnreplayableRecord
-from mockcontroller.upgrade.image_facts import build_facts
-from mockcontroller.upgrade.partitions import OnlineReplicas
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, Gap, LogFacts, UnreplayableRecord
+from mockcontroller.upgrade.facts.image_facts import build_facts
+from mockcontroller.upgrade.facts.partitions import OnlineReplicas
+from mockcontroller.upgrade.facts.unknown import Unknown
 
 
 def describe_log(

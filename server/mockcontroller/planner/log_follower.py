@@ -11,7 +11,7 @@ from mockcontroller.planner.inputs import Inputs
 from mockcontroller.storage.errors import LoadError
 from mockcontroller.storage.remote_log import ImageConsumer
 from mockcontroller.storage.replay import LoadResult, Progress
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.facts.unknown import Unknown
 
 
 class UnreadableLogError(Exception):

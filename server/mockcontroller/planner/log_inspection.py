@@ -33,9 +33,9 @@ from mockcontroller.planner.patch_detection import add_patch_state
 from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.node_probe import parse_voters
 from mockcontroller.storage.remote_log import describe_quorum_if_permitted, find_leader_address
-from mockcontroller.upgrade.facts import ClusterFacts, Gap
-from mockcontroller.upgrade.node_settings import has_controller_role
-from mockcontroller.upgrade.unknown import Unknown, require
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, Gap
+from mockcontroller.upgrade.facts.node_settings import has_controller_role
+from mockcontroller.upgrade.facts.unknown import Unknown, require
 
 
 class LogInspection:

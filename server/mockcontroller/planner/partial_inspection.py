@@ -41,10 +41,10 @@ from mockcontroller.planner.patch_detection import add_patch_state
 from mockcontroller.planner.probing import explain_failure
 from mockcontroller.planner.voter_survey import Survey, survey_voters
 from mockcontroller.storage.node_probe import parse_voters
-from mockcontroller.upgrade.facts import Broker, ClusterFacts, Controller, DryRun, Quorum
-from mockcontroller.upgrade.goal import Goal
-from mockcontroller.upgrade.node_settings import read_bootstrap_servers
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.facts.cluster import Broker, ClusterFacts, Controller, DryRun, Quorum
+from mockcontroller.upgrade.facts.goal import Goal
+from mockcontroller.upgrade.facts.node_settings import read_bootstrap_servers
+from mockcontroller.upgrade.facts.unknown import Unknown
 
 _UNREAD_STATIC_CONFIGS = Unknown("only the node itself shows them; pass --server-properties", inherent=True)
 _FENCED = Unknown("a fenced broker is not asked", inherent=True)

@@ -9,7 +9,7 @@ from kafkaproto.client.node_probe import Probe
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import infer_release, is_since
 from mockcontroller.decisions.release_changes import UNREGISTERS_CONTROLLERS
-from mockcontroller.upgrade.facts import ClusterFacts
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
 
 _FORK = "The controllers have the decommission patch"
 _STOCK = "The nodes run stock Apache Kafka"

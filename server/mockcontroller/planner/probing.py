@@ -12,8 +12,8 @@ from kafkaproto.protocol.addresses import Address
 from mockcontroller.planner.command_options import BROKER_COMMAND_CONFIG, CONTROLLER_COMMAND_CONFIG
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.planner.observations import Responses
-from mockcontroller.upgrade.unknown import Unknown
-from mockcontroller.upgrade.wording import format_names
+from mockcontroller.upgrade.facts.unknown import Unknown
+from mockcontroller.upgrade.text.wording import format_names
 
 
 class Prober:

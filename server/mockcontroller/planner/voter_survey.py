@@ -30,10 +30,10 @@ from mockcontroller.planner.inputs import Inputs
 from mockcontroller.planner.observations import Responses, convert_static
 from mockcontroller.planner.probing import Prober
 from mockcontroller.storage.node_probe import parse_voters
-from mockcontroller.upgrade.facts import Gap, Quorum
-from mockcontroller.upgrade.node_settings import read_bootstrap_servers
-from mockcontroller.upgrade.rules.quorum import count_majority
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.checks.rules.quorum import count_majority
+from mockcontroller.upgrade.facts.cluster import Gap, Quorum
+from mockcontroller.upgrade.facts.node_settings import read_bootstrap_servers
+from mockcontroller.upgrade.facts.unknown import Unknown
 
 _ONLY_AT_LEADER = Unknown("only a leader returns the voters of a dynamic quorum; --from reads them from a directory")
 _NO_LEADER = -1

@@ -1,15 +1,14 @@
 """The stages of the upgrade planner that do no I/O.
 
-``mockcontroller.planner`` inspects a cluster and returns its ``facts``. Three stages follow:
+``mockcontroller.planner`` inspects a cluster. Each stage here is a package that imports only the earlier ones:
 
-* ``check`` applies the ``rules`` to a ``situation``, which combines the facts with a ``goal``.
-* ``planning`` orders the ``steps``, and a ``simulation`` checks the invariants after each step.
-* ``rendering`` and ``json_report`` present the resulting ``assessment``.
+* ``facts`` holds what the inspection found, and the operator's goal.
+* ``checks`` applies the rules. The mock's UpdateFeatures handler uses its ``blockers`` too.
+* ``planning`` orders the steps, and checks the invariants after each in a simulation.
+* ``rendering`` presents the result.
 
-A plan only predicts, so ``gates`` verify each of its steps on the running cluster, and ``plan_gates`` writes their
-commands.
-
-``blockers`` finds everything that blocks a feature update. The mock's UpdateFeatures handler uses that module too.
+``assessment`` runs the checks and the planning. A plan only predicts, so ``gates`` verify each of its steps on the
+running cluster. All stages write with ``text``.
 
 The modules of both packages share these terms:
 

@@ -10,15 +10,15 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from functools import cached_property
 
-from mockcontroller.upgrade import check
-from mockcontroller.upgrade.facts import ClusterFacts
-from mockcontroller.upgrade.findings import Finding, Outage, OutageKind, RuleResult, Severity, chain_findings
-from mockcontroller.upgrade.goal import Goal
-from mockcontroller.upgrade.planning import plan_steps
-from mockcontroller.upgrade.rules.partitions import describe_outage
-from mockcontroller.upgrade.situation import Situation
-from mockcontroller.upgrade.steps import Step
-from mockcontroller.upgrade.wording import format_names
+from mockcontroller.upgrade.checks import rule_sets
+from mockcontroller.upgrade.checks.findings import Finding, Outage, OutageKind, RuleResult, Severity, chain_findings
+from mockcontroller.upgrade.checks.rules.partitions import describe_outage
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.goal import Goal
+from mockcontroller.upgrade.facts.situation import Situation
+from mockcontroller.upgrade.planning.sequence import plan_steps
+from mockcontroller.upgrade.planning.steps import Step
+from mockcontroller.upgrade.text.wording import format_names
 
 
 class Outcome(StrEnum):
@@ -110,13 +110,13 @@ def plan_upgrade(facts: ClusterFacts, goal: Goal | None = None) -> Assessment:
     Raises ``GoalError`` if the goal contradicts the facts.
     """
     situation = Situation(facts, goal or Goal())
-    check.validate_goal(situation)
+    rule_sets.validate_goal(situation)
     return assess(situation)
 
 
 def assess(situation: Situation) -> Assessment:
     """Check the cluster and plan the steps like `plan_upgrade`, but without validating the goal."""
-    results = check.apply_rules(check.list_present_rules(situation), situation)
+    results = rule_sets.apply_rules(rule_sets.list_present_rules(situation), situation)
     present_findings = list(chain_findings(results))
     steps = plan_steps(situation, present_findings)
     step_findings = _list_new_findings(present_findings, steps)

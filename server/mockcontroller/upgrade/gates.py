@@ -11,22 +11,23 @@ from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
 from functools import partial
 
-from mockcontroller.upgrade import check, transitions
-from mockcontroller.upgrade.advice import Advice
-from mockcontroller.upgrade.announcements import Announcements
 from mockcontroller.upgrade.assessment import Assessment
-from mockcontroller.upgrade.availability import Availability
-from mockcontroller.upgrade.facts import DIRECTORIES_DENIED, ClusterFacts
-from mockcontroller.upgrade.findings import Finding, Rule, RuleResult, Severity, warn_of_unknown
-from mockcontroller.upgrade.gate_terms import HealthTerms, Tolerances
-from mockcontroller.upgrade.goal import Goal, GoalError
-from mockcontroller.upgrade.rules.nodes import voters_are_registered
-from mockcontroller.upgrade.rules.partitions import describe_outage, partitions_are_available, topics_are_visible
-from mockcontroller.upgrade.rules.quorum import majority_is_caught_up, quorum_has_leader
-from mockcontroller.upgrade.rules.replicas import no_recovery_is_interrupted, replicas_are_served
-from mockcontroller.upgrade.situation import Situation
-from mockcontroller.upgrade.unknown import Unknown
-from mockcontroller.upgrade.wording import format_stop
+from mockcontroller.upgrade.checks import rule_sets
+from mockcontroller.upgrade.checks.availability import Availability
+from mockcontroller.upgrade.checks.findings import Finding, Rule, RuleResult, Severity, warn_of_unknown
+from mockcontroller.upgrade.checks.rules.nodes import voters_are_registered
+from mockcontroller.upgrade.checks.rules.partitions import describe_outage, partitions_are_available, topics_are_visible
+from mockcontroller.upgrade.checks.rules.quorum import majority_is_caught_up, quorum_has_leader
+from mockcontroller.upgrade.checks.rules.replicas import no_recovery_is_interrupted, replicas_are_served
+from mockcontroller.upgrade.facts.cluster import DIRECTORIES_DENIED, ClusterFacts
+from mockcontroller.upgrade.facts.gate_terms import HealthTerms, Tolerances
+from mockcontroller.upgrade.facts.goal import Goal, GoalError
+from mockcontroller.upgrade.facts.situation import Situation
+from mockcontroller.upgrade.facts.unknown import Unknown
+from mockcontroller.upgrade.planning import transitions
+from mockcontroller.upgrade.planning.announcements import Announcements
+from mockcontroller.upgrade.text.advice import Advice
+from mockcontroller.upgrade.text.wording import format_stop
 
 _NO_TOLERANCES = Tolerances()
 
@@ -54,7 +55,7 @@ def check_health(
         release_ids=frozenset(node_ids),
     )
     situation = _build_health_situation(facts, terms, tolerances)
-    results = _apply(check.HEALTH_CONDITIONS, situation, partial(_enforce_condition, tolerances))
+    results = _apply(rule_sets.HEALTH_CONDITIONS, situation, partial(_enforce_condition, tolerances))
     # An outage is either the effect of a defect that blocks already, or of a node that is tolerated.
     results += _apply([majority_is_caught_up, partitions_are_available], situation, _warn_of_outage)
     # A voter without a registration still votes. Kafka itself rejects the levels that depend on the registration.
@@ -107,14 +108,14 @@ def check_stop(
             return _reject(finding, "that cannot be avoided by waiting; to accept it, pass --accept-unavoidable")
         return finding if announcements is None else _reject_unannounced(situation, announcements, finding)
 
-    results = _apply((*check.STOP_INVARIANTS, *check.STOP_EVIDENCE), situation, judge)
+    results = _apply((*rule_sets.STOP_INVARIANTS, *rule_sets.STOP_EVIDENCE), situation, judge)
 
     terms = HealthTerms(excused_ids=stopped_ids.union(tolerances.awaiting_repair), expected_ids=frozenset(expected_ids))
     others = _build_health_situation(facts, terms, tolerances)
     if require_healthy:
-        results += _apply(check.HEALTH_CONDITIONS, others, partial(_enforce_condition, tolerances))
+        results += _apply(rule_sets.HEALTH_CONDITIONS, others, partial(_enforce_condition, tolerances))
     else:
-        results += [_reduce_to_warnings(result) for result in check.apply_rules(check.DEFECT_RULES, others)]
+        results += [_reduce_to_warnings(result) for result in rule_sets.apply_rules(rule_sets.DEFECT_RULES, others)]
     return Assessment(situation, _merge_by_rule(results))
 
 
@@ -137,7 +138,7 @@ def _build_health_situation(facts: ClusterFacts, terms: HealthTerms, tolerances:
 def _apply(rules: Iterable[Rule], situation: Situation, judge: Callable[[Finding], Finding | None]) -> list[RuleResult]:
     """Apply the rules, and replace each finding by the result of ``judge``, which drops it by returning ``None``."""
     results = []
-    for rule, findings in check.apply_rules(rules, situation):
+    for rule, findings in rule_sets.apply_rules(rules, situation):
         judged = [finding for finding in map(judge, findings) if finding is not None]
         results.append(RuleResult(rule, tuple(judged)))
     return results

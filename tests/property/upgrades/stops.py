@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from kafkaproto.messages import PartitionRecord
 from mockcontroller.planner import check_stop
-from mockcontroller.upgrade.facts import ClusterFacts
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from tests.property.upgrades.observer import (
     QUORUM_OUTAGE,
     Observation,

@@ -10,7 +10,7 @@ from functools import cache
 from itertools import permutations
 from typing import NamedTuple
 
-from mockcontroller.upgrade.transitions import change_log
+from mockcontroller.upgrade.planning.transitions import change_log
 from tests.property.upgrades.runner import REQUESTED_CLUSTERS
 from tests.unit.upgrade.clusters import build_static_cluster, plan
 

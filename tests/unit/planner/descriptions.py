@@ -8,7 +8,7 @@ from kafkaproto.client.quorum_info import QuorumInfo, Replica
 from kafkaproto.client.views import NodeApiVersions
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.planner.liveness import FetchActivity
-from mockcontroller.upgrade.members import find_release_ranges
+from mockcontroller.upgrade.facts.members import find_release_ranges
 from tests.unit.client.scripted_cluster import ALL_VERSIONS, EPOCH, LEADER_ID, NOW_MS
 
 START_MS = NOW_MS - 500

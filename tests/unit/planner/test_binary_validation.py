@@ -18,9 +18,9 @@ from mockcontroller.planner.binary_validation import BinaryValidation
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.input_validator import InputValidator, Rejection
-from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
-from mockcontroller.upgrade.facts import StaticConfig
-from mockcontroller.upgrade.verdicts import Objection
+from mockcontroller.upgrade.facts.cluster import StaticConfig
+from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
+from mockcontroller.upgrade.facts.verdicts import Objection
 from tests.unit.upgrade.clusters import build_cluster
 
 TARGET = "4.1"

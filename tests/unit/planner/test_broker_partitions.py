@@ -41,7 +41,7 @@ from mockcontroller.metadata.configs import ALL_BROKERS
 from mockcontroller.options.configs import MIN_INSYNC_REPLICAS
 from mockcontroller.planner import Unknown
 from mockcontroller.planner.broker_partitions import add_partitions
-from mockcontroller.upgrade.facts import Gap
+from mockcontroller.upgrade.facts.cluster import Gap
 from tests.unit.client.scripted_cluster import BROKER_ADDRESS, BROKER_ID, DENIED
 from tests.unit.planner.descriptions import build_probe
 from tests.unit.planner.live_cluster import NO_LEADER

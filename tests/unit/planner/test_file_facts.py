@@ -12,7 +12,7 @@ import pytest
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 from mockcontroller.planner import Unknown, file_facts
 from mockcontroller.planner.node_files import NodeFile, read_node_files
-from mockcontroller.upgrade.facts import Gap, StaticConfig, StoredIdentity
+from mockcontroller.upgrade.facts.cluster import Gap, StaticConfig, StoredIdentity
 from tests.unit.upgrade.clusters import CLUSTER_ID, VOTERS, build_cluster, configure, format_voter_list
 
 UNREADABLE = Unknown("unreadable")

@@ -18,7 +18,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.planner import Unknown
 from mockcontroller.storage.errors import DirectoryError
-from mockcontroller.upgrade.facts import Gap
+from mockcontroller.upgrade.facts.cluster import Gap
 from tests.unit.client.scripted import CLUSTER_ID
 from tests.unit.client.scripted_cluster import (
     BROKER_ADDRESS,

@@ -14,7 +14,7 @@ import pytest
 
 from kafkaproto.tools.runner import ToolError
 from mockcontroller.planner.node_files import NodeFile, read_node_files
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.facts.unknown import Unknown
 
 SECRET = "hunter2"
 META_PROPERTIES = "#\n#Fri Dec 25 09:19:10 UTC 2026\nnode.id=0\nversion=1\ncluster.id=abc\n"

@@ -17,8 +17,8 @@ from mockcontroller.planner.observations import (
     add_static_configs,
     compare_declared_voters,
 )
-from mockcontroller.upgrade.facts import StaticConfig
-from mockcontroller.upgrade.members import find_release_ranges
+from mockcontroller.upgrade.facts.cluster import StaticConfig
+from mockcontroller.upgrade.facts.members import find_release_ranges
 from tests.unit.client.scripted_cluster import BROKER_ID, FOLLOWER_ID, LEADER_ID, NOW_MS
 from tests.unit.planner.descriptions import DIRECTORY_ID, NEVER, START_MS, build_activity, build_probe, build_replica
 from tests.unit.upgrade.clusters import build_cluster

@@ -13,7 +13,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.planner import Unknown
 from mockcontroller.planner.observations import NEEDS_DESCRIBE
-from mockcontroller.upgrade.facts import DryRun
+from mockcontroller.upgrade.facts.cluster import DryRun
 from tests.unit.client.scripted import CLUSTER_ID, SILENCE
 from tests.unit.client.scripted_cluster import BROKER_ADDRESS, FOLLOWER, FOLLOWER_ID, LEADER, LEADER_ID, THIRD, THIRD_ID
 from tests.unit.planner.live_cluster import LEVEL_3_9, LEVEL_4_0, NO_LEADER, VOTER_LIST

@@ -14,11 +14,11 @@ from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.planner import Goal, plan_upgrade
-from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
-from mockcontroller.upgrade.facts import Broker, ClusterFacts, Controller, LogFacts, Quorum, StaticConfig
-from mockcontroller.upgrade.members import find_release_ranges
-from mockcontroller.upgrade.partitions import Layout, Partitions
-from mockcontroller.upgrade.remedies import Connection
+from mockcontroller.upgrade.facts.cluster import Broker, ClusterFacts, Controller, LogFacts, Quorum, StaticConfig
+from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
+from mockcontroller.upgrade.facts.members import find_release_ranges
+from mockcontroller.upgrade.facts.partitions import Layout, Partitions
+from mockcontroller.upgrade.text.remedies import Connection
 
 CLUSTER_ID = "q1Sh-9_ISia_zwGINzRvyQ"
 VOTERS = "controller.quorum.voters"

@@ -7,11 +7,11 @@ as opposed to a failed read.
 
 from dataclasses import replace
 
-from mockcontroller.upgrade.facts import StaticConfig
-from mockcontroller.upgrade.goal import Goal
-from mockcontroller.upgrade.partitions import Layout, Partitions
-from mockcontroller.upgrade.situation import Situation
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.facts.cluster import StaticConfig
+from mockcontroller.upgrade.facts.goal import Goal
+from mockcontroller.upgrade.facts.partitions import Layout, Partitions
+from mockcontroller.upgrade.facts.situation import Situation
+from mockcontroller.upgrade.facts.unknown import Unknown
 from tests.unit.upgrade.clusters import (
     build_controller,
     change_controller,

@@ -18,7 +18,7 @@ import pytest
 
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.planner import Unknown, check_cluster, check_stop
-from mockcontroller.upgrade.facts import StoredIdentity
+from mockcontroller.upgrade.facts.cluster import StoredIdentity
 from tests.unit.upgrade.clusters import (
     BLOCKED,
     CLUSTER_ID,

@@ -15,9 +15,9 @@ from dataclasses import replace
 import pytest
 
 from mockcontroller.planner import check_stop
-from mockcontroller.upgrade.findings import OutageKind, Severity
-from mockcontroller.upgrade.rules import partitions
-from mockcontroller.upgrade.rules.replicas import replicas_are_in_sync
+from mockcontroller.upgrade.checks.findings import OutageKind, Severity
+from mockcontroller.upgrade.checks.rules import partitions
+from mockcontroller.upgrade.checks.rules.replicas import replicas_are_in_sync
 from tests.unit.upgrade.clusters import (
     Topic,
     build_cluster,

@@ -12,7 +12,7 @@ from dataclasses import replace
 import pytest
 
 from mockcontroller.planner import Goal, Unknown, check_cluster, render_json
-from mockcontroller.upgrade.verdicts import BinaryVerdicts, Objection
+from mockcontroller.upgrade.facts.verdicts import BinaryVerdicts, Objection
 from tests.unit.upgrade.clusters import (
     INCOMPLETE,
     PASSED,

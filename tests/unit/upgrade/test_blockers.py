@@ -16,8 +16,8 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.features.validation import Cause, FeatureContext, Update
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.options.behaviour import VANILLA, Behaviour
-from mockcontroller.upgrade.blocker_report import Report, Role
-from mockcontroller.upgrade.blockers import UpgradeContext, find_blockers
+from mockcontroller.upgrade.checks.blocker_report import Report, Role
+from mockcontroller.upgrade.checks.blockers import UpgradeContext, find_blockers
 from tests.unit.controller.harness import running_controller
 from tests.unit.decisions.features.contexts import (
     ACTIVE,

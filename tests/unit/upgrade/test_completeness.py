@@ -15,12 +15,12 @@ from dataclasses import replace
 import pytest
 
 from kafkaproto.protocol.releases import METADATA_VERSION, RELEASES, known_metadata_versions
-from mockcontroller.upgrade.facts import Gap
-from mockcontroller.upgrade.findings import Severity, Status
-from mockcontroller.upgrade.members import find_release, find_release_ranges
-from mockcontroller.upgrade.rules import binaries, completeness, startup
-from mockcontroller.upgrade.transitions import change_log
-from mockcontroller.upgrade.verdicts import BinaryVerdicts, Objection
+from mockcontroller.upgrade.checks.findings import Severity, Status
+from mockcontroller.upgrade.checks.rules import binaries, completeness, startup
+from mockcontroller.upgrade.facts.cluster import Gap
+from mockcontroller.upgrade.facts.members import find_release, find_release_ranges
+from mockcontroller.upgrade.facts.verdicts import BinaryVerdicts, Objection
+from mockcontroller.upgrade.planning.transitions import change_log
 from tests.unit.upgrade.clusters import build_cluster, change_controller, edit_file, stop
 from tests.unit.upgrade.situations import (
     UNOBSERVABLE,

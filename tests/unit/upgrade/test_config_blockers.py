@@ -13,8 +13,8 @@ from mockcontroller.decisions.configs.rules import rules_of
 from mockcontroller.decisions.features.validation import FeatureContext, Update
 from mockcontroller.metadata.brokers import Brokers
 from mockcontroller.options.configs import ConfigSettings
-from mockcontroller.upgrade.blocker_report import Report, Role
-from mockcontroller.upgrade.blockers import UpgradeContext, find_blockers
+from mockcontroller.upgrade.checks.blocker_report import Report, Role
+from mockcontroller.upgrade.checks.blockers import UpgradeContext, find_blockers
 from tests.unit.decisions.features.contexts import (
     ACTIVE,
     RANGES_4_0,

@@ -14,8 +14,8 @@ from kafkaproto.messages import ConfigRecord
 from mockcontroller import running
 from mockcontroller.command import explain_upgrade
 from mockcontroller.metadata.configs import ALL_BROKERS
-from mockcontroller.upgrade import remedies
-from mockcontroller.upgrade.config_advice import advise_config_change
+from mockcontroller.upgrade.text import remedies
+from mockcontroller.upgrade.text.config_advice import advise_config_change
 from tests.unit.tools.command_lines import run_line
 from tests.unit.tools.in_process import run
 

@@ -17,18 +17,16 @@ import pytest
 
 from kafkaproto.constants import ConfigResourceType
 from mockcontroller.metadata.configs import Resource
-from mockcontroller.upgrade import (
-    config_hazards,
-)
-from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
-from mockcontroller.upgrade.findings import Severity
-from mockcontroller.upgrade.goal import Goal
-from mockcontroller.upgrade.members import find_release_ranges
-from mockcontroller.upgrade.rules import binaries, configs
-from mockcontroller.upgrade.simulation import Simulation
-from mockcontroller.upgrade.static_validation import is_whole_file
-from mockcontroller.upgrade.steps import Restart, Step
-from mockcontroller.upgrade.verdicts import BinaryVerdicts, Objection
+from mockcontroller.upgrade.checks import config_hazards
+from mockcontroller.upgrade.checks.findings import Severity
+from mockcontroller.upgrade.checks.rules import binaries, configs
+from mockcontroller.upgrade.checks.static_validation import is_whole_file
+from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
+from mockcontroller.upgrade.facts.goal import Goal
+from mockcontroller.upgrade.facts.members import find_release_ranges
+from mockcontroller.upgrade.facts.verdicts import BinaryVerdicts, Objection
+from mockcontroller.upgrade.planning.simulation import Simulation
+from mockcontroller.upgrade.planning.steps import Restart, Step
 from tests.unit.upgrade.clusters import (
     VOTERS,
     build_cluster,

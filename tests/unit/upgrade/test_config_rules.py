@@ -15,8 +15,8 @@ import pytest
 from mockcontroller.metadata.configs import ALL_BROKERS
 from mockcontroller.metadata.features import MIGRATION
 from mockcontroller.planner import check_cluster, render_json
-from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
-from mockcontroller.upgrade.facts import StaticConfig
+from mockcontroller.upgrade.facts.cluster import StaticConfig
+from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from tests.unit.upgrade.clusters import (
     BLOCKED,
     INCOMPLETE,

@@ -12,10 +12,11 @@ import pytest
 
 from kafkaproto.protocol.releases import KRAFT_VERSION
 from mockcontroller.decisions.features.validation import Update
-from mockcontroller.upgrade import finalization, restart_steps
-from mockcontroller.upgrade.findings import Severity
-from mockcontroller.upgrade.rules import conversion, features
-from mockcontroller.upgrade.situation import STRIMZI_LISTENER
+from mockcontroller.upgrade.checks import finalization
+from mockcontroller.upgrade.checks.findings import Severity
+from mockcontroller.upgrade.checks.rules import conversion, features
+from mockcontroller.upgrade.facts.situation import STRIMZI_LISTENER
+from mockcontroller.upgrade.planning import restart_steps
 from tests.unit.upgrade.clusters import (
     build_cluster,
     change_controller,

@@ -15,13 +15,13 @@ import pytest
 from mockcontroller.decisions.configs.rules import rules_of
 from mockcontroller.metadata.features import MIGRATION
 from mockcontroller.options.configs import ConfigSettings
-from mockcontroller.upgrade import finalization
-from mockcontroller.upgrade.facts import DryRun
-from mockcontroller.upgrade.findings import Severity
-from mockcontroller.upgrade.goal import Goal
-from mockcontroller.upgrade.members import find_release_ranges
-from mockcontroller.upgrade.rules import features
-from mockcontroller.upgrade.transitions import change_log
+from mockcontroller.upgrade.checks import finalization
+from mockcontroller.upgrade.checks.findings import Severity
+from mockcontroller.upgrade.checks.rules import features
+from mockcontroller.upgrade.facts.cluster import DryRun
+from mockcontroller.upgrade.facts.goal import Goal
+from mockcontroller.upgrade.facts.members import find_release_ranges
+from mockcontroller.upgrade.planning.transitions import change_log
 from tests.unit.upgrade.clusters import (
     VOTERS,
     build_cluster,

@@ -9,8 +9,8 @@ Voter N listens on cN:9093.
 
 import pytest
 
-from mockcontroller.upgrade.findings import Severity
-from mockcontroller.upgrade.rules import node_files
+from mockcontroller.upgrade.checks.findings import Severity
+from mockcontroller.upgrade.checks.rules import node_files
 from tests.unit.upgrade.clusters import (
     VOTERS,
     build_cluster,

@@ -13,7 +13,7 @@ from mockcontroller.planner import (
     render_json,
     render_text,
 )
-from mockcontroller.upgrade.members import find_release_ranges
+from mockcontroller.upgrade.facts.members import find_release_ranges
 from tests.unit.upgrade.clusters import (
     BLOCKED,
     INCOMPLETE,

@@ -19,8 +19,8 @@ from kafkaproto.protocol.releases import (
     known_metadata_versions,
 )
 from mockcontroller.decisions.features.validation import Update
-from mockcontroller.upgrade.check import validate_goal
-from mockcontroller.upgrade.goal import Goal, GoalError
+from mockcontroller.upgrade.checks.rule_sets import validate_goal
+from mockcontroller.upgrade.facts.goal import Goal, GoalError
 from tests.unit.upgrade.clusters import (
     build_cluster,
     change_controller,

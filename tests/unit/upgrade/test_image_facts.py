@@ -9,7 +9,7 @@ import pytest
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import PartitionRecord, TopicRecord
-from mockcontroller.upgrade.image_facts import build_facts
+from mockcontroller.upgrade.facts.image_facts import build_facts
 from tests.unit.decisions.features import contexts
 from tests.unit.upgrade.config_records import build_config
 from tests.unit.upgrade.situations import (

@@ -8,7 +8,7 @@ By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum 
 
 from dataclasses import replace
 
-from mockcontroller.upgrade.rules import min_isr
+from mockcontroller.upgrade.checks.rules import min_isr
 from tests.unit.upgrade.clusters import (
     build_cluster,
     edit_file,

@@ -16,7 +16,7 @@ from dataclasses import replace
 import pytest
 
 from mockcontroller.planner import Unknown, check_cluster, check_stop, render_text
-from mockcontroller.upgrade.facts import StaticConfig
+from mockcontroller.upgrade.facts.cluster import StaticConfig
 from tests.unit.upgrade.clusters import (
     BLOCKED,
     INCOMPLETE,

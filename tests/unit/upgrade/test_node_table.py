@@ -8,7 +8,7 @@ import uuid
 
 import pytest
 
-from mockcontroller.upgrade.node_table import build_node_rows
+from mockcontroller.upgrade.rendering.node_table import build_node_rows
 from tests.unit.upgrade.clusters import (
     build_cluster,
     change_controller,

@@ -9,12 +9,12 @@ from kafkaproto.messages import PartitionRecord, TopicRecord
 from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.decisions.features.validation import Update
 from mockcontroller.planner import check_cluster, render_json
-from mockcontroller.upgrade.blockers import UpgradeContext
-from mockcontroller.upgrade.facts import DryRun, Gap
-from mockcontroller.upgrade.partitions import Partitions
+from mockcontroller.upgrade.checks.blockers import UpgradeContext
+from mockcontroller.upgrade.checks.rules.features import kafka_accepts_dry_run
+from mockcontroller.upgrade.facts.cluster import DryRun, Gap
+from mockcontroller.upgrade.facts.partitions import Partitions
 from mockcontroller.upgrade.released.plans import plan_upgrade
 from mockcontroller.upgrade.released.prediction import render_prediction_json
-from mockcontroller.upgrade.rules.features import kafka_accepts_dry_run
 from tests.unit.decisions.features import contexts
 from tests.unit.upgrade.clusters import build_cluster, configure, plan, stop, summarize
 from tests.unit.upgrade.situations import UNREADABLE, apply_rule, build_layout, change_broker, with_layout

@@ -16,8 +16,8 @@ from dataclasses import replace
 import pytest
 
 from mockcontroller.planner import check_cluster, check_stop, render_json, render_text
-from mockcontroller.upgrade.partitions import Layout, Partitions
-from mockcontroller.upgrade.steps import Reassignment
+from mockcontroller.upgrade.facts.partitions import Layout, Partitions
+from mockcontroller.upgrade.planning.steps import Reassignment
 from tests.unit.upgrade.clusters import (
     BLOCKED,
     PASSED,

@@ -14,7 +14,7 @@ from kafkaproto.tools.kafka.feature_levels import upgrade_levels
 from mockcontroller.decisions.features.validation import Update
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.options.behaviour import VANILLA
-from mockcontroller.upgrade.blockers import UpgradeContext
+from mockcontroller.upgrade.checks.blockers import UpgradeContext
 from mockcontroller.upgrade.released.cluster import Upgrade
 from mockcontroller.upgrade.released.plans import plan_upgrade
 from mockcontroller.upgrade.released.report import UpgradeReport

@@ -20,13 +20,13 @@ from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION
 from mockcontroller.decisions.features.validation import Update
 from mockcontroller.decisions.release_changes import MINIMUM_LEVEL
 from mockcontroller.metadata.features import MIGRATION
-from mockcontroller.upgrade import restart_steps
-from mockcontroller.upgrade.facts import UnreplayableRecord
-from mockcontroller.upgrade.findings import Severity
-from mockcontroller.upgrade.goal import Goal
-from mockcontroller.upgrade.members import find_release_ranges
-from mockcontroller.upgrade.rules import features, startup
-from mockcontroller.upgrade.transitions import change_log
+from mockcontroller.upgrade.checks.findings import Severity
+from mockcontroller.upgrade.checks.rules import features, startup
+from mockcontroller.upgrade.facts.cluster import UnreplayableRecord
+from mockcontroller.upgrade.facts.goal import Goal
+from mockcontroller.upgrade.facts.members import find_release_ranges
+from mockcontroller.upgrade.planning import restart_steps
+from mockcontroller.upgrade.planning.transitions import change_log
 from tests.unit.upgrade.clusters import (
     build_cluster,
     plan,

@@ -12,11 +12,11 @@ import uuid
 
 import pytest
 
-from mockcontroller.upgrade.findings import Severity
-from mockcontroller.upgrade.rules import (
+from mockcontroller.upgrade.checks.findings import Severity
+from mockcontroller.upgrade.checks.rules import (
     quorum,
 )
-from mockcontroller.upgrade.rules.nodes import nodes_are_running
+from mockcontroller.upgrade.checks.rules.nodes import nodes_are_running
 from tests.unit.upgrade.clusters import (
     VOTERS,
     build_cluster,

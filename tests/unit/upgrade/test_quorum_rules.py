@@ -15,7 +15,7 @@ from dataclasses import replace
 import pytest
 
 from mockcontroller.planner import GoalError, Unknown, check_stop, render_text
-from mockcontroller.upgrade.steps import VoterRepair
+from mockcontroller.upgrade.planning.steps import VoterRepair
 from tests.unit.upgrade.clusters import (
     BLOCKED,
     INCOMPLETE,

@@ -16,9 +16,9 @@ from dataclasses import replace
 import pytest
 
 from mockcontroller.metadata.registrations import Endpoint
-from mockcontroller.upgrade.facts import StoredIdentity
-from mockcontroller.upgrade.findings import Severity
-from mockcontroller.upgrade.rules import addresses
+from mockcontroller.upgrade.checks.findings import Severity
+from mockcontroller.upgrade.checks.rules import addresses
+from mockcontroller.upgrade.facts.cluster import StoredIdentity
 from tests.unit.upgrade.clusters import (
     CLUSTER_ID,
     VOTERS,

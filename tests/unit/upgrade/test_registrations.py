@@ -12,8 +12,8 @@ By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum 
 
 import pytest
 
-from mockcontroller.upgrade.findings import Severity
-from mockcontroller.upgrade.rules import startup
+from mockcontroller.upgrade.checks.findings import Severity
+from mockcontroller.upgrade.checks.rules import startup
 from tests.unit.upgrade.clusters import build_cluster, change_controller, plan, stop, summarize
 from tests.unit.upgrade.situations import (
     STALE_ID,

@@ -6,9 +6,9 @@ import pytest
 
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION
 from mockcontroller.decisions.features.validation import Update
-from mockcontroller.upgrade.blocker_report import Role
-from mockcontroller.upgrade.blockers import UpgradeContext
-from mockcontroller.upgrade.members import find_release_ranges
+from mockcontroller.upgrade.checks.blocker_report import Role
+from mockcontroller.upgrade.checks.blockers import UpgradeContext
+from mockcontroller.upgrade.facts.members import find_release_ranges
 from mockcontroller.upgrade.released import bounds, plans
 from mockcontroller.upgrade.released.cluster import Member, Upgrade
 from tests.unit.decisions.features import contexts

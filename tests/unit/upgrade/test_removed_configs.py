@@ -11,11 +11,9 @@ import pytest
 
 from kafkaproto.constants import ConfigResourceType
 from mockcontroller.metadata.configs import Resource
-from mockcontroller.upgrade import (
-    config_hazards,
-    transitions,
-)
-from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
+from mockcontroller.upgrade.checks import config_hazards
+from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
+from mockcontroller.upgrade.planning import transitions
 from tests.unit.upgrade.clusters import (
     build_cluster,
     configure,

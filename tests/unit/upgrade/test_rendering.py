@@ -6,14 +6,23 @@ import pytest
 
 from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.decisions.features.validation import Cause, Rejection, Update
-from mockcontroller.upgrade import document, rendering
-from mockcontroller.upgrade.advice import Advice
 from mockcontroller.upgrade.assessment import Assessment
-from mockcontroller.upgrade.blocker_report import OBSTACLES_MAX, Blocker, Report
-from mockcontroller.upgrade.findings import Finding, Outage, OutageKind, RuleResult, Severity, report_unknown, rule
-from mockcontroller.upgrade.json_report import render_json
-from mockcontroller.upgrade.rules.nodes import nodes_are_running
-from mockcontroller.upgrade.steps import Restart, Step
+from mockcontroller.upgrade.checks.blocker_report import OBSTACLES_MAX, Blocker, Report
+from mockcontroller.upgrade.checks.findings import (
+    Finding,
+    Outage,
+    OutageKind,
+    RuleResult,
+    Severity,
+    report_unknown,
+    rule,
+)
+from mockcontroller.upgrade.checks.rules.nodes import nodes_are_running
+from mockcontroller.upgrade.planning.steps import Restart, Step
+from mockcontroller.upgrade.rendering import report
+from mockcontroller.upgrade.rendering.json_report import render_json
+from mockcontroller.upgrade.text import document
+from mockcontroller.upgrade.text.advice import Advice
 from tests.unit.upgrade.clusters import CLUSTER_ID, build_cluster
 from tests.unit.upgrade.situations import UNREADABLE, build_situation
 
@@ -35,7 +44,7 @@ def build_outage_finding(severity, node_id=2):
 
 
 def render_step(step, *findings):
-    [item] = rendering.format_steps([replace(step, findings=findings)]).items
+    [item] = report.format_steps([replace(step, findings=findings)]).items
     return item
 
 
@@ -49,11 +58,11 @@ def render_step(step, *findings):
     ],
 )
 def test_verdict_states_the_outcome(findings, verdict):
-    assert rendering.describe_verdict(build_assessment(*findings)) == f"Cluster at 21 (3.9-IV0): {verdict}"
+    assert report.describe_verdict(build_assessment(*findings)) == f"Cluster at 21 (3.9-IV0): {verdict}"
 
 
 def test_permitted_stop_has_a_caution_and_no_sections():
-    assert rendering.render_text(build_assessment(stopped_id=2)).splitlines() == [
+    assert report.render_text(build_assessment(stopped_id=2)).splitlines() == [
         "Node 2 can be stopped now.",
         f"Cluster ID: {CLUSTER_ID}",
         "This check takes no lock: stop one node at a time, and ask again before the next.",
@@ -61,7 +70,7 @@ def test_permitted_stop_has_a_caution_and_no_sections():
 
 
 def test_rejected_stop_numbers_its_blockers_and_lists_their_commands():
-    assert rendering.render_text(build_assessment(BLOCKER, stopped_id=2)).splitlines() == [
+    assert report.render_text(build_assessment(BLOCKER, stopped_id=2)).splitlines() == [
         "Do not stop node 2 now.",
         f"Cluster ID: {CLUSTER_ID}",
         "",
@@ -73,11 +82,11 @@ def test_rejected_stop_numbers_its_blockers_and_lists_their_commands():
 
 
 def test_blocked_check_refers_to_the_plan():
-    assert "Run kafka-upgrade plan for the commands" in rendering.render_text(build_assessment(BLOCKER))
+    assert "Run kafka-upgrade plan for the commands" in report.render_text(build_assessment(BLOCKER))
 
 
 def test_plan_numbers_its_steps():
-    assert "Steps\n  1. Restart." in rendering.render_text(replace(build_assessment(), steps=(RESTART,)))
+    assert "Steps\n  1. Restart." in report.render_text(replace(build_assessment(), steps=(RESTART,)))
 
 
 def test_hazard_is_a_warning_in_a_prediction():
@@ -86,20 +95,20 @@ def test_hazard_is_a_warning_in_a_prediction():
 
 
 def test_unchecked_fact_is_listed_with_its_reason():
-    assert rendering.list_not_checked(build_assessment(UNCHECKED)) == ["The state of node 2: permission denied."]
+    assert report.list_not_checked(build_assessment(UNCHECKED)) == ["The state of node 2: permission denied."]
 
 
 def test_fact_is_not_listed_as_assumed_if_another_rule_could_not_check_it():
     assumption = replace(UNCHECKED, severity=Severity.ASSUMPTION)
     assessment = build_assessment(UNCHECKED, assumption, replace(assumption, node_ids=(3,)))
-    assert rendering.list_assumptions(assessment) == [
+    assert report.list_assumptions(assessment) == [
         "Not seen, but taken to be in order: the state of node 3 (permission denied)."
     ]
 
 
 def test_assumptions_of_the_inspection_are_listed():
     facts = replace(CLUSTER, assumptions=("Stock Kafka.",))
-    assert rendering.list_assumptions(build_assessment(facts=facts)) == ["Stock Kafka."]
+    assert report.list_assumptions(build_assessment(facts=facts)) == ["Stock Kafka."]
 
 
 def test_safe_restart_lists_its_stop_checks():

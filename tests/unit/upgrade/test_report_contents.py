@@ -12,9 +12,9 @@ from dataclasses import replace
 import pytest
 
 from mockcontroller.planner import Goal, Unknown, check_cluster, render_json, render_text
-from mockcontroller.upgrade.check import list_all_rules
-from mockcontroller.upgrade.facts import Gap, StaticConfig
-from mockcontroller.upgrade.transitions import change_log
+from mockcontroller.upgrade.checks.rule_sets import list_all_rules
+from mockcontroller.upgrade.facts.cluster import Gap, StaticConfig
+from mockcontroller.upgrade.planning.transitions import change_log
 from tests.unit.upgrade.clusters import (
     BLOCKED,
     CLUSTER_ID,

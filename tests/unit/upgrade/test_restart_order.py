@@ -15,7 +15,7 @@ import pytest
 
 from mockcontroller.metadata.features import MIGRATION
 from mockcontroller.planner import Unknown
-from mockcontroller.upgrade.transitions import change_log
+from mockcontroller.upgrade.planning.transitions import change_log
 from tests.unit.upgrade.clusters import (
     OutageSummary,
     Topic,

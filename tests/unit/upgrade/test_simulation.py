@@ -18,9 +18,9 @@ import pytest
 
 from kafkaproto.protocol.releases import KRAFT_VERSION
 from mockcontroller.decisions.features.validation import Update
-from mockcontroller.upgrade import transitions
-from mockcontroller.upgrade.simulation import Simulation
-from mockcontroller.upgrade.steps import Restart, Step
+from mockcontroller.upgrade.planning import transitions
+from mockcontroller.upgrade.planning.simulation import Simulation
+from mockcontroller.upgrade.planning.steps import Restart, Step
 from tests.unit.upgrade.clusters import (
     VOTERS,
     build_cluster,

@@ -9,8 +9,8 @@ By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum 
 import pytest
 
 from mockcontroller.planner import check_cluster
-from mockcontroller.upgrade.members import find_release_ranges
-from mockcontroller.upgrade.transitions import change_log
+from mockcontroller.upgrade.facts.members import find_release_ranges
+from mockcontroller.upgrade.planning.transitions import change_log
 from tests.unit.upgrade.clusters import (
     Topic,
     build_cluster,

@@ -14,10 +14,11 @@ import pytest
 
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, METADATA_VERSION
 from mockcontroller.decisions.features.validation import Update
-from mockcontroller.upgrade import feature_steps, remedies, restart_steps
-from mockcontroller.upgrade.goal import Goal
-from mockcontroller.upgrade.situation import STRIMZI_LISTENER
-from mockcontroller.upgrade.steps import Restart
+from mockcontroller.upgrade.facts.goal import Goal
+from mockcontroller.upgrade.facts.situation import STRIMZI_LISTENER
+from mockcontroller.upgrade.planning import feature_steps, restart_steps
+from mockcontroller.upgrade.planning.steps import Restart
+from mockcontroller.upgrade.text import remedies
 from tests.unit.upgrade.clusters import (
     CLUSTER_ID,
     VOTERS,

@@ -14,8 +14,8 @@ import pytest
 from kafkaproto.constants import ConfigResourceType
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.planner import Unknown
-from mockcontroller.upgrade.dynamic_configs import DynamicConfigs
-from mockcontroller.upgrade.facts import StaticConfig
+from mockcontroller.upgrade.facts.cluster import StaticConfig
+from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from tests.unit.upgrade.clusters import build_cluster, configure, plan
 
 CLUSTER = build_cluster("3.9", brokers=(4,))

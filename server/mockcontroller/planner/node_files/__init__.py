@@ -29,7 +29,7 @@ from mockcontroller.planner.node_files.properties import (
     is_meta_properties,
 )
 from mockcontroller.planner.node_files.values import PLACEHOLDER, find_definition, interpret_value
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.facts.unknown import Unknown
 
 _KAFKA_ENCODING = "ISO-8859-1"
 """The encoding in which Kafka reads properties files."""

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from mockcontroller.planner.node_files.values import find_definition
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.facts.unknown import Unknown
 
 Values = Mapping[str, str | Unknown]
 """The values of variables or configs, by name."""

@@ -11,7 +11,7 @@ import re
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.facts.unknown import Unknown
 
 _LINE = re.compile(
     r"""

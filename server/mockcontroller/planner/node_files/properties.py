@@ -11,7 +11,7 @@ from pathlib import Path
 
 from kafkaproto.properties import Entry
 from mockcontroller.planner.node_files.values import PLACEHOLDER, TEMPLATE, find_definition
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.facts.unknown import Unknown
 
 _ID_KEYS = frozenset({"node.id", "broker.id"})
 _META_KEYS = frozenset({"version", "cluster.id", "directory.id"})

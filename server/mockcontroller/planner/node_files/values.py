@@ -14,7 +14,7 @@ from kafkaproto.config.joined_lines import holds_another_setting
 from kafkaproto.config.values import ConfigType
 from kafkaproto.constants import LISTENER_PREFIX
 from kafkaproto.protocol.releases import RELEASES
-from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.facts.unknown import Unknown
 
 PLACEHOLDER = "${"
 """The start of a config provider's placeholder (KIP-421), or of a shell's variable."""

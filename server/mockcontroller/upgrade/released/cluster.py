@@ -19,16 +19,16 @@ from kafkaproto.protocol.releases import (
 from mockcontroller.decisions.features.validation import FeatureContext, Update, range_map
 from mockcontroller.decisions.release_changes import KRAFT_VERSION_UPGRADE
 from mockcontroller.metadata.image import Image
-from mockcontroller.upgrade.blocker_report import Role
-from mockcontroller.upgrade.blockers import UpgradeContext
-from mockcontroller.upgrade.facts import ClusterFacts, Controller, Gap, Ranges, StaticConfig
-from mockcontroller.upgrade.finalization import build_contexts
-from mockcontroller.upgrade.goal import Goal
-from mockcontroller.upgrade.image_facts import build_controller, build_facts
-from mockcontroller.upgrade.members import supports
-from mockcontroller.upgrade.situation import Situation
-from mockcontroller.upgrade.unknown import Unknown
-from mockcontroller.upgrade.wording import capitalize, format_names
+from mockcontroller.upgrade.checks.blocker_report import Role
+from mockcontroller.upgrade.checks.blockers import UpgradeContext
+from mockcontroller.upgrade.checks.finalization import build_contexts
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, Controller, Gap, Ranges, StaticConfig
+from mockcontroller.upgrade.facts.goal import Goal
+from mockcontroller.upgrade.facts.image_facts import build_controller, build_facts
+from mockcontroller.upgrade.facts.members import supports
+from mockcontroller.upgrade.facts.situation import Situation
+from mockcontroller.upgrade.facts.unknown import Unknown
+from mockcontroller.upgrade.text.wording import capitalize, format_names
 
 __all__ = ["Member", "Properties", "Upgrade", "format_names"]
 

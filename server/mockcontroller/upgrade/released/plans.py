@@ -10,18 +10,18 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from mockcontroller.decisions.features.validation import FeatureContext, Update
-from mockcontroller.upgrade import restart_steps
-from mockcontroller.upgrade.blocker_report import Report
-from mockcontroller.upgrade.blockers import UpgradeContext, find_blockers
-from mockcontroller.upgrade.config_hazards import Hazard
-from mockcontroller.upgrade.document import render_markdown, render_text
-from mockcontroller.upgrade.planning import plan_steps
+from mockcontroller.upgrade.checks.blocker_report import Report
+from mockcontroller.upgrade.checks.blockers import UpgradeContext, find_blockers
+from mockcontroller.upgrade.checks.config_hazards import Hazard
+from mockcontroller.upgrade.checks.rules.startup import needs_floor
+from mockcontroller.upgrade.planning import restart_steps
+from mockcontroller.upgrade.planning.sequence import plan_steps
+from mockcontroller.upgrade.planning.simulation import Simulation
+from mockcontroller.upgrade.planning.steps import Step
 from mockcontroller.upgrade.released.cluster import Upgrade
 from mockcontroller.upgrade.released.prediction import check_present, describe_commands, find_loss_of_metadata
-from mockcontroller.upgrade.rendering import format_steps
-from mockcontroller.upgrade.rules.startup import needs_floor
-from mockcontroller.upgrade.simulation import Simulation
-from mockcontroller.upgrade.steps import Step
+from mockcontroller.upgrade.rendering.report import format_steps
+from mockcontroller.upgrade.text.document import render_markdown, render_text
 
 __all__ = [
     "Planner",

@@ -11,12 +11,12 @@ from typing import Any
 
 from kafkaproto.protocol.releases import METADATA_VERSION, RELEASES, release_facts
 from mockcontroller.decisions.features.validation import can_downgrade
-from mockcontroller.upgrade import check
 from mockcontroller.upgrade.assessment import Assessment
-from mockcontroller.upgrade.json_report import list_obstacles_json, render_json, validate_target
-from mockcontroller.upgrade.planning import plan_steps
-from mockcontroller.upgrade.situation import Situation
-from mockcontroller.upgrade.steps import Step
+from mockcontroller.upgrade.checks import rule_sets
+from mockcontroller.upgrade.facts.situation import Situation
+from mockcontroller.upgrade.planning.sequence import plan_steps
+from mockcontroller.upgrade.planning.steps import Step
+from mockcontroller.upgrade.rendering.json_report import list_obstacles_json, render_json, validate_target
 
 
 def render_prediction_json(assessment: Assessment) -> dict[str, Any]:
@@ -44,8 +44,8 @@ def _check_with_overridable_commands(situation: Situation) -> Assessment:
 
 def check_present(situation: Situation) -> Assessment:
     """Check the present cluster only, without planning or simulating any steps."""
-    rules = check.list_present_rules(situation)
-    results = check.apply_rules(rules, situation)
+    rules = rule_sets.list_present_rules(situation)
+    results = rule_sets.apply_rules(rules, situation)
     return Assessment(situation, tuple(results))
 
 

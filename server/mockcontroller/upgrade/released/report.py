@@ -6,13 +6,13 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from mockcontroller.upgrade import rendering
 from mockcontroller.upgrade.assessment import assess
-from mockcontroller.upgrade.blocker_report import Blocker
-from mockcontroller.upgrade.document import Section
-from mockcontroller.upgrade.json_report import list_obstacles, validate_target
+from mockcontroller.upgrade.checks.blocker_report import Blocker
 from mockcontroller.upgrade.released.cluster import Upgrade
 from mockcontroller.upgrade.released.prediction import list_overridable_obstacles, render_prediction_json
+from mockcontroller.upgrade.rendering import report
+from mockcontroller.upgrade.rendering.json_report import list_obstacles, validate_target
+from mockcontroller.upgrade.text.document import Section
 
 
 class UpgradeReport:
@@ -31,26 +31,26 @@ class UpgradeReport:
         obstacles = list_obstacles(assessment, validate_target(upgrade.situation))
         self.blocked = bool(assessment.blockers)
         self.obstacles = tuple(obstacle for obstacle in obstacles if isinstance(obstacle, Blocker))
-        self.warnings = [rendering.describe_finding(finding) for finding in assessment.warnings]
-        self.unchecked = rendering.list_not_checked(assessment)
+        self.warnings = [report.describe_finding(finding) for finding in assessment.warnings]
+        self.unchecked = report.list_not_checked(assessment)
         self.steps = None if assessment.steps is None else list(assessment.steps)
 
     @property
     def verdict(self) -> str:
         """The first line of the report."""
-        return rendering.describe_verdict(self._assessment)
+        return report.describe_verdict(self._assessment)
 
     def sections(self) -> list[Section]:
         """Return the sections that follow the verdict and the cluster id."""
-        return rendering.build_sections(self._assessment)
+        return report.build_sections(self._assessment)
 
     def lines(self) -> Iterator[str]:
         """Return the report as lines of text."""
-        return rendering.iter_text_lines(self._assessment)
+        return report.iter_text_lines(self._assessment)
 
     def markdown(self) -> Iterator[str]:
         """Return the report as lines of Markdown."""
-        return rendering.iter_markdown_lines(self._assessment)
+        return report.iter_markdown_lines(self._assessment)
 
     def as_json(self) -> dict[str, Any]:
         """Return the report as the JSON object of ``explain-upgrade``."""

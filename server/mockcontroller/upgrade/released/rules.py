@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from mockcontroller.upgrade.config_hazards import Hazard, find_all_hazards
+from mockcontroller.upgrade.checks.config_hazards import Hazard, find_all_hazards
+from mockcontroller.upgrade.checks.rules import configs, startup
+from mockcontroller.upgrade.checks.rules.min_isr import MinIsr, compare_min_isr
 from mockcontroller.upgrade.released.cluster import Upgrade
-from mockcontroller.upgrade.rules import configs, startup
-from mockcontroller.upgrade.rules.min_isr import MinIsr, compare_min_isr
 
 __all__ = ["Hazard", "MinIsr", "check_min_isr", "find_hazards", "find_notices", "needs_floor", "needs_migration"]
 

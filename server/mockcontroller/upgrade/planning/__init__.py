@@ -1,0 +1,1 @@
+"""The third stage: ``sequence`` orders the steps, and ``simulation`` checks the invariants after each."""

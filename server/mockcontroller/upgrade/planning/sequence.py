@@ -1,0 +1,466 @@
+"""The plan stage, which orders the steps so that the invariants hold, and verifies each step in a `Simulation`.
+
+Steps that add redundancy come before the first stop: voters are removed and repaired, nodes that are down are started,
+and replicas are reassigned. Steps that cannot be undone come last.
+
+``mockcontroller.upgrade`` defines the terms *situation* and *layout*.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+
+from kafkaproto.constants import ConfigResourceType
+from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
+from kafkaproto.protocol.releases import METADATA_VERSION
+from mockcontroller.decisions.features.validation import Update
+from mockcontroller.decisions.release_changes import MINIMUM_LEVEL
+from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
+from mockcontroller.metadata.configs import ALL_BROKERS, Resource
+from mockcontroller.upgrade.checks.config_hazards import find_all_hazards
+from mockcontroller.upgrade.checks.finalization import select_downgrades, select_updates
+from mockcontroller.upgrade.checks.findings import Finding, Severity
+from mockcontroller.upgrade.checks.rules.min_isr import compare_min_isr
+from mockcontroller.upgrade.checks.rules.partitions import (
+    find_departed_brokers,
+    find_only_copies,
+    no_only_copy_is_given_up,
+)
+from mockcontroller.upgrade.checks.rules.quorum import list_displaced_voters
+from mockcontroller.upgrade.checks.rules.startup import needs_floor, needs_migration
+from mockcontroller.upgrade.facts.cluster import Controller
+from mockcontroller.upgrade.facts.members import supports
+from mockcontroller.upgrade.facts.partitions import Layout
+from mockcontroller.upgrade.facts.situation import Situation
+from mockcontroller.upgrade.facts.unknown import Unknown, UnknownFactError, collect_until_unknown, require
+from mockcontroller.upgrade.planning import decision_steps, feature_steps, restart_steps, transitions
+from mockcontroller.upgrade.planning.gate_access import describe_missing_access
+from mockcontroller.upgrade.planning.simulation import Simulation
+from mockcontroller.upgrade.planning.steps import Phase, Reassignment, Step, VoterRepair
+from mockcontroller.upgrade.text import remedies
+from mockcontroller.upgrade.text.config_advice import describe_manual_change, describe_owner
+from mockcontroller.upgrade.text.wording import capitalize, format_names
+
+_MAX_SEPARATE_TOPICS = 3
+"""The number of topics above which one command line fixes the configs of all of them."""
+_SMALLEST_REDUNDANT_QUORUM = 3
+"""The lowest number of voters that keeps a majority while one voter restarts."""
+_CHOSEN_BY_OPERATOR = "VALUE"
+"""The placeholder that the simulation uses for a config value that the operator has yet to choose."""
+_NO_MIGRATION = 0
+"""The migration state of a cluster that is not migrating from ZooKeeper."""
+
+
+def plan_steps(situation: Situation, present_findings: Sequence[Finding], *, commands_only: bool = False) -> list[Step]:
+    """Plan the steps to the goal, given the findings about the present cluster.
+
+    With ``commands_only``, manual steps are left out, and each command is judged by its result without them.
+    """
+    planner = _Planner(situation, commands_only=commands_only)
+    steps = collect_until_unknown(partial(planner.iter_steps, present_findings), decision_steps.plan_early_end)
+    steps = _warn_of_missing_access(situation, steps)
+
+    # A fact that should have been readable may hide a hazard for any step.
+    unreadable = [
+        finding for finding in present_findings if finding.unknown is not None and not finding.unknown.inherent
+    ]
+    return [replace(step, findings=(*step.findings, *unreadable)) for step in steps]
+
+
+def _warn_of_missing_access(situation: Situation, steps: list[Step]) -> list[Step]:
+    """Say in the first gated step what any gate will lack, so that the operator does not find out halfway through."""
+    gated_steps = [step for step in steps if step.restarts or step.health]
+    if not gated_steps:
+        return steps
+    stopped_ids = {restart.node_id for step in gated_steps for restart in step.restarts if restart.ok_to_stop}
+    warning = describe_missing_access(situation, stops_brokers=not stopped_ids.isdisjoint(situation.facts.brokers))
+    if warning is None:
+        return steps
+    return [replace(step, about=f"{step.about} {warning}") if step is gated_steps[0] else step for step in steps]
+
+
+class _Planner:
+    """Generates the steps of one plan, and advances a simulation past each step.
+
+    The methods that yield steps are named after what those steps do. Each step is planned on the simulated result of
+    the earlier steps, so the generators must be consumed in order.
+    """
+
+    def __init__(self, situation: Situation, *, commands_only: bool) -> None:
+        self._simulation = Simulation(situation)
+        self._includes_manual_steps = not commands_only
+        self._connection = situation.connection
+        self._decommissioned_ids: list[int] = []
+        """The controllers whose registrations are only marked as decommissioned, and remain to be deleted."""
+        self._ids_in_decisions: set[int] = set()
+        """The nodes that the decisions at the beginning of the plan name."""
+        self._has_restarted = False
+
+    @property
+    def _situation(self) -> Situation:
+        """The simulated cluster after the steps so far."""
+        return self._simulation.situation
+
+    def iter_steps(self, present_findings: Sequence[Finding]) -> Iterator[Step]:
+        """Yield all steps of the plan in order. Raises ``UnknownFactError`` at a step that needs an unknown fact."""
+        decisions = [finding for finding in present_findings if finding.needs_operator]
+        if not self._includes_manual_steps:
+            decisions = [finding for finding in decisions if finding.severity is Severity.BLOCKER]
+        for finding in decisions:
+            self._ids_in_decisions.update(finding.node_ids)
+            yield decision_steps.plan_decision(finding)
+        # A partition's only copy concerns just its topic, so the rest can still be planned. Any other decision may
+        # change every later step.
+        if any(finding.rule != no_only_copy_is_given_up.name for finding in decisions):
+            return
+
+        if not self._situation.is_copy:
+            require("a leader", self._situation.facts.quorum.has_leader)
+        if self._situation.is_downgrade:
+            yield from self._downgrade()
+        else:
+            yield from self._upgrade()
+
+    def _downgrade(self) -> Iterator[Step]:
+        if self._includes_manual_steps:
+            yield from self._restart(restart_steps.plan_starts(self._situation))
+        if select_downgrades(self._situation):
+            yield self._change_levels(feature_steps.plan_downgrade(self._situation))
+
+    def _upgrade(self) -> Iterator[Step]:
+        if self._includes_manual_steps and needs_migration(self._situation):
+            migration_step = restart_steps.plan_unfinished_migration(self._situation)
+            if migration_step is not None:
+                yield migration_step
+                return
+
+        yield from self._remove_gone_voters()
+        yield from self._fix_dynamic_configs()
+        if self._includes_manual_steps and self._is_below_minimum_level:
+            # Raising the level cannot be undone, so its gate tolerates no defect.
+            yield from self._restore_redundancy()
+        yield from self._raise_to_minimum_level()
+
+        if self._includes_manual_steps:
+            yield from self._repair_voters()
+            yield from self._choose_static_configs()
+            yield from self._restart_nodes()
+
+        yield from self._unregister_brokers()
+        yield from self._decommission_controllers()
+        yield from self._finalize()
+        yield from self._delete_registrations()
+
+    def _remove_gone_voters(self) -> Iterator[Step]:
+        """Remove the voters that were declared gone from a dynamic quorum.
+
+        Removing a dead voter never raises the majority, so it is always safe, and may make later restarts safe.
+        """
+        if self._situation.goal.gone.isdisjoint(self._situation.voter_ids) or not self._situation.is_dynamic:
+            return
+        for voter_id, voter in self._situation.voters.items():
+            if not self._situation.is_gone(self._situation.facts.controllers[voter_id]):
+                continue
+            command = remedies.remove_controller(voter, self._connection)
+            about = f"Remove voter {voter_id} from the quorum."
+            if len(self._situation.voting_members) < _SMALLEST_REDUNDANT_QUORUM:
+                about += " Too few voters remain to survive a restart: to avoid that, add a controller before going on."
+            step = Step(command, about, phase=Phase.STALE_NODES)
+            yield self._simulation.apply_step(step, transitions.remove_voters(self._situation, [voter_id]))
+
+    def _repair_voters(self) -> Iterator[Step]:
+        """Make each controller that runs with a new directory a voter again."""
+        for voter in list_displaced_voters(self._situation):
+            new_directory_id = self._situation.facts.controllers[voter.voter_id].new_directory_id
+            assert new_directory_id is not None
+            about = (
+                f"Make controller {voter.voter_id} a voter again: remove its old directory, then add it from its own "
+                "machine, with its server.properties and your client settings in one file. Wait until it is listed as "
+                "a voter."
+            )
+            remove_command = remedies.remove_controller(voter, self._connection)
+            add_command = remedies.add_controller(self._connection)
+            step = Step(
+                command="",
+                about=about,
+                repair=VoterRepair(voter.voter_id, voter.directory_id, new_directory_id),
+                instructions=(remove_command, add_command),
+            )
+            yield self._simulation.apply_step(step, transitions.repair_voter(self._situation, voter.voter_id))
+
+    def _fix_dynamic_configs(self) -> Iterator[Step]:
+        """Apply the fixes of all hazards among the dynamic configs."""
+        # Kafka validates all of a topic's configs together, so one command must fix them all.
+        fixes: dict[Resource, dict[str, str | None]] = {}
+        for hazard in find_all_hazards(self._situation):
+            if hazard.fix and not hazard.finding.static:
+                fixes.setdefault(hazard.finding.resource, {}).update(hazard.fix)
+        if not self._includes_manual_steps:
+            fixes = {resource: fix for resource, fix in fixes.items() if remedies.fits_command_line(fix)}
+        if not fixes:
+            return
+
+        resources_by_fix: dict[object, list[Resource]] = {}
+        for resource, fix in sorted(fixes.items()):
+            fix_key = (resource.type, *fix.items())
+            resources_by_fix.setdefault(fix_key, []).append(resource)
+
+        steps: list[Step] = []
+        for resources in resources_by_fix.values():
+            steps += self._plan_config_change(resources, fixes[resources[0]])
+        yield from self._simulation.apply_steps(steps, transitions.alter_configs(self._situation.facts, fixes))
+
+    def _plan_config_change(self, resources: Sequence[Resource], fix: Mapping[str, str | None]) -> Iterator[Step]:
+        """Yield the steps that apply one fix to resources of one type."""
+        if not remedies.fits_command_line(fix):
+            for resource in resources:
+                yield Step(command="", about=f"{capitalize(describe_manual_change(resource, fix))}.")
+            return
+
+        are_topics = resources[0].type == ConfigResourceType.TOPIC
+        if are_topics and len(resources) > _MAX_SEPARATE_TOPICS:
+            names = [resource.name for resource in resources]
+            command = remedies.alter_topics(names, fix, self._connection)
+            yield Step(command, f"Fix the configs of {format_names('topic', names)}.")
+            return
+
+        for resource in resources:
+            command = remedies.alter_configs(resource, fix, self._connection)
+            yield Step(command, f"Fix the configs of {describe_owner(resource)}.")
+
+    def _choose_static_configs(self) -> Iterator[Step]:
+        """Ask the operator to set each config that a node needs to start, and that has no automatic fix."""
+        for hazard in find_all_hazards(self._situation):
+            node_id = hazard.finding.broker_id
+            needs_choice = hazard.fatal and not hazard.fix
+            if not needs_choice or node_id is None:
+                continue
+            name = hazard.finding.violation.config
+            step = Step(command="", about=f"Set {name} in server.properties of node {node_id}.")
+            outcome = transitions.edit_file(self._situation.facts, node_id, {name: _CHOSEN_BY_OPERATOR})
+            yield self._simulation.apply_step(step, outcome)
+
+    @property
+    def _is_below_minimum_level(self) -> bool:
+        return needs_floor(self._situation) and self._situation.level < MINIMUM_LEVEL
+
+    def _raise_to_minimum_level(self) -> Iterator[Step]:
+        """Raise metadata.version to the lowest level that the target release can read."""
+        if self._is_below_minimum_level:
+            updates = [Update(METADATA_VERSION, MINIMUM_LEVEL)]
+            about = "Raise metadata.version with the current binaries."
+            step = feature_steps.plan_raise(self._situation, updates, about, Phase.PREPARE)
+            yield self._change_levels(self._require_health(step))
+            # The old level stays in the log until a snapshot replaces its record.
+            self._simulation.assume(transitions.change_log(self._situation.facts, has_legacy_level=True))
+
+    def _list_movable_layouts(self) -> list[Layout]:
+        """Return the layouts with a replica on a departed broker, and a complete copy on another broker."""
+        if isinstance(self._situation.facts.partitions, Unknown):
+            return []
+        only_copies = set(find_only_copies(self._situation))
+        departed_ids = find_departed_brokers(self._situation)
+        hosted_layouts = dict.fromkeys(self._situation.partitions.find_layouts_on(departed_ids))
+        return [layout for layout in hosted_layouts if layout not in only_copies]
+
+    def _list_reassignable_layouts(self) -> list[Layout]:
+        """Return the movable layouts that have a leader by now, without which a reassignment never completes."""
+        return [layout for layout in self._list_movable_layouts() if layout.has_leader]
+
+    def _reassign(self) -> Iterator[Step]:
+        """Move the replicas of departed brokers to the remaining brokers."""
+        layouts = self._list_reassignable_layouts()
+        if not layouts:
+            return
+
+        departed_ids = find_departed_brokers(self._situation)
+        source_ids = tuple(sorted(departed_ids))
+        target_ids = tuple(member.node_id for member in self._situation.broker_members)
+        topics = self._situation.partitions.list_topics(layouts)
+        about = (
+            f"Reassign the replicas of {format_names('topic', topics)} from {format_names('broker', source_ids)} "
+            f"to {format_names('broker', target_ids)}, with Kafka's kafka-reassign-partitions. Wait until its --verify "
+            "reports completion."
+        )
+        has_too_few_brokers = any(len(layout.replicas - layout.removing) > len(target_ids) for layout in layouts)
+        if has_too_few_brokers:
+            about += " Where too few brokers remain, add one first. A lower replication factor may cause outages."
+        elif self._situation.outdated:
+            about += " The outages listed below assume that any of those brokers may receive a replica."
+        step = Step(command="", about=about, reassignment=Reassignment(source_ids, target_ids, topics))
+
+        # Catching up changes the layouts, so they are listed again.
+        self._simulation.assume(transitions.catch_up(self._situation))
+        outcome = transitions.reassign(self._situation, self._list_reassignable_layouts(), departed_ids)
+        yield self._simulation.apply_step(step, outcome)
+
+    def _restore_redundancy(self) -> Iterator[Step]:
+        """Reassign the replicas of departed brokers, and start the nodes that cannot wait for the rolling restart."""
+        if needs_migration(self._situation) or needs_floor(self._situation):
+            # Both need the present binaries, so the nodes that are down start without being upgraded.
+            yield from self._restart(restart_steps.plan_starts(self._situation))
+        elif self._list_movable_layouts() or restart_steps.plan_voter_list_restarts(self._situation):
+            # A reassignment needs its leaders and its targets to be running, and a stop needs the other replicas.
+            yield from self._restart(restart_steps.plan_rolling_restart(self._situation, edits={}, only_down=True))
+        yield from self._reassign()
+
+    def _restart_nodes(self) -> Iterator[Step]:
+        """Take all steps that start or restart nodes, and the reassignment that precedes the first stop."""
+        must_finalize_migration = needs_migration(self._situation)
+        must_write_snapshots = needs_floor(self._situation)
+
+        yield from self._restore_redundancy()
+        yield from self._restart(restart_steps.plan_voter_list_restarts(self._situation))
+
+        if must_finalize_migration:
+            yield from self._finalize_migration()
+
+        edits: restart_steps.Edits = {}
+        if must_write_snapshots:
+            # The rolling restart restores the setting that forces the snapshots.
+            edits = restart_steps.list_snapshot_settings(self._situation)
+            yield from self._force_snapshots()
+
+        yield from self._restart(restart_steps.plan_rolling_restart(self._situation, edits))
+        self._forget_dropped_voters()
+        yield from self._restart(restart_steps.plan_second_restart(self._situation))
+
+    def _finalize_migration(self) -> Iterator[Step]:
+        """End the ZooKeeper migration by restarting the controllers without the migration configs."""
+        yield from self._restart(self._require_health(restart_steps.plan_migration_restarts(self._situation)))
+        outcome = transitions.change_log(self._situation.facts, migration_state=_NO_MIGRATION)
+        self._simulation.assume(outcome)
+
+    def _force_snapshots(self) -> Iterator[Step]:
+        """Make the nodes write snapshots, so that none replays a metadata.version that the target cannot read."""
+        yield from self._restart(restart_steps.plan_snapshot_restarts(self._situation))
+        outcome = transitions.change_log(self._situation.facts, has_legacy_level=False, begins_with_snapshot=False)
+        self._simulation.assume(outcome)
+
+    def _restart(self, step: Step | None) -> Iterator[Step]:
+        """Simulate a restart step and yield it with its findings, unless the step is ``None``."""
+        if step is not None:
+            self._has_restarted = True
+            yield self._simulation.restart(step)
+
+    def _forget_dropped_voters(self) -> None:
+        """Remove the gone voters that no voter lists any more, since those lists define a static quorum."""
+        quorum = self._situation.facts.quorum
+        if quorum.is_dynamic is False and not isinstance(quorum.voters, Unknown):
+            dropped_ids = self._situation.goal.gone - self._situation.listed_ids
+            self._simulation.assume(transitions.remove_voters(self._situation, dropped_ids))
+
+    def _unregister_brokers(self) -> Iterator[Step]:
+        """Unregister the brokers that are gone, except those that may hold the only copy of a partition.
+
+        Raises ``UnknownFactError`` if a broker is gone and the facts may lack a partition.
+        """
+        facts = self._situation.facts
+        gone_ids = [node_id for node_id, broker in facts.brokers.items() if self._situation.is_gone(broker)]
+        gap = self._situation.partition_gap
+        if gone_ids and gap is not None:
+            raise UnknownFactError(gap.subject, gap.unknown)
+        removable_ids = [node_id for node_id in gone_ids if node_id not in self._situation.indispensable_broker_ids]
+
+        steps = []
+        for node_id in removable_ids:
+            command = remedies.unregister_broker(node_id, self._connection)
+            steps.append(Step(command, f"Unregister broker {node_id}.", phase=Phase.STALE_NODES))
+        yield from self._simulation.apply_steps(steps, transitions.remove_brokers(facts, removable_ids))
+
+        kept_ids = set(gone_ids).difference(removable_ids)
+        unexplained_ids = sorted(kept_ids - self._ids_in_decisions)
+        if unexplained_ids and self._includes_manual_steps:
+            yield decision_steps.plan_decision_on_kept_brokers(self._situation, unexplained_ids)
+
+    def _decommission_controllers(self) -> Iterator[Step]:
+        """Decommission the controllers that are gone, and the stale controllers that block the target."""
+        situation = self._situation
+        steps_by_id = {}
+        for node_id, controller in situation.facts.controllers.items():
+            is_retired = situation.is_gone(controller) or situation.is_stale(controller)
+            if not is_retired or controller.registered is None:
+                continue
+            if node_id in situation.listed_ids:
+                # A leader rejects every update while its controller.quorum.voters lists a decommissioned controller.
+                continue
+            if self._needs_decommissioning(controller):
+                steps_by_id[node_id] = self._plan_decommissioning(node_id)
+                # Below this level, the command only marks the registration instead of deleting it.
+                if situation.level < CONTROLLER_UNREGISTRATION_LEVEL:
+                    self._decommissioned_ids.append(node_id)
+            elif controller.decommissioned:
+                self._decommissioned_ids.append(node_id)
+
+        outcome = transitions.remove_controllers(situation.facts, steps_by_id.keys())
+        yield from self._simulation.apply_steps(list(steps_by_id.values()), outcome)
+
+    def _needs_decommissioning(self, controller: Controller) -> bool:
+        """Return whether a gone or stale controller needs the decommission command."""
+        situation = self._situation
+        if situation.is_gone(controller) and not controller.decommissioned:
+            return True
+
+        # A patched leader skips a registration that is marked as decommissioned.
+        voters = [member.controller for member in situation.voting_members if member.controller is not None]
+        if controller.decommissioned and all(voter.patched for voter in voters):
+            return False
+
+        registered = controller.registered
+        if registered is None or isinstance(registered, Unknown):
+            return False
+        return not all(supports(registered, update) for update in situation.goal.updates)
+
+    def _plan_decommissioning(self, node_id: int) -> Step:
+        about = f"Decommission controller {node_id}. The command first checks for signs that it is running."
+        if self._situation.is_strimzi:
+            about += (
+                " If spec.kafka.metadataVersion is raised already, Strimzi may finalize it as soon as nothing blocks."
+            )
+        return Step(remedies.decommission(node_id, self._connection), about, phase=Phase.STALE_NODES)
+
+    def _finalize(self) -> Iterator[Step]:
+        """Raise the feature levels, after preserving min.insync.replicas if the new levels would change it."""
+        updates = select_updates(self._situation)
+        if not updates:
+            return
+
+        min_isr = compare_min_isr(self._situation).pin
+        if min_isr is not None:
+            changes = {MIN_INSYNC_REPLICAS: str(min_isr)}
+            command = remedies.alter_configs(ALL_BROKERS, changes, self._connection)
+            about = f"Keep {MIN_INSYNC_REPLICAS} at {min_isr} by setting it cluster-wide."
+            outcome = transitions.alter_configs(self._situation.facts, {ALL_BROKERS: changes})
+            yield self._simulation.apply_step(Step(command, about, phase=Phase.FINALIZE), outcome)
+
+        # Even after a level that can be lowered again, older binaries do not start until there is a new snapshot.
+        step = feature_steps.plan_finalization(self._situation, updates)
+        yield self._change_levels(self._require_health(step, self._situation.goal.release))
+
+    def _require_health(self, step: Step, release: str | None = None) -> Step:
+        """Let a step depend on a healthy cluster, in which all nodes run this release or a later one."""
+        if not self._includes_manual_steps:
+            return step
+        return replace(step, health=self._simulation.gates.format_before_irreversible_step(release))
+
+    def _change_levels(self, step: Step) -> Step:
+        """Simulate a step that changes feature levels. A step that is still blocked changes nothing."""
+        if step.obstacles:
+            return self._simulation.apply_step(step, self._situation.facts)
+        if self._has_restarted:
+            # The leader judges a restarted node by its old registration until the node has loaded the metadata.
+            step = replace(step, dry_run=remedies.as_dry_run(step.command))
+        return self._simulation.apply_step(step, transitions.finalize(self._situation, step.updates))
+
+    def _delete_registrations(self) -> Iterator[Step]:
+        """Delete the decommissioned registrations, if the finalized metadata.version allows that."""
+        if self._situation.level < CONTROLLER_UNREGISTRATION_LEVEL:
+            return
+        steps = []
+        for node_id in self._decommissioned_ids:
+            command = remedies.unregister_controller(node_id, self._connection)
+            steps.append(Step(command, f"Delete the registration of controller {node_id}.", phase=Phase.CLEANUP))
+        outcome = transitions.remove_controllers(self._situation.facts, self._decommissioned_ids)
+        yield from self._simulation.apply_steps(steps, outcome)

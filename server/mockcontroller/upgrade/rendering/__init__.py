@@ -1,0 +1,1 @@
+"""The last stage: an assessment as text, Markdown or JSON. All decisions are made by the earlier stages."""
