@@ -11,9 +11,10 @@ from mockcontroller.options.table import OptionError
 from mockcontroller.planner.file_facts import add_listed_controllers
 from mockcontroller.upgrade.assessment import plan_upgrade
 from mockcontroller.upgrade.checks.blockers import rules_if_checked
-from mockcontroller.upgrade.facts.cluster import ClusterFacts, Controller, StaticConfig
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, StaticConfig
 from mockcontroller.upgrade.facts.goal import Goal, GoalError
 from mockcontroller.upgrade.facts.image_facts import build_facts
+from mockcontroller.upgrade.facts.roles import Controller
 from mockcontroller.upgrade.released.prediction import list_overridable_obstacles
 from mockcontroller.upgrade.rendering.report import build_sections, iter_text_lines
 from mockcontroller.upgrade.text.remedies import Connection

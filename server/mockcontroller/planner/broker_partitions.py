@@ -47,10 +47,11 @@ from mockcontroller.planner.log_directories import (
     select_online_replicas,
 )
 from mockcontroller.planner.probing import explain_failure
-from mockcontroller.upgrade.facts.cluster import Broker, ClusterFacts, Gap
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, Gap
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts.node_settings import parse_min_isr
 from mockcontroller.upgrade.facts.partitions import NO_BROKERS, Layout, Partitions
+from mockcontroller.upgrade.facts.roles import Broker
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.text.wording import format_names
 

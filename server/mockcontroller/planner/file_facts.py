@@ -12,6 +12,7 @@ from kafkaproto.records.errors import FileError
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, read_meta_properties
 from mockcontroller.planner.node_files import NodeFile
 from mockcontroller.upgrade.facts.cluster import ClusterFacts, Gap, Properties, StaticConfig, StoredIdentity
+from mockcontroller.upgrade.facts.config_files import ConfigFile
 from mockcontroller.upgrade.facts.image_facts import build_controller
 from mockcontroller.upgrade.facts.node_settings import read_setting, read_voter_list
 from mockcontroller.upgrade.facts.unknown import Unknown
@@ -28,6 +29,7 @@ def add_node_files(facts: ClusterFacts, files: Sequence[NodeFile]) -> ClusterFac
     also taken as the configs that it runs with.
     """
     configs = {}
+    config_files = dict(facts.config_files)
     gaps = []
     identities = []
     for file in files:
@@ -36,8 +38,13 @@ def add_node_files(facts: ClusterFacts, files: Sequence[NodeFile]) -> ClusterFac
         if not file.is_meta_properties:
             running = facts.get_static_config(file.node_id).current
             configs[file.node_id] = _build_static_config(running, file.properties)
+        if not isinstance(file.properties, Unknown):
+            config_files[file.node_id] = ConfigFile(str(file.path), file.variable_prefix)
     return replace(
-        facts.with_static_configs(configs), gaps=(*facts.gaps, *gaps), identities=(*facts.identities, *identities)
+        facts.with_static_configs(configs),
+        config_files=config_files,
+        gaps=(*facts.gaps, *gaps),
+        identities=(*facts.identities, *identities),
     )
 
 

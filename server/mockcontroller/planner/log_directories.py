@@ -21,8 +21,9 @@ from kafkaproto.messages import DescribeLogDirsRequest, DescribeLogDirsResponse
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.planner.observations import Responses
 from mockcontroller.planner.probing import explain_failure
-from mockcontroller.upgrade.facts.cluster import DIRECTORIES_DENIED, ClusterFacts
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.partitions import OnlineReplicas
+from mockcontroller.upgrade.facts.roles import DIRECTORIES_DENIED
 from mockcontroller.upgrade.facts.unknown import Unknown
 
 MAX_CONCURRENT_BROKERS = 16

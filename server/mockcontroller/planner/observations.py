@@ -12,9 +12,10 @@ from kafkaproto.client.node_probe import Probe
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.planner.liveness import FetchActivity
-from mockcontroller.upgrade.facts.cluster import Broker, ClusterFacts, Controller, Gap, Properties, StaticConfig
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, Gap, Properties, StaticConfig
 from mockcontroller.upgrade.facts.image_facts import build_controller
 from mockcontroller.upgrade.facts.node_settings import has_controller_role
+from mockcontroller.upgrade.facts.roles import Broker, Controller
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.text.wording import format_names
 

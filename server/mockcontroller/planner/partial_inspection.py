@@ -41,9 +41,10 @@ from mockcontroller.planner.patch_detection import add_patch_state
 from mockcontroller.planner.probing import explain_failure
 from mockcontroller.planner.voter_survey import Survey, survey_voters
 from mockcontroller.storage.node_probe import parse_voters
-from mockcontroller.upgrade.facts.cluster import Broker, ClusterFacts, Controller, DryRun, Quorum
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, DryRun, Quorum
 from mockcontroller.upgrade.facts.goal import Goal
 from mockcontroller.upgrade.facts.node_settings import read_bootstrap_servers
+from mockcontroller.upgrade.facts.roles import Broker, Controller
 from mockcontroller.upgrade.facts.unknown import Unknown
 
 _UNREAD_STATIC_CONFIGS = Unknown("only the node itself shows them; pass --server-properties", inherent=True)
@@ -269,7 +270,15 @@ class PartialInspection:
             probe = responses.probes.get(node.id)
             failure = responses.failures.get(node.id, _FENCED)
             ranges = failure if probe is None else probe.versions.supported_features
-            brokers.append(Broker(node_id=node.id, ranges=ranges, fenced=node.is_fenced, running=not node.is_fenced))
+            brokers.append(
+                Broker(
+                    node_id=node.id,
+                    ranges=ranges,
+                    fenced=node.is_fenced,
+                    running=not node.is_fenced,
+                    hosts=(node.address.host,),
+                )
+            )
         return facts.with_brokers(*brokers), responses
 
     async def _list_brokers(self) -> Collection[Node]:

@@ -19,9 +19,10 @@ from mockcontroller.upgrade.checks.rules.nodes import voters_are_registered
 from mockcontroller.upgrade.checks.rules.partitions import describe_outage, partitions_are_available, topics_are_visible
 from mockcontroller.upgrade.checks.rules.quorum import majority_is_caught_up, quorum_has_leader
 from mockcontroller.upgrade.checks.rules.replicas import no_recovery_is_interrupted, replicas_are_served
-from mockcontroller.upgrade.facts.cluster import DIRECTORIES_DENIED, ClusterFacts
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.gate_terms import HealthTerms, Tolerances
 from mockcontroller.upgrade.facts.goal import Goal, GoalError
+from mockcontroller.upgrade.facts.roles import DIRECTORIES_DENIED
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.planning import transitions

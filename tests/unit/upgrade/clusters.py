@@ -14,10 +14,11 @@ from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.planner import Goal, plan_upgrade
-from mockcontroller.upgrade.facts.cluster import Broker, ClusterFacts, Controller, LogFacts, Quorum, StaticConfig
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, LogFacts, Quorum, StaticConfig
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts.members import find_release_ranges
 from mockcontroller.upgrade.facts.partitions import Layout, Partitions
+from mockcontroller.upgrade.facts.roles import Broker, Controller
 from mockcontroller.upgrade.text.remedies import Connection
 
 CLUSTER_ID = "q1Sh-9_ISia_zwGINzRvyQ"

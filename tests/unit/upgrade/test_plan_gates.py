@@ -6,8 +6,8 @@ from dataclasses import replace
 import pytest
 
 from mockcontroller.command import gate_commands, kafka_upgrade
-from mockcontroller.upgrade.facts.cluster import DIRECTORIES_DENIED
 from mockcontroller.upgrade.facts.members import find_release_ranges
+from mockcontroller.upgrade.facts.roles import DIRECTORIES_DENIED
 from tests.unit.upgrade.clusters import (
     BLOCKED,
     INCOMPLETE,

@@ -50,6 +50,8 @@ class NodeFile:
     is_meta_properties: bool = False
     not_understood: tuple[Unknown, ...] = ()
     """The parts of the file that were skipped although they may set a config."""
+    variable_prefix: str = ""
+    """The prefix of the variables that set configs, if it is an environment file."""
 
 
 def read_node_files(arguments: Iterable[str]) -> list[NodeFile]:
@@ -140,7 +142,7 @@ def _read_properties(path: Path, explicit_id: int | None, lines: Sequence[Entry]
 def _read_environment(path: Path, explicit_id: int | None, environment: Environment) -> NodeFile:
     """Derive the node's configs and ids from the variables of a container."""
     variables = environment.variables
-    configs = containers.derive_configs(path, variables)
+    configs, variable_prefix = containers.derive_configs(path, variables)
     for name, value in configs.items():
         if isinstance(value, str):
             configs[name] = interpret_value(path, name, value)
@@ -164,7 +166,13 @@ def _read_environment(path: Path, explicit_id: int | None, environment: Environm
     if all(find_definition(name) is None for name in configs):
         properties = _explain_unusable_file(path, "sets no config of a Kafka node")
     return NodeFile(
-        path, node_id, properties, declared_node_id=declared_id, cluster_id=cluster_id, not_understood=tuple(skipped)
+        path,
+        node_id,
+        properties,
+        declared_node_id=declared_id,
+        cluster_id=cluster_id,
+        not_understood=tuple(skipped),
+        variable_prefix=variable_prefix,
     )
 
 

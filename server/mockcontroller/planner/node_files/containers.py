@@ -10,47 +10,46 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from mockcontroller.planner.node_files.values import find_definition
+from mockcontroller.upgrade.facts.config_files import BITNAMI_PREFIX, VARIABLE_PREFIX, VARIABLE_SEPARATORS
 from mockcontroller.upgrade.facts.unknown import Unknown
 
 Values = Mapping[str, str | Unknown]
 """The values of variables or configs, by name."""
 
-_PREFIX = "KAFKA_"
-_BITNAMI_PREFIX = "KAFKA_CFG_"
 _CLUSTER_ID_VARIABLES = ("CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID")
 _SCRIPT_VARIABLE = re.compile(
     r"KAFKA_(?:(?:\w+_)?OPTS|(?:TOOLS_)?LOG4J_\w+|JMX_\w+|HOME|VERSION|(?:KRAFT_)?CLUSTER_ID)"
 )
 """Matches the variables that configure the start scripts or the JVM, and are not Kafka configs."""
-_SEPARATORS = {"_": ".", "__": "_", "___": "-"}
-"""The character of a config name that each run of underscores in a variable name encodes."""
 _BITNAMI_LOG_DIRECTORY = "KAFKA_LOG_DIR"
 """In Bitnami's image, this variable names the directory of the server's own logs, and does not set ``log.dir``."""
 
 
 def is_kafka_variable(name: str) -> bool:
     """Return whether a Kafka container image may read this variable."""
-    return name.startswith(_PREFIX) or name in _CLUSTER_ID_VARIABLES
+    return name.startswith(VARIABLE_PREFIX) or name in _CLUSTER_ID_VARIABLES
 
 
-def derive_configs(path: Path, variables: Values) -> dict[str, str | Unknown]:
-    """Return the configs that the variables set, by config name.
+def derive_configs(path: Path, variables: Values) -> tuple[dict[str, str | Unknown], str]:
+    """Return the configs that the variables set, by config name, and the prefix of those variables.
 
     The file does not name its image, so the naming convention that sets more defined configs is used.
     """
     standard: dict[str, str | Unknown] = {}
     bitnami: dict[str, str | Unknown] = {}
     for variable, value in variables.items():
-        if variable.startswith(_BITNAMI_PREFIX):
+        if variable.startswith(BITNAMI_PREFIX):
             bitnami[_convert_bitnami_name(variable)] = value
-        elif variable.startswith(_PREFIX) and not _SCRIPT_VARIABLE.fullmatch(variable):
+        elif variable.startswith(VARIABLE_PREFIX) and not _SCRIPT_VARIABLE.fullmatch(variable):
             standard[_convert_standard_name(variable)] = value
 
     if bitnami and len(_select_defined(bitnami)) >= len(_select_defined(standard)):
         standard.pop(_convert_standard_name(_BITNAMI_LOG_DIRECTORY), None)
+        prefix = BITNAMI_PREFIX
         configs = bitnami
         other_convention = standard
     else:
+        prefix = VARIABLE_PREFIX
         configs = standard
         other_convention = bitnami
 
@@ -60,7 +59,7 @@ def derive_configs(path: Path, variables: Values) -> dict[str, str | Unknown]:
         if configs.get(name) != value:
             reason = f"{name} in {path} depends on the image, since the file mixes KAFKA_* and KAFKA_CFG_*"
             configs[name] = Unknown(reason)
-    return configs
+    return configs, prefix
 
 
 def find_cluster_ids(variables: Values) -> set[str]:
@@ -84,8 +83,8 @@ def find_skipped_variables(path: Path, variables: Values) -> Iterator[Unknown]:
 
 def _convert_standard_name(variable: str) -> str:
     """Convert a ``KAFKA_*`` variable to a config name."""
-    name = variable.removeprefix(_PREFIX).lower()
-    return re.sub(r"_{1,3}", lambda match: _SEPARATORS[match.group()], name)
+    name = variable.removeprefix(VARIABLE_PREFIX).lower()
+    return re.sub(r"_{1,3}", lambda match: VARIABLE_SEPARATORS[match.group()], name)
 
 
 def _convert_bitnami_name(variable: str) -> str:
@@ -93,7 +92,7 @@ def _convert_bitnami_name(variable: str) -> str:
 
     Bitnami has no escape for an underscore, but restores it in the listener names SASL_SSL and SASL_PLAINTEXT.
     """
-    name = variable.removeprefix(_BITNAMI_PREFIX).lower().replace("_", ".")
+    name = variable.removeprefix(BITNAMI_PREFIX).lower().replace("_", ".")
     return re.sub(r"sasl\.(ssl|plaintext)", r"sasl_\1", name)
 
 

@@ -14,9 +14,10 @@ from typing import NamedTuple
 
 from mockcontroller.metadata.configs import ALL_BROKERS
 from mockcontroller.upgrade.checks.findings import Outage, OutageKind
-from mockcontroller.upgrade.facts.cluster import Broker, ClusterFacts
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.node_settings import read_min_isr
 from mockcontroller.upgrade.facts.partitions import Layout, Partitions
+from mockcontroller.upgrade.facts.roles import Broker
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 

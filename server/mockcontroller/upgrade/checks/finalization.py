@@ -27,8 +27,9 @@ from mockcontroller.upgrade.checks.blocker_report import Blocker, Report
 from mockcontroller.upgrade.checks.blockers import UpgradeContext, find_blockers
 from mockcontroller.upgrade.checks.rules.conversion import converts_quorum
 from mockcontroller.upgrade.checks.rules.min_isr import compare_min_isr
-from mockcontroller.upgrade.facts.cluster import ClusterFacts, Ranges
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.members import find_release
+from mockcontroller.upgrade.facts.roles import Ranges
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 

@@ -102,6 +102,8 @@ class Finding:
     """All topics that the finding concerns, if it has no ``outage``. The text names only the first few."""
     is_lasting: bool = False
     """Whether it fails a gate however long the gate waits."""
+    source: str = ""
+    """Where to read more than the rule's own source says, such as a KIP. ``--verbose`` shows it."""
 
     @property
     def is_violation(self) -> bool:

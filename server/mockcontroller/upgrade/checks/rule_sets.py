@@ -21,12 +21,13 @@ from mockcontroller.upgrade.checks.rules import (
     nodes,
     partitions,
     quorum,
+    release_notes,
     replicas,
     startup,
     voter_lists,
 )
-from mockcontroller.upgrade.facts.cluster import Broker, Controller
 from mockcontroller.upgrade.facts.goal import GoalError
+from mockcontroller.upgrade.facts.roles import Broker, Controller
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 
@@ -113,7 +114,7 @@ _UPGRADE_RULES = (
     conversion.conversion_is_requested,
     conversion.conversion_is_safe,
     startup.older_binaries_can_read_log,
-    configs.release_notes_are_heeded,
+    release_notes.release_notes_are_heeded,
     binaries.binaries_accept_their_inputs,
 )
 _DOWNGRADE_RULES = (

@@ -14,87 +14,24 @@ defaults instead, so a rule must check the fact that they belong to:
 
 from __future__ import annotations
 
-import uuid
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from types import MappingProxyType
-from typing import Literal, NamedTuple
+from typing import NamedTuple
 
 from mockcontroller.metadata.quorum import Voter
-from mockcontroller.metadata.registrations import Endpoint
+from mockcontroller.upgrade.facts.config_files import ConfigFile
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts.partitions import Partitions
+from mockcontroller.upgrade.facts.roles import Broker, Controller
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.facts.verdicts import BinaryVerdicts
 from mockcontroller.upgrade.text.remedies import Connection
 
-Ranges = Mapping[str, tuple[int, int]]
-"""The lowest and highest supported level of each feature."""
 Properties = Mapping[str, str | Unknown]
 """The configs that a node's server.properties sets."""
 
-DIRECTORIES_DENIED = Unknown("DescribeLogDirs needs DESCRIBE permission on the cluster")
-"""The directories of a broker that works, unlike one that fails to describe them."""
 _NOT_READ = Unknown("pass --server-properties", inherent=True)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Controller:
-    """A controller that is registered, is a voter, or is listed in some ``controller.quorum.voters``."""
-
-    node_id: int
-    registered: Ranges | Unknown | None
-    """The ranges in its registration, which Kafka validates. ``None`` if it has no registration."""
-    ranges: Ranges | Unknown
-    """The ranges that its binaries support. Decommissioning replaces the registered ranges, but not these."""
-    running: bool | Unknown
-    caught_up: bool | Unknown
-    """Whether it fetches from the leader, and has reached the high watermark."""
-    endpoints: tuple[Endpoint, ...] = ()
-    decommissioned: bool = False
-    """Whether its registration is marked as belonging to a controller that has been retired."""
-    patched: bool = False
-    """Whether it skips decommissioned registrations when it leads."""
-    new_directory_id: uuid.UUID | None = None
-    """The id of its directory, if that differs from the id in the voter set. Such a controller does not vote."""
-    has_reported_kraft_version: bool = True
-    """Whether it has reported its kraft.version range to the current leader."""
-    last_fetch_age_ms: int | None = None
-    """The time since its last fetch, if it has stopped fetching and the leader remembers that fetch."""
-    incarnation_id: uuid.UUID | None = None
-    """The id of the process that wrote its registration."""
-    responds: Literal[True] | Unknown | None = None
-    """Whether it responded at its listener, or why it did not. ``None`` if it was not asked."""
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Broker:
-    """A registered broker."""
-
-    node_id: int
-    ranges: Ranges | Unknown
-    """The feature ranges in its registration."""
-    fenced: bool
-    running: bool | Unknown
-    """Whether it serves its replicas. A killed broker stays unfenced and in each ISR until its session expires."""
-    is_silent: bool = False
-    """Whether the leader saw no fetch from this broker during the inspection."""
-    epoch: int | None = None
-    """The epoch of its registration, which each start changes."""
-    is_fetching: bool = False
-    """Whether the leader saw a fetch with this id. It is false, like ``is_silent``, if the leader was not asked."""
-    is_lagging: bool = False
-    """Whether it fetches the metadata log, but has not reached the high watermark."""
-    failed_directories: tuple[str, ...] | Unknown = ()
-    """The paths of the log directories that it reports as failed."""
-    hidden_topics: frozenset[str] | Unknown = frozenset()
-    """The topics in its log directories that the source does not describe."""
-    reported_min_isr: int | Unknown | None = None
-    """The default min.insync.replicas that the broker reports. If ``None``, the default follows from the configs."""
-    registered_configs: tuple[tuple[str, str | None], ...] = field(default=(), repr=False)
-    """The static configs in its registration, which config validation audits."""
-    last_fetch_age_ms: int | None = None
-    """The time since its last fetch, if it has stopped fetching and the leader remembers that fetch."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -199,6 +136,8 @@ class ClusterFacts:
     """The names of all topics that the source shows, including topics without a replica."""
     static_configs: Mapping[int, StaticConfig] = field(default_factory=dict)
     """The static configs that were read, by node id."""
+    config_files: Mapping[int, ConfigFile] = field(default_factory=dict)
+    """The files that the operator passed, by node id."""
     identities: tuple[StoredIdentity, ...] = ()
     """The node ids and cluster ids that were found in the nodes' files."""
     dry_run: DryRun | Unknown | None = None
@@ -215,7 +154,7 @@ class ClusterFacts:
 
     def __post_init__(self) -> None:
         # Store read-only copies in key order, so that the facts stay immutable and reports list nodes by id.
-        for name in ("levels", "controllers", "brokers", "static_configs"):
+        for name in ("levels", "controllers", "brokers", "static_configs", "config_files"):
             mapping = getattr(self, name)
             if isinstance(mapping, dict):
                 object.__setattr__(self, name, MappingProxyType(dict(sorted(mapping.items()))))

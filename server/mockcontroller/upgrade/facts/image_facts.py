@@ -19,10 +19,11 @@ from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import ControllerRegistration
-from mockcontroller.upgrade.facts.cluster import Broker, ClusterFacts, Controller, LogFacts, Quorum, Ranges
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, LogFacts, Quorum
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts.node_settings import parse_min_isr
 from mockcontroller.upgrade.facts.partitions import Layout, OnlineReplicas, Partitions
+from mockcontroller.upgrade.facts.roles import Broker, Controller, Ranges
 from mockcontroller.upgrade.facts.unknown import Unknown
 
 if TYPE_CHECKING:
@@ -82,6 +83,7 @@ def _build_brokers(image: Image) -> dict[int, Broker]:
             ranges=range_map(registration.features),
             fenced=registration.fenced,
             running=registration.active,
+            hosts=tuple(endpoint.host for endpoint in registration.endpoints),
             epoch=registration.epoch,
             registered_configs=registration.static_configs,
         )

@@ -20,8 +20,9 @@ from kafkaproto.protocol.releases import (
     release_number,
 )
 from mockcontroller.decisions.features.validation import LACKS_IT, Update
-from mockcontroller.upgrade.facts.cluster import Broker, Controller, Ranges, StaticConfig
+from mockcontroller.upgrade.facts.cluster import StaticConfig
 from mockcontroller.upgrade.facts.node_settings import is_controller_only
+from mockcontroller.upgrade.facts.roles import Broker, Controller, Ranges
 from mockcontroller.upgrade.facts.unknown import Unknown
 
 

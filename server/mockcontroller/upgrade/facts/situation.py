@@ -8,12 +8,13 @@ from functools import cached_property
 
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, RELEASES, is_since, release_number
 from mockcontroller.metadata.quorum import Voter
-from mockcontroller.upgrade.facts.cluster import Broker, ClusterFacts, Controller, Gap, LogFacts
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, Gap, LogFacts
 from mockcontroller.upgrade.facts.gate_terms import HealthTerms
 from mockcontroller.upgrade.facts.goal import Goal
 from mockcontroller.upgrade.facts.members import Member, find_release
 from mockcontroller.upgrade.facts.node_settings import has_controller_role, read_voter_list
 from mockcontroller.upgrade.facts.partitions import Partitions
+from mockcontroller.upgrade.facts.roles import Broker, Controller
 from mockcontroller.upgrade.facts.unknown import Unknown, require
 from mockcontroller.upgrade.text.remedies import Connection
 

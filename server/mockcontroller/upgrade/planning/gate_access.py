@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.upgrade.checks.availability import find_default_min_isr
-from mockcontroller.upgrade.facts.cluster import DIRECTORIES_DENIED
 from mockcontroller.upgrade.facts.members import Member
+from mockcontroller.upgrade.facts.roles import DIRECTORIES_DENIED
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.text.wording import format_names

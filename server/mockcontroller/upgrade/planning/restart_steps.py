@@ -11,9 +11,10 @@ from dataclasses import replace
 from kafkaproto.constants import QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import METADATA_VERSION
-from mockcontroller.decisions.release_changes import FULL_BROKER_REGISTRATION, LOWEST_PATCHES, STATIC_VOTER_EDITS
+from mockcontroller.decisions.release_changes import FULL_BROKER_REGISTRATION, STATIC_VOTER_EDITS
 from mockcontroller.metadata.features import PRE_MIGRATION
 from mockcontroller.upgrade.checks.config_hazards import find_static_hazards
+from mockcontroller.upgrade.checks.patches import choose_patch
 from mockcontroller.upgrade.checks.rules.conversion import converts_quorum
 from mockcontroller.upgrade.checks.rules.nodes import lacks_registration
 from mockcontroller.upgrade.checks.rules.quorum import may_be_declared_gone
@@ -159,15 +160,12 @@ def _plan_restart(situation: Situation, member: Member, edits: Mapping[str, str 
     if dropped_ids and list_next_voters(situation, member).issubset(dropped_ids):
         properties.update(_replace_empty_voter_list(situation, member))
 
-    release = situation.goal.release if situation.needs_new_binaries(member) else None
-    minimum_version = None if release is None else _find_lowest_patch(release)
-    return Restart(
-        node_id=member.node_id,
-        release=release,
-        properties=properties,
-        drop_voters=dropped_ids,
-        minimum_version=minimum_version,
-    )
+    restart = Restart(member.node_id, properties=properties, drop_voters=dropped_ids)
+    release = situation.goal.release
+    if release is None or not situation.needs_new_binaries(member):
+        return restart
+    patch = choose_patch(situation, release)
+    return replace(restart, release=release, minimum_version=patch.minimum, recommended_version=patch.recommended)
 
 
 def _plan_early_restart(situation: Situation, member: Member) -> Restart:
@@ -212,13 +210,6 @@ def _replace_empty_voter_list(situation: Situation, member: Member) -> Mapping[s
             _, host, port = voter.endpoints[0]
             addresses.append(str(Address(host, port)))
     return {QUORUM_BOOTSTRAP_SERVERS: ",".join(addresses)}
-
-
-def _find_lowest_patch(release: str) -> str:
-    """Return the full version of the lowest patch release that is suitable to install."""
-    if release in LOWEST_PATCHES:
-        return LOWEST_PATCHES[release].version
-    return f"{release}.0"
 
 
 def _build_step(situation: Situation, restarts: Sequence[Restart], phase: Phase, reason: str = "") -> Step | None:
@@ -299,10 +290,10 @@ def _list_cautions(situation: Situation, restarts: Sequence[Restart]) -> list[st
     new_release = next((restart.release for restart in restarts if restart.release), None)
 
     cautions = []
-    if new_release is not None and new_release in LOWEST_PATCHES:
-        cautions.append(f"{LOWEST_PATCHES[new_release].reason}.")
+    if new_release is not None:
+        cautions += [f"{reason}." for reason in choose_patch(situation, new_release).reasons]
     if new_release is not None and situation.is_strimzi:
-        version = _find_lowest_patch(new_release)
+        version = choose_patch(situation, new_release).minimum
         cautions.append(
             f"Under Strimzi, set spec.kafka.version to {version} or later in the Kafka resource, "
             "and keep spec.kafka.metadataVersion at the present level; the operator then restarts the nodes."

@@ -30,9 +30,9 @@ from mockcontroller.upgrade.checks.rules.partitions import (
 )
 from mockcontroller.upgrade.checks.rules.quorum import list_displaced_voters
 from mockcontroller.upgrade.checks.rules.startup import needs_floor, needs_migration
-from mockcontroller.upgrade.facts.cluster import Controller
 from mockcontroller.upgrade.facts.members import supports
 from mockcontroller.upgrade.facts.partitions import Layout
+from mockcontroller.upgrade.facts.roles import Controller
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown, UnknownFactError, collect_until_unknown, require
 from mockcontroller.upgrade.planning import decision_steps, feature_steps, restart_steps, transitions

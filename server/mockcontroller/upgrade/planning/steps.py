@@ -45,6 +45,8 @@ class Restart:
     """Whether the plan continues only once the node has written a new metadata snapshot."""
     health: str | None = None
     """The command that must pass after the node has started."""
+    recommended_version: str | None = None
+    """The last patch release of ``release`` that this project has run."""
 
     @property
     def changes_node(self) -> bool:
@@ -57,6 +59,7 @@ class Restart:
             "nodeId": self.node_id,
             "release": self.release,
             "minimumVersion": self.minimum_version,
+            "recommendedVersion": self.recommended_version,
             "properties": dict(self.properties),
             "dropVoters": list(self.drop_voters),
             "okToStop": self.ok_to_stop,

@@ -17,19 +17,12 @@ from mockcontroller.decisions.release_changes import FULL_BROKER_REGISTRATION
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import Endpoint
-from mockcontroller.upgrade.facts.cluster import (
-    Broker,
-    ClusterFacts,
-    Controller,
-    Properties,
-    Ranges,
-    StaticConfig,
-    UnreplayableRecord,
-)
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, Properties, StaticConfig, UnreplayableRecord
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts.members import Member, find_release_ranges
 from mockcontroller.upgrade.facts.node_settings import read_advertised_address, read_listener_name, read_voter_list
 from mockcontroller.upgrade.facts.partitions import NO_BROKERS, Layout
+from mockcontroller.upgrade.facts.roles import Broker, Controller, Ranges
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.planning.steps import Restart

@@ -22,10 +22,11 @@ from mockcontroller.metadata.image import Image
 from mockcontroller.upgrade.checks.blocker_report import Role
 from mockcontroller.upgrade.checks.blockers import UpgradeContext
 from mockcontroller.upgrade.checks.finalization import build_contexts
-from mockcontroller.upgrade.facts.cluster import ClusterFacts, Controller, Gap, Ranges, StaticConfig
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, Gap, StaticConfig
 from mockcontroller.upgrade.facts.goal import Goal
 from mockcontroller.upgrade.facts.image_facts import build_controller, build_facts
 from mockcontroller.upgrade.facts.members import supports
+from mockcontroller.upgrade.facts.roles import Controller, Ranges
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.text.wording import capitalize, format_names

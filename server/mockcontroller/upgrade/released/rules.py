@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from mockcontroller.upgrade.checks.config_hazards import Hazard, find_all_hazards
-from mockcontroller.upgrade.checks.rules import configs, startup
+from mockcontroller.upgrade.checks.rules import release_notes, startup
 from mockcontroller.upgrade.checks.rules.min_isr import MinIsr, compare_min_isr
 from mockcontroller.upgrade.released.cluster import Upgrade
 
@@ -32,7 +32,7 @@ def find_hazards(upgrade: Upgrade) -> list[Hazard]:
 
 def find_notices(upgrade: Upgrade) -> Iterator[str]:
     """Return the notices about changes in the crossed releases that cannot be checked from outside a node."""
-    result = configs.release_notes_are_heeded.apply(upgrade.situation)
+    result = release_notes.release_notes_are_heeded.apply(upgrade.situation)
     return (finding.text for finding in result.findings)
 
 

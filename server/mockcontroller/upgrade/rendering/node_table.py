@@ -10,8 +10,8 @@ from typing import NamedTuple
 
 from kafkaproto.protocol.releases import METADATA_VERSION, infer_release
 from mockcontroller.decisions.features.validation import LACKS_IT
-from mockcontroller.upgrade.facts.cluster import Broker, Controller
 from mockcontroller.upgrade.facts.image_facts import is_open
+from mockcontroller.upgrade.facts.roles import Broker, Controller
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.text.wording import format_metadata_version

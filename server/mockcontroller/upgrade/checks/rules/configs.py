@@ -20,7 +20,6 @@ from mockcontroller.upgrade.checks.config_hazards import (
     find_dynamic_hazards,
     find_static_hazards,
     find_topic_hazards,
-    list_prefixes,
     list_relevant_unknowns,
 )
 from mockcontroller.upgrade.checks.findings import STATIC_CONFIGS, Finding, Severity, report_unknown, rule
@@ -183,30 +182,3 @@ def _build_blockers(situation: Situation, hazards: Sequence[Hazard]) -> tuple[Bl
             advice = advise_config_change("", hazard.finding.resource, fix, connection)
         blockers.append(Blocker.of(update, hazard.finding, role=None, advice=advice))
     return tuple(blockers)
-
-
-@rule(source="Kafka's upgrade notes")
-def release_notes_are_heeded(situation: Situation) -> Iterator[Finding]:
-    """Some changes concern Java, plugins and clients, which cannot be checked from outside a node."""
-    for notice in changes.NOTICES:
-        if not situation.crosses(notice.release):
-            continue
-        if not notice.config:
-            yield Finding(Severity.WARNING, f"From Kafka {notice.release} on, {notice.text}.")
-            continue
-
-        node_ids = _find_nodes_with_setting(situation, notice.config)
-        if node_ids:
-            nodes = format_names("node", node_ids)
-            text = f"{notice.config} is set on {nodes}. From {notice.release} on, {notice.text}."
-            yield Finding(Severity.WARNING, text)
-
-
-def _find_nodes_with_setting(situation: Situation, name: str) -> list[int]:
-    """Return the ids of the nodes whose file is known to set the config, for any listener."""
-    node_ids = []
-    for member in situation.members.values():
-        properties = member.config.next
-        if not isinstance(properties, Unknown) and list_prefixes(properties, name):
-            node_ids.append(member.node_id)
-    return node_ids

@@ -24,9 +24,9 @@ from mockcontroller.upgrade.checks.findings import (
     report_unknown_setting,
     rule,
 )
-from mockcontroller.upgrade.facts.cluster import Controller
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.node_settings import read_voter_list
+from mockcontroller.upgrade.facts.roles import Controller
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.text import remedies
