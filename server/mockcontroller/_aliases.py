@@ -478,5 +478,7 @@ NAMES = {
         "escaped": "mockcontroller.upgrade.text.document:escape_markdown",
         "why_blocked": "find_blockers",
     },
-    "mockcontroller.upgrade.planning.steps": {"format_steps": "mockcontroller.upgrade.rendering.report:format_steps"},
+    "mockcontroller.upgrade.planning.steps": {
+        "format_steps": "mockcontroller.upgrade.rendering.step_items:format_steps"
+    },
 }

@@ -60,7 +60,7 @@ def get_instruction(step):
     [
         ("config-stops-broker", "4.4", "config", "tiny --add-config segment.bytes=1048576"),
         ("level-below-7", "4.0", "level-floor", "--feature metadata.version=7"),
-        ("unfinished-migration", "3.9", "migration", "remove zookeeper.metadata.migration.enable"),
+        ("unfinished-migration", "3.9", "migration", "remove:\nzookeeper.metadata.migration.enable"),
     ],
 )
 def test_hazard_is_the_first_obstacle_and_is_removed_during_preparation(clusters, capsys, name, version, cause, action):

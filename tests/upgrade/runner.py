@@ -20,12 +20,22 @@ from .gates import GATE_CHECKS
 from .random_clusters import make_random_cases
 from .reports import REPORT_CHECKS
 from .scenario_pages import PAGE_CHECKS
+from .tickets import TICKET_CHECKS
 
 
 def list_checks(seed, random_count):
     """Return all checks by name. Each takes an empty cluster, and may return its row of the summary table."""
     random_cases = make_random_cases(seed, random_count)
-    return REPORT_CHECKS | GATE_CHECKS | random_cases | CASES | HAZARD_CHECKS | PAGE_CHECKS | FALLBACK_CHECKS
+    return (
+        REPORT_CHECKS
+        | TICKET_CHECKS
+        | GATE_CHECKS
+        | random_cases
+        | CASES
+        | HAZARD_CHECKS
+        | PAGE_CHECKS
+        | FALLBACK_CHECKS
+    )
 
 
 def read_attempts(directory):

@@ -50,6 +50,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 def build_parser() -> argparse.ArgumentParser:
     """Build the argument parser, with a subparser for each command."""
     parser = OneLineParser(prog=PROGRAM, description=_DESCRIPTION, allow_abbrev=False)
+    parser.set_defaults(verbose=False)
     subparsers = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
     commands = {}
     for name, summary in _COMMAND_SUMMARIES.items():
@@ -73,6 +74,8 @@ def _add_check_options(parser: argparse.ArgumentParser) -> None:
         help="let the target's own binaries validate the configs and the metadata log, which needs a JDK: a Kafka "
         "installation, a directory of its jars, or auto to download them",
     )
+    parser.add_argument("--verbose", action="store_true", help="also list the assumptions and the sources")
+    parser.epilog = "The first line says whether you can begin. The exit code is 1 until the target can be finalized."
 
 
 def _add_plan_options(parser: argparse.ArgumentParser) -> None:
@@ -98,7 +101,7 @@ def _report(assess: Callable[[argparse.Namespace], Assessment], options: argpars
     """Call ``assess``, print its assessment, and return the exit code."""
     with upgrade_options.exit_on_error(PROGRAM):
         assessment = assess(options)
-    upgrade_options.print_assessment(assessment, options.format)
+    upgrade_options.print_assessment(assessment, options.format, verbose=options.verbose)
     return assessment.exit_code
 
 

@@ -253,13 +253,13 @@ def show_inspection(source: Path | None, inputs: dict[str, Any], program: str) -
         replay_progress.end()
 
 
-def print_assessment(assessment: Assessment, form: str) -> None:
+def print_assessment(assessment: Assessment, form: str, *, verbose: bool = False) -> None:
     """Print the assessment to stdout. ``form`` is the value of ``--format``."""
     from mockcontroller.planner import render_json, render_markdown, render_text
 
     if form == "json":
         print(json.dumps(render_json(assessment)))
     elif form == "markdown":
-        print(render_markdown(assessment))
+        print(render_markdown(assessment, verbose=verbose))
     else:
-        print(render_text(assessment))
+        print(render_text(assessment, verbose=verbose))

@@ -162,3 +162,12 @@ FEATURE_EFFECTS: Mapping[str, str] = {
     "streams.version": "enables the streams rebalance protocol",
 }
 """What enabling each feature does, as a phrase that follows the feature's name."""
+
+FEATURE_LOSSES: Mapping[str, str] = {
+    "transaction.version": "returns to the old transaction protocol",
+    "group.version": "stops the consumers that have group.protocol=consumer",
+    "eligible.leader.replicas.version": "stops tracking eligible leaders, and keeps min.insync.replicas cluster-wide",
+    "share.version": "stops all share groups",
+    "streams.version": "stops the streams groups: applications that have group.protocol=streams",
+}
+"""What disabling each feature does, in the same form."""

@@ -16,7 +16,7 @@ from mockcontroller.planner.live import ClusterInspector
 from mockcontroller.planner.partial_inspection import is_transient
 from mockcontroller.upgrade.assessment import Assessment, Outcome
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
-from mockcontroller.upgrade.rendering.report import list_not_checked
+from mockcontroller.upgrade.rendering.finding_items import list_not_checked
 
 ROUND_PAUSE_S = 1.0
 

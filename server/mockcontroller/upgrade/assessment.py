@@ -16,6 +16,7 @@ from mockcontroller.upgrade.checks.rules.partitions import describe_outage
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.goal import Goal
 from mockcontroller.upgrade.facts.situation import Situation
+from mockcontroller.upgrade.planning.readiness import Readiness, Triage, sort_findings
 from mockcontroller.upgrade.planning.sequence import plan_steps
 from mockcontroller.upgrade.planning.steps import Step
 from mockcontroller.upgrade.text.wording import format_names
@@ -42,6 +43,8 @@ class Assessment:
     situation: Situation
     results: tuple[RuleResult, ...]
     steps: tuple[Step, ...] | None = None
+    checked_steps: tuple[Step, ...] = ()
+    """The steps that the results cover, whether or not a plan was requested."""
 
     @cached_property
     def findings(self) -> tuple[Finding, ...]:
@@ -84,6 +87,16 @@ class Assessment:
             return Outcome.BLOCKED
         return Outcome.PASSED if self.is_complete else Outcome.INCOMPLETE
 
+    @cached_property
+    def triage(self) -> Triage:
+        """The findings, sorted by what they ask of the operator."""
+        return sort_findings(self.findings, self.checked_steps)
+
+    @property
+    def is_ready(self) -> bool:
+        """Whether the operator can begin the plan, which may have announced outages."""
+        return self.triage.readiness in (Readiness.READY, Readiness.READY_WITH_OUTAGES)
+
     @property
     def exit_code(self) -> int:
         """The exit code of ``kafka-upgrade``: 0 if passed, 1 if blocked, 3 if incomplete."""
@@ -125,7 +138,7 @@ def assess(situation: Situation) -> Assessment:
     for rule, findings in results:
         added_findings = [finding for finding in step_findings if finding.rule == rule.name]
         merged_results.append(RuleResult(rule, (*findings, *added_findings)))
-    return Assessment(situation, tuple(merged_results), tuple(steps))
+    return Assessment(situation, tuple(merged_results), steps=tuple(steps), checked_steps=tuple(steps))
 
 
 def _list_new_findings(present_findings: Sequence[Finding], steps: Iterable[Step]) -> list[Finding]:

@@ -149,9 +149,10 @@ def test_commands_of_a_plan_run_as_printed(capsys, monkeypatch):
     }
     with running_cluster(**CLUSTER_WITH_STALE_CONTROLLERS) as cluster:
         report = explain_as_json(capsys, cluster.bootstrap, "--gone", "9991", version="4.4")
-        # "steps" has the same commands as "plan", apart from the option --fallback and the gates.
+        # "steps" has the same commands as "plan", apart from the option --fallback, the gates and the argument lists.
         for step in report["plan"]:
-            del step["health"]
+            for key in ("health", "healthArgs", "commandArgs", "dryRunArgs", "instructionsArgs"):
+                del step[key]
         steps = json.dumps(report["steps"]).replace("--fallback ", "")
         assert json.loads(steps) == report["plan"]
         for step in report["plan"]:

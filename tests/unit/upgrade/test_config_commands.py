@@ -70,8 +70,9 @@ def test_value_that_no_command_line_carries_gets_a_manual_step(mock, corrected):
 
     assert step["kind"] == "operator"
     assert step["command"] is None
-    assert f'set "{REPORTERS}" to {json.dumps(corrected)}' in step["about"]
-    assert step["about"] in print_plan(mock, "text")
+    line = f'"{REPORTERS}": {json.dumps(corrected)}'
+    assert line in step["about"].splitlines()
+    assert f" {line}\n" in print_plan(mock, "text")
 
 
 def test_commands_of_explain_upgrade_omit_the_manual_step(mock):
@@ -86,8 +87,17 @@ def test_commands_of_explain_upgrade_omit_the_manual_step(mock):
 
 @pytest.mark.parametrize(
     "changes",
-    [{"a": "["}, {"a": "]"}, {"a": " b"}, {"a": "b "}, {"a": "b\tc"}, {"a=1,b": "2"}, {"a,b": None}],
-    ids=repr,
+    [
+        {"a": "["},
+        {"a": "]"},
+        {"a": " b"},
+        {"a": "b "},
+        {"a": "b\tc"},
+        {"a=1,b": "2"},
+        {"a,b": None},
+        {"a": "'" * 30_000},
+    ],
+    ids=lambda changes: repr(changes)[:20],
 )
 def test_changes_that_the_tool_would_misread_get_no_command(changes):
     advice = advise_config_change("", ALL_BROKERS, changes, remedies.Connection())

@@ -54,7 +54,7 @@ def test_verified_endpoints_have_no_findings():
 
 @pytest.mark.parametrize(
     ("facts", "reason"),
-    [(STATIC, "unless you pass --dynamic-quorum"), (STRIMZI, "Strimzi supports only static quorums")],
+    [(STATIC, "pass --dynamic-quorum"), (STRIMZI, "Strimzi supports only static quorums")],
 )
 def test_warning_explains_why_the_quorum_stays_static(facts, reason):
     [finding] = apply_rule(conversion.conversion_is_requested, facts, target="4.1")
@@ -75,9 +75,10 @@ def test_voter_that_advertises_an_unlisted_address_is_a_hazard(host, claim):
     assert finding.text.startswith(f"Voter 2 {claim}")
 
 
-def test_unlisted_address_is_only_a_warning_without_a_conversion():
+def test_unlisted_address_concerns_only_a_prediction_without_a_conversion():
     facts = configure(STATIC, node_id=2, values={"listeners": "CONTROLLER://other:9093"})
-    _, mismatch = apply_rule(conversion.conversion_is_requested, facts, target="4.1")
+    assert len(apply_rule(conversion.conversion_is_requested, facts, target="4.1")) == 1
+    _, mismatch = apply_rule(conversion.conversion_is_requested, facts, target="4.1", predicts_kafka=True)
     assert mismatch.severity is Severity.WARNING
     assert not apply_rule(conversion.conversion_is_safe, facts, target="4.1")
 
@@ -116,7 +117,7 @@ def plan_restart_before_conversion(voters):
 def test_restart_pauses_for_the_followers_reports():
     step = plan_restart_before_conversion(voters=(1, 2))
     assert step.pause_s == VOTER_REPORT_S
-    assert "to report to the leader" in step.about
+    assert "to report to the leader" in step.description
 
 
 def test_restart_of_a_single_voter_has_no_pause():

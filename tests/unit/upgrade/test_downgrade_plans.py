@@ -62,3 +62,9 @@ def test_downgrade_does_not_raise_features_that_are_below_the_target():
 def test_downgrade_lowers_the_remaining_features_once_metadata_version_is_at_the_target():
     facts = replace(HEALTHY, levels={**HEALTHY.levels, "share.version": 1})
     assert plan(facts, version="4.1", downgrade=True).steps[0].command.endswith("downgrade --feature share.version=0")
+
+
+def test_downgrade_says_which_groups_stop_working():
+    [step] = plan(build_cluster("4.2"), version="4.1", downgrade=True).steps
+    assert "share.version=0 stops all share groups" in step.effects
+    assert any(effect.startswith("streams.version=0 stops the streams groups") for effect in step.effects)

@@ -14,12 +14,10 @@ from tests.unit.upgrade.clusters import (
     BLOCKED,
     VOTERS,
     build_cluster,
-    build_controller,
     change_controller,
     configure,
     list_failed_rules,
     plan,
-    stop,
 )
 
 VOTER_REPORT_S = 10
@@ -51,7 +49,7 @@ def test_finalization_after_restarts_waits_for_its_dry_run():
     assert finalization["dryRun"] == f"{finalization['command']} --dry-run"
     lines = [line.strip() for line in render_text(assessment).splitlines()]
     assert lines.index(finalization["dryRun"]) + 1 == lines.index(finalization["command"])
-    assert "If it keeps failing, make a new plan." in " ".join(lines)
+    assert "The dry run may need a retry." in " ".join(lines)
 
 
 def test_finalization_without_restarts_has_no_dry_run():
@@ -99,13 +97,7 @@ def test_kafka_4_0_cannot_convert():
     assert "kraft.version" not in list_features(assessment)
 
 
-def test_strimzi_quorum_stays_static_and_the_steps_name_the_fields_of_its_kafka_resource():
+def test_strimzi_quorum_stays_static():
     """Strimzi is recognized by the name of its controller listener."""
     facts = build_cluster("4.0", dynamic=False, listener="CONTROLPLANE-9090")
-    facts = stop(facts.with_controllers(build_controller(9, "3.9")), 9)
-    assessment = plan(facts, version="4.1", dynamic_quorum=True)
-    restart, decommission, finalization = assessment.steps
-    assert "kraft.version" not in list_features(assessment)
-    assert "spec.kafka.version to 4.1.0" in restart.about
-    assert "Strimzi may finalize" in decommission.about
-    assert "spec.kafka.metadataVersion to 4.1-IV1" in finalization.about
+    assert "kraft.version" not in list_features(plan(facts, version="4.1", dynamic_quorum=True))

@@ -134,7 +134,8 @@ def test_running_controller_with_a_fenced_broker_is_not_suggested_as_gone(roles)
 def test_only_the_node_that_is_down_is_suggested_as_gone_among_fenced_brokers():
     facts = stop(build_cluster(voters=(1, 2, 3, 4, 5), brokers=(1, 2, 3)), 2)
     facts = facts.with_brokers(replace(facts.brokers[3], fenced=True, running=False))
-    assert set(re.findall(r"--gone ([\d,]+)", render_text(plan(facts, version="4.2")))) == {"2"}
+    report = render_text(plan(facts, version="4.2"), verbose=True)
+    assert set(re.findall(r"--gone\s+([\d,]+)", report)) == {"2"}
 
 
 @pytest.mark.parametrize("dynamic", [False, True])

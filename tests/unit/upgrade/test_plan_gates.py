@@ -113,7 +113,7 @@ def test_finalization_passes_through_a_port_forward_to_the_leader():
 def test_plan_says_what_its_gate_needs_instead_of_excusing_a_possible_failure(facts, need):
     finalization = plan(facts).steps[-1]
     assert run_gate(finalization.health, facts) == INCOMPLETE
-    assert need in finalization.about
+    assert need in finalization.open_question
 
 
 def test_broker_of_the_leader_shows_that_the_other_brokers_are_in_reach():
@@ -139,7 +139,7 @@ def test_gate_passes_for_a_controller_that_cannot_register_yet():
 
 def test_first_restart_names_a_minimum_that_a_later_stop_cannot_read():
     facts = with_topics(OLD, orders=Topic(replicas=BROKERS, min_isr=UNREADABLE))
-    assert plan(facts).steps[0].about.endswith("plan again: min.insync.replicas.")
+    assert plan(facts).steps[0].open_question.endswith("plan again: min.insync.replicas.")
 
 
 def test_gate_of_a_broker_that_has_just_died_waits_for_its_fencing():

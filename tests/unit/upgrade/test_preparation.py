@@ -93,7 +93,7 @@ def test_gone_static_voter_leaves_the_lists_instead_of_the_voter_set():
 
 @pytest.mark.parametrize(
     ("topic_names", "subjects"),
-    [(["a", "b", "c"], ["topic a", "topic b", "topic c"]), (["a", "b", "c", "d"], ["topics a, b, c, d"])],
+    [(["a", "b", "c"], ["topic a", "topic b", "topic c"]), (["a", "b", "c", "d"], ["4 topics"])],
 )
 def test_more_than_three_topics_share_one_fix(topic_names, subjects):
     facts = with_topic_configs(CLUSTER, **{name: {"segment.bytes": "100"} for name in topic_names})

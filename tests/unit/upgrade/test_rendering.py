@@ -19,7 +19,7 @@ from mockcontroller.upgrade.checks.findings import (
 )
 from mockcontroller.upgrade.checks.rules.nodes import nodes_are_running
 from mockcontroller.upgrade.planning.steps import Restart, Step
-from mockcontroller.upgrade.rendering import report
+from mockcontroller.upgrade.rendering import finding_items, headlines, report, step_items
 from mockcontroller.upgrade.rendering.json_report import render_json
 from mockcontroller.upgrade.text import document
 from mockcontroller.upgrade.text.advice import Advice
@@ -44,7 +44,7 @@ def build_outage_finding(severity, node_id=2):
 
 
 def render_step(step, *findings):
-    [item] = report.format_steps([replace(step, findings=findings)]).items
+    [item] = step_items.format_steps([replace(step, findings=findings)]).items
     return item
 
 
@@ -58,7 +58,7 @@ def render_step(step, *findings):
     ],
 )
 def test_verdict_states_the_outcome(findings, verdict):
-    assert report.describe_verdict(build_assessment(*findings)) == f"Cluster at 21 (3.9-IV0): {verdict}"
+    assert headlines.describe_verdict(build_assessment(*findings)) == f"Cluster at 21 (3.9-IV0): {verdict}"
 
 
 def test_permitted_stop_has_a_caution_and_no_sections():
@@ -82,7 +82,8 @@ def test_rejected_stop_numbers_its_blockers_and_lists_their_commands():
 
 
 def test_blocked_check_refers_to_the_plan():
-    assert "Run kafka-upgrade plan for the commands" in report.render_text(build_assessment(BLOCKER))
+    assessment = replace(build_assessment(BLOCKER), checked_steps=(RESTART,))
+    assert "Run kafka-upgrade plan for the commands" in report.render_text(assessment)
 
 
 def test_plan_numbers_its_steps():
@@ -95,44 +96,35 @@ def test_hazard_is_a_warning_in_a_prediction():
 
 
 def test_unchecked_fact_is_listed_with_its_reason():
-    assert report.list_not_checked(build_assessment(UNCHECKED)) == ["The state of node 2: permission denied."]
+    assert finding_items.list_not_checked(build_assessment(UNCHECKED)) == ["The state of node 2: permission denied."]
 
 
 def test_fact_is_not_listed_as_assumed_if_another_rule_could_not_check_it():
     assumption = replace(UNCHECKED, severity=Severity.ASSUMPTION)
     assessment = build_assessment(UNCHECKED, assumption, replace(assumption, node_ids=(3,)))
-    assert report.list_assumptions(assessment) == [
-        "Not seen, but taken to be in order: the state of node 3 (permission denied)."
-    ]
+    assert finding_items.list_assumptions(assessment) == ["Did not check the state of node 3: permission denied."]
 
 
 def test_assumptions_of_the_inspection_are_listed():
     facts = replace(CLUSTER, assumptions=("Stock Kafka.",))
-    assert report.list_assumptions(build_assessment(facts=facts)) == ["Stock Kafka."]
+    assert finding_items.list_assumptions(build_assessment(facts=facts)) == ["Stock Kafka."]
 
 
 def test_safe_restart_lists_its_stop_checks():
     item = render_step(RESTART)
-    assert item.text.startswith("Restart. Go on only after each command below has succeeded.")
+    assert item.text.startswith("Restart. If a command fails, stop")
     assert item.commands == ["stop-check", "# restart node 2"]
 
 
 def test_restart_that_a_node_would_not_survive_is_advised_against():
-    item = render_step(RESTART, BLOCKER)
-    assert "Do not take this step" in item.text
-    assert item.details == ["NOT SAFE: A node fails."]
+    [mark] = render_step(RESTART, BLOCKER).details
+    assert mark.startswith("NOT SAFE: Do not take this step")
 
 
-@pytest.mark.parametrize(("severity", "mark"), [(Severity.HAZARD, "NOT SAFE: "), (Severity.WARNING, "")])
-def test_only_an_avoidable_outage_is_marked_as_not_safe(severity, mark):
-    item = render_step(RESTART, build_outage_finding(severity))
-    assert item.details == [f"{mark}Offline while node 2 is stopped: partitions of topic orders."]
-
-
-def test_step_lists_twelve_outages_and_counts_the_rest():
-    findings = [build_outage_finding(Severity.WARNING, node_id) for node_id in range(13)]
-    assert len(render_step(RESTART, *findings[:12]).details) == 12
-    assert render_step(RESTART, *findings).details[12:] == ["1 more; ok-to-stop names those of each node."]
+def test_only_an_avoidable_outage_is_marked_as_not_safe():
+    findings = [build_outage_finding(Severity.HAZARD, node_id=2), build_outage_finding(Severity.WARNING, node_id=3)]
+    [mark] = render_step(RESTART, *findings).details
+    assert mark.startswith("NOT SAFE: Stopping node 2 causes an avoidable outage.")
 
 
 def test_dry_run_precedes_its_command():

@@ -68,7 +68,7 @@ def test_node_below_the_finalized_level_cannot_start():
 def test_plan_names_the_lowest_suitable_patch_release(target, lowest):
     step = plan(build_cluster("3.8", dynamic=False), target).steps[0]
     assert {(restart.release, restart.minimum_version) for restart in step.restarts} == {(target, lowest)}
-    assert f"Kafka {lowest} or a later" in step.about
+    assert f"install Kafka {step.restarts[0].recommended_version}." in step.about
 
 
 def test_removed_topic_config_is_deleted_only_for_targets_before_4_3():

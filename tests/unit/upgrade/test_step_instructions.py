@@ -41,7 +41,6 @@ from tests.unit.upgrade.situations import (
 
 CLUSTER = build_cluster()
 STRIMZI = build_cluster(dynamic=False, listener=STRIMZI_LISTENER)
-INSTALL_4_3 = "install Kafka 4.3.0 or a later 4.3.x"
 LEVEL_4_2 = Update(METADATA_VERSION, Goal(release_version="4.2").level)
 
 
@@ -55,27 +54,28 @@ def plan_feature_update(facts, update):
 
 @pytest.mark.parametrize(("voters", "order"), [((1,), "node 1"), ((1, 2), "nodes 2, 1 one at a time in this order")])
 def test_restart_states_its_order_and_release(voters, order):
-    step = plan_restart(build_cluster(voters=voters), target="4.3")
-    assert step.about == f"Restart {order}: {INSTALL_4_3}."
+    step = plan_restart(build_cluster(voters=voters), target="4.4")
+    assert step.about == f"Restart {order}: install Kafka 4.4.0."
     assert step.pause_s == 0
 
 
-def test_node_that_is_down_starts_first_and_may_be_declared_gone():
+def test_node_that_is_down_starts_first():
     step = plan_restart(stop(CLUSTER, 3), target="4.3")
     assert step.about.startswith("Start node 3, then restart nodes 2, 1 ")
-    assert step.about.endswith("plan again with --gone ID.")
 
 
 def test_differing_changes_are_listed_by_node():
     edits = {2: {"num.io.threads": "4"}, 3: {"broker.rack": None}}
     step = restart_steps.plan_rolling_restart(build_situation(CLUSTER), edits)
-    assert "On node 2: keep the current release, set num.io.threads=4." in step.about
-    assert "On node 3: keep the current release, remove broker.rack." in step.about
+    assert step.details == (
+        ("In server.properties of node 2, set:", ("num.io.threads=4",)),
+        ("In server.properties of node 3, remove:", ("broker.rack",)),
+    )
 
 
 def test_restart_names_the_voters_to_drop():
     step = plan_restart(stop(build_cluster(dynamic=False), 3), target="4.1", gone={3})
-    assert step.about.endswith(f"remove id 3 from {VOTERS}.")
+    assert step.description.endswith(f"remove id 3 from {VOTERS}.")
 
 
 def test_listed_id_without_a_known_controller_is_not_dropped():
@@ -101,7 +101,6 @@ def test_lagging_broker_restarts_before_brokers_that_are_in_sync():
     ("facts", "caution"),
     [
         pytest.param(CLUSTER, "4.2.0 can break transactional producers", id="defective patch release"),
-        pytest.param(STRIMZI, "set spec.kafka.version to 4.2.1 or later", id="Strimzi"),
         pytest.param(
             change_controller(CLUSTER, node_id=2, ranges=UNOBSERVABLE),
             "Keep the binaries of node 2 if they are 4.2 or later",
@@ -110,12 +109,7 @@ def test_lagging_broker_restarts_before_brokers_that_are_in_sync():
     ],
 )
 def test_new_binaries_come_with_cautions(facts, caution):
-    assert caution in plan_restart(facts, target="4.2").about
-
-
-def test_finalization_names_the_kafka_resource_only_under_strimzi():
-    assert "spec.kafka.metadataVersion" in plan_feature_update(STRIMZI, LEVEL_4_2).about
-    assert "spec.kafka.metadataVersion" not in plan_feature_update(CLUSTER, LEVEL_4_2).about
+    assert caution in plan_restart(facts, target="4.2").description
 
 
 def test_enabling_a_reversible_feature_states_its_effect():

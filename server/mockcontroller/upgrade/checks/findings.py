@@ -110,6 +110,10 @@ class Finding:
         """Whether the finding is a blocker or a hazard."""
         return self.severity in (Severity.BLOCKER, Severity.HAZARD)
 
+    def is_from(self, *rules: Rule) -> bool:
+        """Return whether one of these rules has yielded the finding."""
+        return any(self.rule == rule.name for rule in rules)
+
     @property
     def scope(self) -> frozenset[object]:
         """The keys of the topics or nodes that the finding concerns.

@@ -101,6 +101,7 @@ _STATE_RULES = (
     partitions.replicas_are_on_remaining_brokers,
     replicas.log_directories_are_online,
     replicas.replicas_are_in_sync,
+    replicas.no_reassignment_is_running,
     replicas.shutdown_is_controlled,
     partitions.min_isr_can_be_met,
     completeness.releases_are_known,

@@ -163,6 +163,10 @@ class ClusterFacts:
         """Return a node's static configs, which are unknown if they were not read."""
         return self.static_configs.get(node_id) or StaticConfig(_NOT_READ, _NOT_READ)
 
+    def get_config_file(self, node_id: int) -> ConfigFile:
+        """Return the file that configures a node, which is a server.properties unless the operator passed another."""
+        return self.config_files.get(node_id, ConfigFile())
+
     def with_controllers(self, *controllers: Controller) -> ClusterFacts:
         """Return a copy in which these controllers are added or replaced."""
         changed = {controller.node_id: controller for controller in controllers}

@@ -28,8 +28,8 @@ def plan_decision(finding: Finding) -> Step:
     commands: tuple[str, ...] = ()
     if finding.advice is not None:
         sentences.append(f"{capitalize(finding.advice.text)}.")
+        sentences.append("Then make a new plan.")
         commands = finding.advice.commands
-    sentences.append("Then make a new plan.")
     return Step(
         command="",
         about=" ".join(sentences),
@@ -50,5 +50,12 @@ def plan_decision_on_kept_brokers(situation: Situation, broker_ids: Sequence[int
     )
     # A complete copy may be intact and merely not lead, so the advice does not suggest accepting a loss.
     advice = Advice.of("check their replicas and log directories, and restore a leader for them")
-    finding = Finding(Severity.HAZARD, text, advice, node_ids=tuple(broker_ids), rule=no_only_copy_is_given_up.name)
+    finding = Finding(
+        Severity.HAZARD,
+        text,
+        advice,
+        node_ids=tuple(broker_ids),
+        needs_operator=True,
+        rule=no_only_copy_is_given_up.name,
+    )
     return replace(plan_decision(finding), phase=Phase.STALE_NODES)

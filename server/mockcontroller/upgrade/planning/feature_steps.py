@@ -7,15 +7,13 @@ from dataclasses import replace
 
 from kafkaproto.protocol.releases import (
     ELIGIBLE_LEADER_REPLICAS_VERSION,
-    METADATA_VERSION,
     RELEASES,
     format_level,
-    known_metadata_versions,
     release_facts,
 )
 from kafkaproto.tools.kafka.feature_levels import upgrade_levels
 from mockcontroller.decisions.features.validation import Update, can_downgrade
-from mockcontroller.decisions.release_changes import FEATURE_EFFECTS
+from mockcontroller.decisions.release_changes import FEATURE_EFFECTS, FEATURE_LOSSES
 from mockcontroller.upgrade.checks.finalization import find_obstacles, select_downgrades
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.planning.steps import Phase, Step
@@ -30,13 +28,6 @@ def plan_finalization(situation: Situation, updates: Sequence[Update]) -> Step:
     if version is not None and _is_whole_release(situation, version, updates):
         step = replace(step, command=remedies.upgrade_release(version, situation.connection))
 
-    if situation.is_strimzi and updates[0].feature == METADATA_VERSION:
-        version_name = known_metadata_versions()[updates[0].level].version
-        about = (
-            f"{step.about} Under Strimzi, set spec.kafka.metadataVersion to {version_name} in the Kafka resource "
-            "first, so that it agrees with the cluster."
-        )
-        step = replace(step, about=about)
     return step
 
 
@@ -84,7 +75,11 @@ def plan_downgrade(situation: Situation) -> Step:
     command = remedies.downgrade_features(_get_levels_by_feature(updates), situation.connection)
     about = "Downgrade the features. The nodes keep their binaries; read the warnings before installing older ones."
     step = _build_step(situation, command, about, updates)
-    return replace(step, effects=tuple(map(_format_update, updates)))
+    effects = []
+    for update in updates:
+        loss = FEATURE_LOSSES.get(update.feature, "") if update.level == 0 else ""
+        effects.append(f"{_format_update(update)} {loss}".strip())
+    return replace(step, effects=tuple(effects))
 
 
 def _build_step(situation: Situation, command: str, about: str, updates: Sequence[Update]) -> Step:

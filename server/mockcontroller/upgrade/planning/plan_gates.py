@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterable, Sequence
 
 from mockcontroller.upgrade.checks.findings import Finding
@@ -16,6 +15,7 @@ from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.planning.announcements import format_announcement
 from mockcontroller.upgrade.planning.gate_access import are_directories_denied, has_hidden_topics, list_unseen_nodes
 from mockcontroller.upgrade.planning.steps import Restart
+from mockcontroller.upgrade.text import remedies
 
 _WAIT_S = 600
 _STABLE_S = 10
@@ -26,7 +26,7 @@ class PlanGates:
     """Formats the gates of the plan for the ``inspected`` cluster. Each method takes the situation at its gate."""
 
     def __init__(self, inspected: Situation) -> None:
-        self._connection_options = inspected.connection.planner_options
+        self._connection = inspected.connection
         self._common_options = [
             *_format_list("--gone", sorted(inspected.goal.gone)),
             *_format_list("--expect-nodes", _list_expected_nodes(inspected)),
@@ -36,31 +36,30 @@ class PlanGates:
     def format_before_stop(self, situation: Situation, node_id: int, findings: Sequence[Finding]) -> str:
         """Return the ``ok-to-stop`` command, which accepts only the unavoidable outages among the findings."""
         options = ["--node-id", str(node_id), "--wait", str(_WAIT_S), "--require-healthy"]
-        command = self._format("ok-to-stop", options, _list_awaiting_repair(situation) - {node_id})
-
-        announcements = []
-        for finding in findings:
-            if finding.outage is not None and finding.outage.unavoidable:
-                announcements += ["--announced", format_announcement(finding.outage)]
-        if not announcements:
-            return command
-        return f"{command} {shlex.join(announcements)} --accept-unavoidable"
+        options += self._list_tolerances(_list_awaiting_repair(situation) - {node_id})
+        outages = [finding.outage for finding in findings if finding.outage is not None and finding.outage.unavoidable]
+        for outage in outages:
+            options += ["--announced", format_announcement(outage)]
+        if outages:
+            options.append("--accept-unavoidable")
+        return remedies.run_gate("ok-to-stop", options, self._connection)
 
     def format_after_start(self, situation: Situation, restart: Restart) -> str:
         """Return the ``health`` command that verifies a node's start."""
         options = ["--node-id", str(restart.node_id)]
         if restart.release is not None:
             options += ["--release-version", restart.release]
-        return self._format("health", [*options, "--wait", str(_WAIT_S)], _list_awaiting_repair(situation))
+        options += ["--wait", str(_WAIT_S), *self._list_tolerances(_list_awaiting_repair(situation))]
+        return remedies.run_gate("health", options, self._connection)
 
     def format_before_irreversible_step(self, release: str | None) -> str:
         """Return the ``health`` command before a step that ends the chance to roll back. It tolerates no defect."""
         options = [] if release is None else ["--release-version", release]
-        return self._format("health", [*options, "--wait", str(_WAIT_S), "--stable-for", str(_STABLE_S)], ())
+        options += ["--wait", str(_WAIT_S), "--stable-for", str(_STABLE_S), *self._list_tolerances(awaiting_repair=())]
+        return remedies.run_gate("health", options, self._connection)
 
-    def _format(self, subcommand: str, options: Sequence[str], awaiting_repair: Iterable[int]) -> str:
-        command = ["kafka-upgrade", subcommand, *self._connection_options, *options, *self._common_options]
-        return shlex.join([*command, *_format_list("--awaiting-repair", sorted(awaiting_repair))])
+    def _list_tolerances(self, awaiting_repair: Iterable[int]) -> list[str]:
+        return [*self._common_options, *_format_list("--awaiting-repair", sorted(awaiting_repair))]
 
 
 def _format_list(option: str, entries: Sequence[object]) -> list[str]:

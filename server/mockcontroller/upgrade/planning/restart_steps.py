@@ -17,7 +17,6 @@ from mockcontroller.upgrade.checks.config_hazards import find_static_hazards
 from mockcontroller.upgrade.checks.patches import choose_patch
 from mockcontroller.upgrade.checks.rules.conversion import converts_quorum
 from mockcontroller.upgrade.checks.rules.nodes import lacks_registration
-from mockcontroller.upgrade.checks.rules.quorum import may_be_declared_gone
 from mockcontroller.upgrade.checks.rules.startup import SNAPSHOT_FILES
 from mockcontroller.upgrade.checks.rules.voter_lists import complete_voter_list, list_missing_voters
 from mockcontroller.upgrade.facts.members import Member
@@ -25,9 +24,16 @@ from mockcontroller.upgrade.facts.node_settings import read_bootstrap_servers, r
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.planning.restart_order import order_restarts
+from mockcontroller.upgrade.planning.restart_text import describe_restarts, list_details
 from mockcontroller.upgrade.planning.steps import Phase, Restart, Step
 from mockcontroller.upgrade.planning.transitions import list_next_voters
+from mockcontroller.upgrade.text.document import Detail
 from mockcontroller.upgrade.text.wording import format_names
+
+NEEDS_SNAPSHOT = (
+    f"Each node needs a metadata snapshot ({SNAPSHOT_FILES}) that was written after metadata.version was raised."
+)
+ENDS_MIGRATION = "Finalize the ZooKeeper migration, after which there is no return to ZooKeeper."
 
 _SNAPSHOT_INTERVAL_CONFIG = "metadata.log.max.record.bytes.between.snapshots"
 _FORCED_SNAPSHOT_INTERVAL_BYTES = "1024"
@@ -47,7 +53,7 @@ def plan_unfinished_migration(situation: Situation) -> Step | None:
         return None
     brokers = format_names("broker", unmigrated_ids) if unmigrated_ids else "the brokers"
     about = f"Continue the ZooKeeper migration: move {brokers} to KRaft mode. Then make a new plan."
-    return Step(command="", about=about)
+    return Step(command="", about=about, open_question="Finish the ZooKeeper migration, or roll it back.")
 
 
 def _is_in_zookeeper_mode(member: Member) -> bool:
@@ -68,11 +74,7 @@ def plan_migration_restarts(situation: Situation) -> Step:
     controllers = [member for member in situation.members.values() if member.controller is not None]
     removals = dict.fromkeys(_MIGRATION_CONFIGS, None)
     restarts = [replace(_plan_early_restart(situation, member), properties=removals) for member in controllers]
-    restarts = order_restarts(situation, restarts)
-
-    about = "Finalize the ZooKeeper migration, after which there is no return to ZooKeeper."
-    about += f" {_describe_restarts(situation, restarts)}"
-    return Step(command="", about=about, has_way_back=False, restarts=tuple(restarts))
+    return replace(_order_and_describe(situation, restarts, ENDS_MIGRATION), has_way_back=False)
 
 
 def plan_snapshot_restarts(situation: Situation) -> Step:
@@ -80,13 +82,7 @@ def plan_snapshot_restarts(situation: Situation) -> Step:
     properties = {_SNAPSHOT_INTERVAL_CONFIG: _FORCED_SNAPSHOT_INTERVAL_BYTES}
     restarts = [_plan_early_restart(situation, member) for member in situation.outdated]
     restarts = [replace(restart, properties=properties, awaits_snapshot=True) for restart in restarts]
-    restarts = order_restarts(situation, restarts)
-
-    about = (
-        f"Each node needs a metadata snapshot ({SNAPSHOT_FILES}) that was written after metadata.version was raised. "
-        f"Wait until it has one, or force one: {_describe_restarts(situation, restarts)}"
-    )
-    return Step(command="", about=about, restarts=tuple(restarts))
+    return _order_and_describe(situation, restarts, f"{NEEDS_SNAPSHOT} Wait until it has one, or force one:")
 
 
 def list_snapshot_settings(situation: Situation) -> Edits:
@@ -216,93 +212,14 @@ def _build_step(situation: Situation, restarts: Sequence[Restart], phase: Phase,
     """Order the restarts and describe them as one step, or return ``None`` if there are no restarts."""
     if not restarts:
         return None
-    restarts = order_restarts(situation, restarts)
-
-    sentences = [reason] if reason else []
-    sentences.append(_describe_restarts(situation, restarts))
-    sentences += _list_cautions(situation, restarts)
-
-    pause_s = 0
+    step = replace(_order_and_describe(situation, restarts, reason), phase=phase)
     if converts_quorum(situation) and len(situation.voter_ids) > 1:
-        pause_s = _VOTER_REPORT_S
-        sentences.append(f"Finally, allow the voters {pause_s} s to report to the leader.")
-    return Step(command="", about=" ".join(sentences), phase=phase, restarts=tuple(restarts), pause_s=pause_s)
+        pause = Detail(f"Finally, allow the voters {_VOTER_REPORT_S} s to report to the leader.")
+        return replace(step, details=(*step.details, pause), pause_s=_VOTER_REPORT_S)
+    return step
 
 
-def _describe_restarts(situation: Situation, restarts: Sequence[Restart]) -> str:
-    """Describe the order of the restarts, and the changes to make on each node."""
-    order = _describe_order(situation, restarts)
-    ids_by_changes: dict[str, list[int]] = {}
-    for restart in restarts:
-        changes = _describe_changes(restart)
-        ids_by_changes.setdefault(changes, []).append(restart.node_id)
-    if len(ids_by_changes) == 1:
-        common_changes = next(iter(ids_by_changes))
-        return f"{order}: {common_changes}."
-
-    sentences = [f"{order}."]
-    for changes, node_ids in ids_by_changes.items():
-        sentences.append(f"On {_format_all_nodes(node_ids)}: {changes}.")
-    return " ".join(sentences)
-
-
-def _describe_order(situation: Situation, restarts: Sequence[Restart]) -> str:
-    node_ids = [restart.node_id for restart in restarts]
-    down_ids = [node_id for node_id in node_ids if situation.members[node_id].is_down]
-    running_ids = [node_id for node_id in node_ids if node_id not in down_ids]
-
-    actions = []
-    if down_ids:
-        actions.append(f"start {_format_all_nodes(down_ids)}")
-    if len(running_ids) > 1:
-        actions.append(f"restart {_format_all_nodes(running_ids)} one at a time in this order")
-    elif running_ids:
-        actions.append(f"restart {_format_all_nodes(running_ids)}")
-    if not actions:
-        return "Restart each node"
-    return ", then ".join(actions).capitalize()
-
-
-def _format_all_nodes(node_ids: Sequence[int]) -> str:
-    """Format the node ids without truncating the list, since the operator has to act on every node."""
-    return format_names("node", node_ids, limit=len(node_ids))
-
-
-def _describe_changes(restart: Restart) -> str:
-    if restart.release is None:
-        changes = ["keep the current release"]
-    else:
-        changes = [f"install Kafka {restart.minimum_version} or a later {restart.release}.x"]
-
-    for name, value in restart.properties.items():
-        if value is None:
-            changes.append(f"remove {name}")
-        else:
-            changes.append(f"set {name}={value}")
-    if restart.drop_voters:
-        changes.append(f"remove {format_names('id', restart.drop_voters)} from {STATIC_VOTERS}")
-    return ", ".join(changes)
-
-
-def _list_cautions(situation: Situation, restarts: Sequence[Restart]) -> list[str]:
-    """Return the sentences that the operator should read before these restarts."""
-    members = [situation.members[restart.node_id] for restart in restarts]
-    new_release = next((restart.release for restart in restarts if restart.release), None)
-
-    cautions = []
-    if new_release is not None:
-        cautions += [f"{reason}." for reason in choose_patch(situation, new_release).reasons]
-    if new_release is not None and situation.is_strimzi:
-        version = choose_patch(situation, new_release).minimum
-        cautions.append(
-            f"Under Strimzi, set spec.kafka.version to {version} or later in the Kafka resource, "
-            "and keep spec.kafka.metadataVersion at the present level; the operator then restarts the nodes."
-        )
-    if any(member.is_down and may_be_declared_gone(situation, member) for member in members):
-        cautions.append("If a node that is down is permanently gone, plan again with --gone ID.")
-
-    unknown_release_ids = [member.node_id for member in members if isinstance(member.release, Unknown)]
-    if unknown_release_ids and new_release is not None:
-        nodes = format_names("node", unknown_release_ids)
-        cautions.append(f"Keep the binaries of {nodes} if they are {new_release} or later already.")
-    return cautions
+def _order_and_describe(situation: Situation, restarts: Sequence[Restart], reason: str) -> Step:
+    restarts = order_restarts(situation, restarts)
+    about = f"{reason} {describe_restarts(situation, restarts)}".lstrip()
+    return Step(command="", about=about, restarts=tuple(restarts), details=list_details(situation, restarts))

@@ -8,11 +8,10 @@ and replicas are reassigned. Steps that cannot be undone come last.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
 from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.decisions.features.validation import Update
@@ -35,16 +34,20 @@ from mockcontroller.upgrade.facts.partitions import Layout
 from mockcontroller.upgrade.facts.roles import Controller
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown, UnknownFactError, collect_until_unknown, require
-from mockcontroller.upgrade.planning import decision_steps, feature_steps, restart_steps, transitions
+from mockcontroller.upgrade.planning import (
+    config_steps,
+    decision_steps,
+    feature_steps,
+    restart_steps,
+    strimzi,
+    transitions,
+)
 from mockcontroller.upgrade.planning.gate_access import describe_missing_access
 from mockcontroller.upgrade.planning.simulation import Simulation
-from mockcontroller.upgrade.planning.steps import Phase, Reassignment, Step, VoterRepair
+from mockcontroller.upgrade.planning.steps import ConfigChange, Phase, Reassignment, Step, VoterRepair
 from mockcontroller.upgrade.text import remedies
-from mockcontroller.upgrade.text.config_advice import describe_manual_change, describe_owner
-from mockcontroller.upgrade.text.wording import capitalize, format_names
+from mockcontroller.upgrade.text.wording import format_names
 
-_MAX_SEPARATE_TOPICS = 3
-"""The number of topics above which one command line fixes the configs of all of them."""
 _SMALLEST_REDUNDANT_QUORUM = 3
 """The lowest number of voters that keeps a majority while one voter restarts."""
 _CHOSEN_BY_OPERATOR = "VALUE"
@@ -61,6 +64,8 @@ def plan_steps(situation: Situation, present_findings: Sequence[Finding], *, com
     planner = _Planner(situation, commands_only=commands_only)
     steps = collect_until_unknown(partial(planner.iter_steps, present_findings), decision_steps.plan_early_end)
     steps = _warn_of_missing_access(situation, steps)
+    if situation.is_strimzi:
+        steps = strimzi.describe_as_resource_changes(situation, steps)
 
     # A fact that should have been readable may hide a hazard for any step.
     unreadable = [
@@ -78,7 +83,7 @@ def _warn_of_missing_access(situation: Situation, steps: list[Step]) -> list[Ste
     warning = describe_missing_access(situation, stops_brokers=not stopped_ids.isdisjoint(situation.facts.brokers))
     if warning is None:
         return steps
-    return [replace(step, about=f"{step.about} {warning}") if step is gated_steps[0] else step for step in steps]
+    return [replace(step, open_question=warning) if step is gated_steps[0] else step for step in steps]
 
 
 class _Planner:
@@ -202,33 +207,8 @@ class _Planner:
         if not fixes:
             return
 
-        resources_by_fix: dict[object, list[Resource]] = {}
-        for resource, fix in sorted(fixes.items()):
-            fix_key = (resource.type, *fix.items())
-            resources_by_fix.setdefault(fix_key, []).append(resource)
-
-        steps: list[Step] = []
-        for resources in resources_by_fix.values():
-            steps += self._plan_config_change(resources, fixes[resources[0]])
+        steps = config_steps.plan_config_fixes(fixes, self._connection)
         yield from self._simulation.apply_steps(steps, transitions.alter_configs(self._situation.facts, fixes))
-
-    def _plan_config_change(self, resources: Sequence[Resource], fix: Mapping[str, str | None]) -> Iterator[Step]:
-        """Yield the steps that apply one fix to resources of one type."""
-        if not remedies.fits_command_line(fix):
-            for resource in resources:
-                yield Step(command="", about=f"{capitalize(describe_manual_change(resource, fix))}.")
-            return
-
-        are_topics = resources[0].type == ConfigResourceType.TOPIC
-        if are_topics and len(resources) > _MAX_SEPARATE_TOPICS:
-            names = [resource.name for resource in resources]
-            command = remedies.alter_topics(names, fix, self._connection)
-            yield Step(command, f"Fix the configs of {format_names('topic', names)}.")
-            return
-
-        for resource in resources:
-            command = remedies.alter_configs(resource, fix, self._connection)
-            yield Step(command, f"Fix the configs of {describe_owner(resource)}.")
 
     def _choose_static_configs(self) -> Iterator[Step]:
         """Ask the operator to set each config that a node needs to start, and that has no automatic fix."""
@@ -238,7 +218,9 @@ class _Planner:
             if not needs_choice or node_id is None:
                 continue
             name = hazard.finding.violation.config
-            step = Step(command="", about=f"Set {name} in server.properties of node {node_id}.")
+            file = self._situation.facts.get_config_file(node_id)
+            about = f"Set {file.format_name(name)} in {file.path} of node {node_id}."
+            step = Step(command="", about=about, open_question=f"Choose a value for {name}.")
             outcome = transitions.edit_file(self._situation.facts, node_id, {name: _CHOSEN_BY_OPERATOR})
             yield self._simulation.apply_step(step, outcome)
 
@@ -288,7 +270,7 @@ class _Planner:
         if has_too_few_brokers:
             about += " Where too few brokers remain, add one first. A lower replication factor may cause outages."
         elif self._situation.outdated:
-            about += " The outages listed below assume that any of those brokers may receive a replica."
+            about += " The announced outages assume that any of those brokers may receive a replica."
         step = Step(command="", about=about, reassignment=Reassignment(source_ids, target_ids, topics))
 
         # Catching up changes the layouts, so they are listed again.
@@ -433,7 +415,8 @@ class _Planner:
             command = remedies.alter_configs(ALL_BROKERS, changes, self._connection)
             about = f"Keep {MIN_INSYNC_REPLICAS} at {min_isr} by setting it cluster-wide."
             outcome = transitions.alter_configs(self._situation.facts, {ALL_BROKERS: changes})
-            yield self._simulation.apply_step(Step(command, about, phase=Phase.FINALIZE), outcome)
+            step = Step(command, about, phase=Phase.FINALIZE, config_change=ConfigChange((ALL_BROKERS,), changes))
+            yield self._simulation.apply_step(step, outcome)
 
         # Even after a level that can be lowered again, older binaries do not start until there is a new snapshot.
         step = feature_steps.plan_finalization(self._situation, updates)

@@ -10,8 +10,11 @@ from typing import NamedTuple
 
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller.decisions.features.validation import Update
+from mockcontroller.metadata.configs import Resource
 from mockcontroller.upgrade.checks.blocker_report import Blocker
 from mockcontroller.upgrade.checks.findings import Finding, Outage, Severity, list_topics_json
+from mockcontroller.upgrade.text.document import Detail
+from mockcontroller.upgrade.text.remedies import list_arguments
 
 
 class Phase(StrEnum):
@@ -62,8 +65,8 @@ class Restart:
             "recommendedVersion": self.recommended_version,
             "properties": dict(self.properties),
             "dropVoters": list(self.drop_voters),
-            "okToStop": self.ok_to_stop,
-            "health": self.health,
+            **_describe_command("okToStop", self.ok_to_stop),
+            **_describe_command("health", self.health),
             "waitForSnapshot": self.awaits_snapshot,
         }
 
@@ -96,6 +99,13 @@ class Reassignment(NamedTuple):
         return {"from": list(self.sources), "to": list(self.targets), **list_topics_json(self.topics)}
 
 
+class ConfigChange(NamedTuple):
+    """The same change to the dynamic configs of resources of one type. A value of ``None`` deletes the config."""
+
+    resources: tuple[Resource, ...]
+    values: Mapping[str, str | None]
+
+
 @dataclass(frozen=True, slots=True)
 class Step:
     """One step of a plan: a command to run, or manual work."""
@@ -103,7 +113,7 @@ class Step:
     command: str
     """The command line, which is empty for manual work."""
     about: str
-    """The description for the operator."""
+    """The first paragraph of the `description`."""
     update: Update | None = None
     """The first of ``updates``."""
     before: int | None = None
@@ -135,6 +145,20 @@ class Step:
     """A command that changes nothing, to be repeated until it succeeds before ``command`` is run."""
     health: str | None = None
     """The command that must pass before the step, if the step ends the chance to roll back."""
+    details: tuple[Detail, ...] = ()
+    """The further paragraphs of the description, such as the settings to change."""
+    config_change: ConfigChange | None = None
+    """The dynamic configs that the step changes."""
+    open_question: str = ""
+    """What the operator must settle before the step, although the plan can continue past it."""
+    is_managed: bool = False
+    """Whether Strimzi carries the step out. Its details then have those of its commands that a reader needs."""
+
+    @property
+    def description(self) -> str:
+        """The whole text for the operator, with a line for each paragraph and for each setting."""
+        paragraphs = [self.about, self.open_question, *map(str, self.details)]
+        return "\n".join(filter(None, paragraphs))
 
     @property
     def kind(self) -> str:
@@ -173,10 +197,10 @@ class Step:
         return {
             "phase": str(self.phase),
             "kind": self.kind,
-            "command": self.command or None,
-            "health": self.health,
-            "dryRun": self.dry_run,
-            "about": self.about or None,
+            **_describe_command("command", self.command or None),
+            **_describe_command("health", self.health),
+            **_describe_command("dryRun", self.dry_run),
+            "about": self.description or None,
             "feature": feature,
             "from": self.before,
             "to": target_level,
@@ -185,6 +209,7 @@ class Step:
             "repair": repair,
             "reassignment": reassignment,
             "instructions": list(self.instructions),
+            "instructionsArgs": list(map(list_arguments, self.instructions)),
             "pauseSeconds": self.pause_s,
             "done": can_succeed,
             "safe": self.is_safe,
@@ -193,3 +218,8 @@ class Step:
             "wayBack": self.has_way_back,
             "obstacles": [blocker.as_json() for blocker in self.obstacles],
         }
+
+
+def _describe_command(key: str, command: str | None) -> dict[str, object]:
+    """Return the JSON fields of a command: its line for a shell, and its argument list."""
+    return {key: command, f"{key}Args": None if command is None else list_arguments(command)}

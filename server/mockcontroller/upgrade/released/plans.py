@@ -20,7 +20,7 @@ from mockcontroller.upgrade.planning.simulation import Simulation
 from mockcontroller.upgrade.planning.steps import Step
 from mockcontroller.upgrade.released.cluster import Upgrade
 from mockcontroller.upgrade.released.prediction import check_present, describe_commands, find_loss_of_metadata
-from mockcontroller.upgrade.rendering.report import format_steps
+from mockcontroller.upgrade.rendering.step_items import format_steps
 from mockcontroller.upgrade.text.document import render_markdown, render_text
 
 __all__ = [

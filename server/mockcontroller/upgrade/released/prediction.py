@@ -68,6 +68,7 @@ def describe_commands(steps: Sequence[Step], loses_metadata: Step | None) -> dic
     step_number = None if loses_metadata is None else steps.index(loses_metadata) + 1
     commands = [step.as_json() for step in steps]
     for command in commands:
-        # These steps only predict Kafka's responses. The gates are in ``plan``.
-        del command["health"]
+        # These steps only predict Kafka's responses. The gates and the argument lists are in ``plan``.
+        for key in ("health", "healthArgs", "commandArgs", "dryRunArgs", "instructionsArgs"):
+            del command[key]
     return {"steps": commands, "losesMetadataFromStep": step_number}

@@ -10,7 +10,7 @@ from mockcontroller.upgrade.assessment import assess
 from mockcontroller.upgrade.checks.blocker_report import Blocker
 from mockcontroller.upgrade.released.cluster import Upgrade
 from mockcontroller.upgrade.released.prediction import list_overridable_obstacles, render_prediction_json
-from mockcontroller.upgrade.rendering import report
+from mockcontroller.upgrade.rendering import finding_items, headlines, report
 from mockcontroller.upgrade.rendering.json_report import list_obstacles, validate_target
 from mockcontroller.upgrade.text.document import Section
 
@@ -31,14 +31,14 @@ class UpgradeReport:
         obstacles = list_obstacles(assessment, validate_target(upgrade.situation))
         self.blocked = bool(assessment.blockers)
         self.obstacles = tuple(obstacle for obstacle in obstacles if isinstance(obstacle, Blocker))
-        self.warnings = [report.describe_finding(finding) for finding in assessment.warnings]
-        self.unchecked = report.list_not_checked(assessment)
+        self.warnings = [finding_items.describe_finding(finding) for finding in assessment.warnings]
+        self.unchecked = finding_items.list_not_checked(assessment)
         self.steps = None if assessment.steps is None else list(assessment.steps)
 
     @property
     def verdict(self) -> str:
         """The first line of the report."""
-        return report.describe_verdict(self._assessment)
+        return headlines.describe_verdict(self._assessment)
 
     def sections(self) -> list[Section]:
         """Return the sections that follow the verdict and the cluster id."""

@@ -14,13 +14,9 @@ from mockcontroller.upgrade.checks.findings import Finding, RuleResult
 from mockcontroller.upgrade.checks.rules.features import leader_accepts_target, validate_now
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown, UnknownFactError
+from mockcontroller.upgrade.rendering.finding_items import describe_finding, list_assumptions, list_not_checked
+from mockcontroller.upgrade.rendering.headlines import describe_verdict
 from mockcontroller.upgrade.rendering.node_table import list_nodes_json
-from mockcontroller.upgrade.rendering.report import (
-    describe_finding,
-    describe_verdict,
-    list_assumptions,
-    list_not_checked,
-)
 
 
 def render_json(assessment: Assessment) -> dict[str, Any]:
@@ -48,6 +44,9 @@ def render_json(assessment: Assessment) -> dict[str, Any]:
     }
     if situation.is_gate:
         report["failures"] = [_render_failure(finding) for finding in assessment.blockers]
+    else:
+        report["ready"] = assessment.is_ready
+        report["readiness"] = str(assessment.triage.readiness)
     if assessment.steps is not None:
         report["plan"] = [step.as_json() for step in assessment.steps]
     return report

@@ -8,8 +8,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import METADATA_VERSION, infer_release
 from mockcontroller.decisions.features.validation import LACKS_IT
+from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
+from mockcontroller.upgrade.checks.rules.addresses import find_listings
 from mockcontroller.upgrade.facts.image_facts import is_open
 from mockcontroller.upgrade.facts.roles import Broker, Controller
 from mockcontroller.upgrade.facts.situation import Situation
@@ -41,12 +44,34 @@ def list_nodes_json(situation: Situation) -> list[dict[str, object]]:
             "state": _classify_state(situation, role),
             "release": _infer_role_release(role),
             "lastFetchAgeMs": role.last_fetch_age_ms,
+            "hosts": list_hosts(situation, role),
         }
         for role in roles
     ]
 
 
-def build_node_rows(situation: Situation) -> list[Sequence[str]]:
+def list_hosts(situation: Situation, role: Controller | Broker) -> list[str]:
+    """Return the distinct hosts that the cluster knows for a role. A voter's first is that which its peers use."""
+    hosts: list[str] = []
+    if isinstance(role, Broker):
+        hosts += role.hosts
+    else:
+        if not isinstance(situation.facts.quorum.voters, Unknown) and role.node_id in situation.voters:
+            hosts += [host for _, host, _ in situation.voters[role.node_id].endpoints]
+        # A dynamic quorum ignores a leftover voter list, whose addresses may be outdated.
+        if situation.facts.quorum.is_dynamic is False:
+            hosts += [listing.address.host for listing in find_listings(situation, role.node_id)]
+        hosts += [endpoint.host for endpoint in role.endpoints]
+    return [host for host in dict.fromkeys(hosts) if host != LEFT_OUT_HOST and not Address(host, 0).is_wildcard]
+
+
+def build_node_rows(situation: Situation, *, with_levels: bool = True) -> list[Sequence[str]]:
+    """Return the node table. ``with_levels`` adds a last column with the highest metadata.version of each node."""
+    table = _build_table(situation)
+    return table if with_levels else [row[:-1] for row in table]
+
+
+def _build_table(situation: Situation) -> list[Sequence[str]]:
     """Return the header and the rows of the node table, or an empty list if there are no nodes.
 
     In a large cluster, nodes with identical cells share a row.

@@ -17,10 +17,10 @@ def advise_config_change(
     """Return ``text`` followed by the command for the changes, or by the manual work if there is no such command."""
     if remedies.fits_command_line(changes):
         return Advice.of(text, remedies.alter_configs(resource, changes, at))
-    return Advice.of(f"{text} {describe_manual_change(resource, changes)}".lstrip())
+    return Advice.of(f"{text} {_describe_manual_change(resource, changes)}".lstrip())
 
 
-def describe_manual_change(resource: Resource, changes: Mapping[str, str | None]) -> str:
+def _describe_manual_change(resource: Resource, changes: Mapping[str, str | None]) -> str:
     """Describe the changes in a clause. Names and values are JSON strings, which show every character."""
     actions = []
     for name, value in changes.items():

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
@@ -13,12 +14,22 @@ _MARKDOWN_SPECIAL = (
 )
 
 
+class Detail(NamedTuple):
+    """A paragraph, followed by lines to copy, such as settings. Those lines are never wrapped."""
+
+    text: str
+    lines: Sequence[str] = ()
+
+    def __str__(self) -> str:
+        return "\n".join([self.text, *self.lines])
+
+
 class Item(NamedTuple):
     """A paragraph, followed by a list of details and by command lines."""
 
     text: str
     commands: Sequence[str] = ()
-    details: Sequence[str] = ()
+    details: Sequence[str | Detail] = ()
 
 
 class Section(NamedTuple):
@@ -31,12 +42,24 @@ class Section(NamedTuple):
 
     def as_json(self) -> dict[str, object]:
         """Return the section as a JSON object."""
-        return {**self._asdict(), "items": [item._asdict() for item in self.items]}
+        items = [{**item._asdict(), "details": list(map(str, item.details))} for item in self.items]
+        return {**self._asdict(), "items": items}
 
 
-def render_text(sections: Iterable[Section]) -> Iterator[str]:
-    """Render the sections as lines of plain text."""
-    return map(_escape_control_characters, _iter_text_lines(sections))
+def render_text(sections: Iterable[Section], width: int | None = None) -> Iterator[str]:
+    """Render the sections as lines of plain text, in which the paragraphs are wrapped if a width is given."""
+    return map(_escape_control_characters, _iter_text_lines(sections, width))
+
+
+def wrap_paragraph(text: str, width: int | None, prefix: str = "") -> list[str]:
+    """Return the lines of a paragraph that follows ``prefix``. Names and options are never split."""
+    text = _escape_control_characters(text)
+    if width is None:
+        return [prefix + text]
+    indent = " " * len(prefix)
+    return textwrap.wrap(
+        text, width, initial_indent=prefix, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False
+    )
 
 
 def render_markdown(sections: Iterable[Section]) -> Iterator[str]:
@@ -58,7 +81,7 @@ def _escape_character(character: str) -> str:
     return repr(character)[1:-1]
 
 
-def _iter_text_lines(sections: Iterable[Section]) -> Iterator[str]:
+def _iter_text_lines(sections: Iterable[Section], width: int | None) -> Iterator[str]:
     for section in sections:
         yield ""
         yield section.title
@@ -71,9 +94,14 @@ def _iter_text_lines(sections: Iterable[Section]) -> Iterator[str]:
 
         for bullet, item in _pair_with_bullets(section):
             indent = " " * len(bullet)
-            yield f"  {bullet}{item.text}"
-            for detail in item.details:
-                yield f"  {indent}- {detail}"
+            yield from wrap_paragraph(item.text, width, f"  {bullet}")
+            for detail in _list_details(item):
+                yield from wrap_paragraph(detail.text, width, f"  {indent}- ")
+                for line in detail.lines:
+                    yield f"      {indent}{line}"
+            if width is not None and item.details and item.commands:
+                # Otherwise a command would look like the next line of the last detail.
+                yield ""
             for command in item.commands:
                 yield f"    {indent}{command}"
 
@@ -93,11 +121,20 @@ def _iter_markdown_lines(sections: Iterable[Section]) -> Iterator[str]:
         for bullet, item in _pair_with_bullets(section):
             indent = " " * len(bullet)
             yield bullet + escape_markdown(item.text)
-            for detail in item.details:
-                yield f"{indent}- {escape_markdown(detail)}"
-            if item.commands:
-                for line in ("```sh", *item.commands, "```"):
-                    yield indent + line
+            for detail in _list_details(item):
+                yield f"{indent}- {escape_markdown(detail.text)}"
+                yield from _format_code_block(detail.lines, f"{indent}  ", language="")
+            yield from _format_code_block(item.commands, indent, language="sh")
+
+
+def _format_code_block(lines: Sequence[str], indent: str, language: str) -> list[str]:
+    if not lines:
+        return []
+    return [indent + line for line in (f"```{language}", *lines, "```")]
+
+
+def _list_details(item: Item) -> list[Detail]:
+    return [Detail(detail) if isinstance(detail, str) else detail for detail in item.details]
 
 
 def escape_markdown(text: str) -> str:

@@ -17,6 +17,10 @@ from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.quorum import QuorumState, Voter
 from mockcontroller.options.behaviour import Behaviour
 
+# Linux passes at most 128 KiB to ``sh -c``, and a reader needs far less than that.
+_MAX_TOPIC_LIST_BYTES = 8_000
+_MAX_CHANGES_BYTES = 64_000
+
 
 class Connection(NamedTuple):
     """The options by which commands reach the cluster. They are empty in the mock's own error messages."""
@@ -57,6 +61,18 @@ def _add_expected_cluster_id(options: tuple[str, ...], cluster_id: str) -> tuple
         if name == EXPECT_CLUSTER_ID:
             return options
     return (*options, *format_option(EXPECT_CLUSTER_ID, cluster_id))
+
+
+def list_arguments(command: str) -> list[str]:
+    """Return the program and arguments that run a command of this module. Only a pipeline needs a shell."""
+    arguments = shlex.split(command)
+    is_plain = shlex.join(arguments) == command
+    return arguments if is_plain else ["sh", "-c", command]
+
+
+def run_gate(subcommand: str, options: Sequence[str], at: Connection) -> str:
+    """Return the command of the gate ``ok-to-stop`` or ``health``."""
+    return shlex.join(["kafka-upgrade", subcommand, *at.planner_options, *options])
 
 
 def unregister_broker(broker_id: int | None, at: Connection = _NO_OPTIONS) -> str:
@@ -156,7 +172,10 @@ def fits_command_line(changes: Mapping[str, str | None]) -> bool:
     has_valid_names = all(CONFIG_NAME.fullmatch(name) for name in changes)
     values = [value for value in changes.values() if value is not None]
     # A report escapes unprintable characters, and the shell would pass on the escape sequence instead.
-    return has_valid_names and all(can_carry_value(value) and value.isprintable() for value in values)
+    if not has_valid_names or not all(can_carry_value(value) and value.isprintable() for value in values):
+        return False
+    # The changes cannot be split, since Kafka validates a resource's configs together.
+    return len(shlex.join([*changes, *values]).encode()) <= _MAX_CHANGES_BYTES
 
 
 def alter_configs(resource: Resource, changes: Mapping[str, str | None], at: Connection = _NO_OPTIONS) -> str:
@@ -164,6 +183,20 @@ def alter_configs(resource: Resource, changes: Mapping[str, str | None], at: Con
     entity_type = "topics" if resource.type == ConfigResourceType.TOPIC else "brokers"
     entity_options = format_option("--entity-name", resource.name) if resource.name else ("--entity-default",)
     return _format_alter_command(entity_type, entity_options, changes, at)
+
+
+def split_topics(topics: Sequence[str]) -> list[list[str]]:
+    """Split the topics into groups that each fit one command of `alter_topics`."""
+    groups: list[list[str]] = []
+    free_bytes = 0
+    for topic in topics:
+        size = len(f"{shlex.quote(topic)} ".encode())
+        if size > free_bytes:
+            groups.append([])
+            free_bytes = _MAX_TOPIC_LIST_BYTES
+        groups[-1].append(topic)
+        free_bytes -= size
+    return groups
 
 
 def alter_topics(topics: Sequence[str], changes: Mapping[str, str | None], at: Connection) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from kafkaproto.protocol.releases import METADATA_VERSION, format_level
+from kafkaproto.protocol.releases import METADATA_VERSION, format_level, known_metadata_versions
 
 
 def format_names(noun: str, names: Iterable[object], limit: int = 20) -> str:
@@ -17,6 +17,11 @@ def format_names(noun: str, names: Iterable[object], limit: int = 20) -> str:
     if len(distinct_names) > limit:
         name_list += f" and {len(distinct_names) - limit} more"
     return f"{pluralize(noun, len(distinct_names))} {name_list}"
+
+
+def format_all_nodes(node_ids: Collection[int]) -> str:
+    """Format node ids without truncating the list, for an operator who has to act on every node."""
+    return format_names("node", node_ids, limit=len(node_ids))
 
 
 def format_stop(node_ids: Collection[int]) -> str:
@@ -38,6 +43,12 @@ def format_count(number: int, noun: str) -> str:
 def format_metadata_version(level: int) -> str:
     """Format a level of metadata.version for a report."""
     return format_level(METADATA_VERSION, level)
+
+
+def format_version_name(level: int) -> str:
+    """Format a level of metadata.version as operators name it, such as ``3.9-IV0``."""
+    version = known_metadata_versions().get(level)
+    return f"level {level}" if version is None else version.version
 
 
 def capitalize(text: str) -> str:

@@ -51,14 +51,19 @@ def conversion_is_requested(situation: Situation) -> Iterator[Finding]:
         yield Finding(Severity.WARNING, _describe_ineffective_level(situation))
         return
 
-    text = "Kafka's `upgrade --release-version` would make this static quorum dynamic for good, even if it fails."
+    text = (
+        "Finalize as the plan says: `kafka-features upgrade --release-version` would make this static quorum "
+        "dynamic for good, even if it fails."
+    )
     if situation.is_strimzi:
-        text += " Strimzi supports only static quorums, so the plan leaves kraft.version out."
+        text += " Strimzi supports only static quorums."
     else:
-        text += " The plan leaves kraft.version out unless you pass --dynamic-quorum."
+        text += " To convert it, pass --dynamic-quorum."
     yield Finding(Severity.WARNING, text)
 
-    # The plan does not convert the quorum, so an endpoint that would break the conversion is only a warning.
+    if not situation.goal.predicts_kafka:
+        return
+    # A prediction is about that very command, so it names the endpoints that would break the conversion.
     for member in situation.voting_members:
         for finding in _verify_endpoint(situation, member):
             if finding.is_violation:

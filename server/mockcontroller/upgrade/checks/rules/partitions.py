@@ -102,8 +102,12 @@ def _advise_on_present_outage(situation: Situation, outage: Outage) -> Advice:
     if _involves_failed_directory(situation, outage):
         return Advice.of("repair the failed log directories, and start any replicas that are down")
     # A reassignment needs a leader.
-    is_offline = outage.kind is OutageKind.OFFLINE
-    return Advice.of("start their replicas" if is_offline else "start their replicas, or reassign them")
+    if outage.kind is OutageKind.OFFLINE:
+        return Advice.of("start their replicas")
+    moving_layouts = [layout for layout in situation.partitions.unsettled if layout.adding]
+    if set(outage.topics).isdisjoint(situation.partitions.list_topics(moving_layouts)):
+        return Advice.of("start their replicas, or reassign them")
+    return Advice.of("let the running reassignment complete, and start any replicas that are down")
 
 
 def _involves_failed_directory(situation: Situation, outage: Outage) -> bool:

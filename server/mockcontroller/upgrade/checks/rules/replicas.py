@@ -22,6 +22,7 @@ from mockcontroller.upgrade.text.advice import Advice
 from mockcontroller.upgrade.text.wording import format_names
 
 _CONTROLLED_SHUTDOWN = "controlled.shutdown.enable"
+_THROTTLE_RATES = ("leader.replication.throttled.rate", "follower.replication.throttled.rate")
 
 
 @rule(source="KIP-112, KIP-858; measured on 3.9.1")
@@ -51,7 +52,7 @@ def log_directories_are_online(situation: Situation) -> Iterator[Finding]:
         yield report_unknown("the log directories", unknown, node_id)
 
 
-def find_lagging_brokers(situation: Situation) -> dict[int, list[Layout]]:
+def find_lagging_brokers(situation: Situation, *, with_adding: bool = True) -> dict[int, list[Layout]]:
     """Return, by broker id, the layouts that have a leader but lack that running broker in their ISR."""
     running_ids = {member.node_id for member in situation.broker_members if not member.has_down_role}
 
@@ -59,8 +60,7 @@ def find_lagging_brokers(situation: Situation) -> dict[int, list[Layout]]:
         if not layout.has_leader:
             return frozenset()
         lagging_ids = (layout.replicas - layout.isr - layout.failed) & running_ids
-        # A reassignment may take hours, and the partition has all its former replicas meanwhile.
-        return lagging_ids if situation.health is None else lagging_ids - layout.adding
+        return lagging_ids if with_adding else lagging_ids - layout.adding
 
     return _group_by_broker(situation, select_lagging)
 
@@ -93,9 +93,38 @@ def replicas_are_in_sync(situation: Situation) -> Iterator[Finding]:
     advice = Advice.of("wait for them; if they are stuck, repair or restart their broker")
     if situation.health is None:
         advice = Advice.of("a plan's gates wait until they catch up; if they do not, repair them before you begin")
-    yield from _report_replicas(situation, "Out of sync", find_lagging_brokers(situation), advice)
+    # A reassignment may take hours, and the partition has all its former replicas meanwhile.
+    lagging = find_lagging_brokers(situation, with_adding=False)
+    yield from _report_replicas(situation, "Out of sync", lagging, advice)
     failed = _group_by_broker(situation, lambda layout: layout.failed)
     yield from _report_replicas(situation, "On a failed log directory", failed)
+
+
+@rule(source="KIP-73, KIP-455")
+def no_reassignment_is_running(situation: Situation) -> Iterator[Finding]:
+    """A plan assumes that a reassignment completes. Its throttle also slows replicas that catch up after a restart."""
+    if isinstance(situation.facts.partitions, Unknown):
+        # partitions_are_available reports that.
+        return
+    layouts = [layout for layout in situation.partitions.unsettled if layout.adding or layout.removing]
+    if not layouts:
+        return
+    text = f"A reassignment of {format_topics(situation, layouts)} is running"
+    target_ids = sorted(set(chain.from_iterable(layout.adding for layout in layouts)))
+    if target_ids:
+        text += f", to {format_names('broker', target_ids)}"
+    rates = _list_throttle_rates(situation)
+    if rates:
+        text += f", throttled to {' or '.join(rates)} bytes/s"
+    advice = Advice.of("let it complete first; kafka-reassign-partitions --verify then removes any throttle")
+    yield Finding(Severity.WARNING, f"{text}.", advice, topics=situation.partitions.list_topics(layouts))
+
+
+def _list_throttle_rates(situation: Situation) -> list[str]:
+    configs = situation.facts.dynamic_configs
+    if isinstance(configs, Unknown):
+        return []
+    return sorted({configs[owner][name] for name in _THROTTLE_RATES for owner in configs.find_owners(name)})
 
 
 @rule(source="The ISR")

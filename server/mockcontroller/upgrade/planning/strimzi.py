@@ -1,0 +1,142 @@
+"""Describes the steps of a plan as changes of Strimzi's resources.
+
+Strimzi restarts the nodes itself, and reverts a config or a metadata.version that differs from its resources. Only the
+descriptions change here, so a script finds the same commands as for any cluster. The sources are Strimzi's code and
+documentation.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from kafkaproto.constants import STATIC_VOTERS, ConfigResourceType
+from kafkaproto.protocol.releases import METADATA_VERSION
+from mockcontroller.upgrade.facts.situation import Situation
+from mockcontroller.upgrade.facts.unknown import Unknown
+from mockcontroller.upgrade.planning.restart_steps import ENDS_MIGRATION, NEEDS_SNAPSHOT
+from mockcontroller.upgrade.planning.restart_text import iter_edits, list_patch_cautions
+from mockcontroller.upgrade.planning.steps import ConfigChange, Phase, Restart, Step
+from mockcontroller.upgrade.text.document import Detail
+from mockcontroller.upgrade.text.wording import format_all_nodes, format_names, format_version_name
+
+_NODE_CONFIGS = "spec.kafka.config of the Kafka resource"
+
+
+def describe_as_resource_changes(situation: Situation, steps: Sequence[Step]) -> list[Step]:
+    """Return the same steps, described for an operator of the inspected Strimzi cluster."""
+    described = [_describe_step(situation, step) for step in steps]
+    if _may_finalize_early(situation, steps):
+        # Strimzi retries a blocked update, so any step that removes the last blocker would trigger it.
+        text = "Before anything else, set spec.kafka.metadataVersion to the present level, or Strimzi may finalize:"
+        hold = Detail(text, [_format_level(situation.level)])
+        described[0] = replace(described[0], details=(hold, *described[0].details))
+    return described
+
+
+def _may_finalize_early(situation: Situation, steps: Sequence[Step]) -> bool:
+    """Return whether the plan begins with work that may unblock a higher metadata.version."""
+    if not steps or steps[0].updates or isinstance(situation.facts.levels, Unknown):
+        return False
+    return situation.raises(METADATA_VERSION) or any(step.phase is Phase.STALE_NODES for step in steps)
+
+
+def _describe_step(situation: Situation, step: Step) -> Step:
+    if step.config_change is not None:
+        return replace(step, is_managed=True, details=_list_config_details(step, step.config_change))
+    if step.update is not None and step.update.feature == METADATA_VERSION:
+        return replace(step, is_managed=True, details=_list_level_details(step, step.update.level))
+    if not step.restarts:
+        # No resource removes a registration, or sets another feature.
+        return step
+    if not step.has_way_back:
+        annotation = Detail("Annotate the Kafka resource:", [_format_field("strimzi.io/kraft", "enabled")])
+        return replace(step, is_managed=True, about=ENDS_MIGRATION, details=(*_list_checks(step), annotation))
+    details = _list_restart_details(situation, step.restarts)
+    return replace(step, is_managed=True, about=_describe_restarts(step.restarts), details=details)
+
+
+def _list_config_details(step: Step, change: ConfigChange) -> tuple[Detail, ...]:
+    if change.resources[0].type == ConfigResourceType.TOPIC:
+        edits = _list_edits("spec.config of the topic's KafkaTopic", change.values)
+        condition = "If a topic has no KafkaTopic"
+    else:
+        edits = _list_edits(_NODE_CONFIGS, change.values)
+        condition = "Then, for the dynamic value"
+    if not step.command:
+        return (*edits, Detail(f"{condition}, make the change yourself."), *step.details)
+    return (*edits, Detail(f"{condition}, run:", [step.command]))
+
+
+def _list_level_details(step: Step, level: int) -> tuple[Detail, ...]:
+    details = _list_checks(step)
+    details.append(Detail("Set spec.kafka.metadataVersion in the Kafka resource:", [_format_level(level)]))
+    if len(step.updates) > 1:
+        details.append(Detail("That field covers only metadata.version. For the other features, run:", [step.command]))
+    return tuple(details)
+
+
+def _list_checks(step: Step) -> list[Detail]:
+    commands = [command for command in (step.health, step.dry_run) if command is not None]
+    return [Detail("Go on only once each of these succeeds:", commands)] if commands else []
+
+
+def _describe_restarts(restarts: Sequence[Restart]) -> str:
+    if restarts[0].awaits_snapshot:
+        return f"{NEEDS_SNAPSHOT} Wait until it has one, or force one."
+    release = next((restart.release for restart in restarts if restart.release), None)
+    nodes = format_all_nodes(sorted(restart.node_id for restart in restarts))
+    if release is None:
+        return f"Let Strimzi restart {nodes}."
+    return f"Let Strimzi restart {nodes} with Kafka {release}."
+
+
+def _list_restart_details(situation: Situation, restarts: Sequence[Restart]) -> tuple[Detail, ...]:
+    details = []
+    down_ids = [restart.node_id for restart in restarts if restart.ok_to_stop is None]
+    if down_ids:
+        details.append(Detail(f"Find out why no pod runs for {format_all_nodes(down_ids)}, and repair that."))
+
+    dropped_ids: set[int] = set()
+    properties: dict[str, str | None] = {}
+    for restart in restarts:
+        dropped_ids.update(restart.drop_voters)
+        properties.update(restart.properties)
+    # Strimzi derives the voter list from the node pools, and ignores it among the configs.
+    properties.pop(STATIC_VOTERS, None)
+    if dropped_ids:
+        controllers = format_names("controller", sorted(dropped_ids))
+        details.append(Detail(f"Remove {controllers} from the KafkaNodePool, which defines {STATIC_VOTERS}."))
+
+    version = next((restart.recommended_version for restart in restarts if restart.release), None)
+    if version is not None:
+        text = (
+            f"Upgrade the Cluster Operator to a release that supports Kafka {version}, with spec.kafka.version set to "
+            "the running version. If no release supports both, go through a Kafka release in between, with a plan "
+            "for each."
+        )
+        details.append(Detail(text))
+    details += _list_edits(_NODE_CONFIGS, properties)
+    if version is not None:
+        timing = ", in the same edit" if properties else ""
+        text = f"Set spec.kafka.version in the Kafka resource{timing}:"
+        details += [Detail(text, [_format_field("version", version)]), *list_patch_cautions(situation, restarts)]
+    elif not properties and len(down_ids) < len(restarts):
+        annotation = _format_field("strimzi.io/manual-rolling-update", "true")
+        details.append(Detail("Annotate the running pods of those nodes:", [annotation]))
+    details.append(Detail("Wait until the pods have restarted, and the Kafka resource is Ready."))
+    return tuple(details)
+
+
+def _list_edits(place: str, changes: Mapping[str, str | None]) -> list[Detail]:
+    return [edit._replace(text=f"In {place}, {edit.text}") for edit in iter_edits(changes, _format_field)]
+
+
+def _format_level(level: int) -> str:
+    return _format_field("metadataVersion", format_version_name(level))
+
+
+def _format_field(name: str, value: str) -> str:
+    """Format a line of YAML. The quotes keep a value such as 4.0 from becoming a number."""
+    return f"{name}: {json.dumps(value)}"

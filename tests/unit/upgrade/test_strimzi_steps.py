@@ -1,0 +1,61 @@
+"""Under Strimzi, each step is a change of a resource, and none finalizes early."""
+
+from mockcontroller.planner import render_json, render_text
+from mockcontroller.upgrade.facts.situation import STRIMZI_LISTENER
+from tests.plan_texts import unwrap
+from tests.unit.upgrade.clusters import build_cluster, configure, plan, with_topic_configs
+from tests.unit.upgrade.situations import add_stale_controller
+
+HOLD = 'metadataVersion: "3.9-IV0"'
+
+
+def build_strimzi_cluster(release="3.9", *, listener=STRIMZI_LISTENER, **options):
+    facts = build_cluster(release, brokers=(4,), dynamic=False, listener=listener, **options)
+    return configure(facts, 4, {"min.insync.replicas": "2"})
+
+
+def assert_in_order(assessment, *phrases):
+    text = unwrap(render_text(assessment).partition("\nSteps")[2])
+    positions = [text.index(phrase) for phrase in phrases]
+    assert positions == sorted(positions)
+
+
+def test_level_is_held_until_the_operator_and_the_nodes_are_upgraded_and_verified():
+    assert_in_order(
+        plan(build_strimzi_cluster(), "4.4"),
+        HOLD,
+        "Upgrade the Cluster Operator",
+        'version: "4.4.0"',
+        'min.insync.replicas: "2"',
+        "IRREVERSIBLE",
+        "kafka-upgrade health",
+        "--dry-run",
+        'metadataVersion: "4.4-IV2"',
+        "For the other features",
+    )
+
+
+def test_level_is_held_before_the_last_blocker_is_removed():
+    facts = add_stale_controller(build_strimzi_cluster("4.2", level="3.9"))
+    assert_in_order(plan(facts), HOLD, "decommission-controller")
+
+
+def test_topic_is_fixed_in_its_resource():
+    facts = with_topic_configs(build_strimzi_cluster(), orders={"segment.bytes": "500000"})
+    assert_in_order(plan(facts), "spec.config of the topic's KafkaTopic", 'segment.bytes: "1048576"', "Let Strimzi")
+
+
+def test_downgrade_changes_the_resource_before_strimzi_could_undo_it():
+    assessment = plan(build_strimzi_cluster("4.2"), "4.1", downgrade=True)
+    assert_in_order(assessment, 'metadataVersion: "4.1-IV1"', "downgrade --feature")
+
+
+def test_restarts_are_not_gated_in_the_text_but_json_keeps_all_commands():
+    def list_steps_without_prose(assessment):
+        return [step | {"about": None} for step in render_json(assessment)["plan"]]
+
+    managed = plan(build_strimzi_cluster())
+    unmanaged = plan(build_strimzi_cluster(listener="CONTROLLER"))
+    assert "ok-to-stop" not in render_text(managed)
+    assert "spec." not in render_text(unmanaged)
+    assert list_steps_without_prose(managed) == list_steps_without_prose(unmanaged)
