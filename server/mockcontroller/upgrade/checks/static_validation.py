@@ -10,7 +10,10 @@ from typing import NamedTuple
 
 from kafkaproto.config.definitions import Violation
 from kafkaproto.config.node_listeners import LISTENERS, OF_CONTROLLERS
-from kafkaproto.config.node_rules import OLDEST_MEASURED, validate_node
+from kafkaproto.config.node_rules import OLDEST_MEASURED, find_contradictions, validate_node
+from kafkaproto.config.node_rules.node_config import NodeConfig
+from kafkaproto.config.providers import PROVIDERS
+from kafkaproto.config.values import ConfigType
 from kafkaproto.constants import PROCESS_ROLES
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.upgrade.facts.cluster import Properties
@@ -20,6 +23,9 @@ from mockcontroller.upgrade.facts.unknown import Unknown
 
 _EXCERPT = Unknown("its file is only an excerpt; pass the whole file")
 _UNMEASURED = Unknown(f"Kafka {OLDEST_MEASURED} rejects its value, and earlier releases were not measured")
+_HIDDEN_PROVIDERS = Unknown(
+    "the node hides it, and the target rejects an empty entry, such as a trailing comma", inherent=True
+)
 _CROSS_CONFIG_RULES = "rules across settings"
 """Takes the place of a config name when the rules that relate several configs could not be checked."""
 
@@ -55,6 +61,9 @@ def validate_start(properties: Properties, release: str, before_start: Member) -
     unknowns = {
         name: value for name, value in properties.items() if isinstance(value, Unknown) and name in result.undecided
     }
+    for name in list(unknowns):
+        if _is_accepted_by_running_node(name, properties, release, before_start):
+            del unknowns[name]
     if before_start.config.is_from_file and not is_complete:
         unknowns[_CROSS_CONFIG_RULES] = _EXCERPT
     if not is_since(release, OLDEST_MEASURED):
@@ -62,6 +71,56 @@ def validate_start(properties: Properties, release: str, before_start: Member) -
 
     validation = StaticValidation(result.violations, unknowns)
     return _drop_false_alarms(validation, properties, before_start)
+
+
+def list_assumed_values(member: Member, release: str) -> dict[str, Unknown]:
+    """Return the hidden values that `validate_start` accepts although the release is stricter, each with its risk."""
+    properties = member.config.next
+    if isinstance(properties, Unknown) or not _runs_with_hidden_value(PROVIDERS, properties, member):
+        return {}
+    is_validated = PROVIDERS in validate_node({PROVIDERS: None}, release, is_complete=False).undecided
+    return {PROVIDERS: _HIDDEN_PROVIDERS} if is_validated else {}
+
+
+def _runs_with_hidden_value(name: str, properties: Properties, member: Member) -> bool:
+    """Return whether the node hides the value of a config, and keeps that value in these properties."""
+    value = properties.get(name)
+    if not isinstance(value, Unknown) or not value.inherent:
+        return False
+    running = member.config.current
+    # A file may have been edited since the node started, so it proves nothing.
+    return not member.config.is_from_file and not isinstance(running, Unknown) and running.get(name) == value
+
+
+def _is_accepted_by_running_node(name: str, properties: Properties, release: str, member: Member) -> bool:
+    """Return whether the node's last start stands in for validating a hidden value with this release.
+
+    DescribeConfigs hides each value whose type it cannot look up. The node may still have parsed it, as with a config
+    of one SASL mechanism. A config that only a later release defines has never been parsed, and may have any value.
+    """
+    if not _runs_with_hidden_value(name, properties, member):
+        return False
+    if name == PROVIDERS:
+        # Every release loads the providers in this list, but only those from 4.2 on define it.
+        return True
+    if isinstance(member.release, Unknown) or not is_since(member.release, OLDEST_MEASURED):
+        return False
+
+    values = hide_unknowns(properties)
+    next_config = NodeConfig(values, release)
+    # The rules across configs differ between releases. Running them notes the unknown values that they read.
+    list(find_contradictions(next_config))
+    if name in next_config.undecided:
+        return False
+    return _describe_limits(NodeConfig(values, member.release), name) == _describe_limits(next_config, name)
+
+
+def _describe_limits(config: NodeConfig, name: str) -> tuple[ConfigType, str | None] | None:
+    """Return the type and the rule that a value must satisfy, or ``None`` if the node ignores the config."""
+    key = config.find_key(name)
+    if key is None:
+        return None
+    return key.type, None if key.validator is None else key.validator.rule
 
 
 def _drop_false_alarms(validation: StaticValidation, properties: Properties, before_start: Member) -> StaticValidation:

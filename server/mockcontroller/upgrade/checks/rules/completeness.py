@@ -21,6 +21,7 @@ from mockcontroller.upgrade.checks.findings import (
     report_unknown_setting,
     rule,
 )
+from mockcontroller.upgrade.checks.static_validation import list_assumed_values
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.node_settings import read_voter_list
 from mockcontroller.upgrade.facts.situation import Situation
@@ -43,6 +44,12 @@ def facts_were_readable(situation: Situation) -> Iterator[Finding]:
     for fact in _iter_facts(situation):
         if isinstance(fact.value, Unknown) and not fact.value.inherent:
             yield report_unknown(fact.subject, fact.value, *fact.node_ids)
+
+    for member in situation.outdated:
+        release = situation.get_next_release(member)
+        if not isinstance(release, Unknown):
+            for name, unknown in list_assumed_values(member, release).items():
+                yield report_unknown(f"the {name}", unknown, member.node_id, hazard_depends=False)
 
 
 def _iter_facts(situation: Situation) -> Iterator[_Fact]:
