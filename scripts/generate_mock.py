@@ -10,6 +10,7 @@ import sys
 from scripts import option_pages, option_types
 from scripts.cli_page import CLI_PAGE, render_cli_page
 from scripts.drift import write_or_check
+from scripts.notes_page import NOTES_PAGE, render_notes_page
 from scripts.requests_page import REQUESTS_PAGE, render_requests_page
 from scripts.rules_page import RULES_PAGE, render_rules_page
 
@@ -24,6 +25,7 @@ def main() -> int:
         option_pages.FAULTS_PAGE: option_pages.render_faults_page(),
         CLI_PAGE: render_cli_page(),
         RULES_PAGE: render_rules_page(),
+        NOTES_PAGE: render_notes_page(),
         REQUESTS_PAGE: render_requests_page(),
     }
     return write_or_check("scripts.generate_mock", files)

@@ -454,6 +454,8 @@ NAMES = {
     "mockcontroller.decisions.release_changes": {
         "Bound": "mockcontroller.upgrade.released.bounds:Bound",
         "BOUNDS": "mockcontroller.upgrade.released.bounds:BOUNDS",
+        "Notice": "mockcontroller.upgrade.released.notices:Notice",
+        "NOTICES": "mockcontroller.upgrade.released.notices:NOTICES",
     },
     "mockcontroller.options.api_versions": {"gate_of": "list_api_versions"},
     "mockcontroller.state.node": {"Dialer": "ApiVersionsProbe", "Asker": "RequestSender"},

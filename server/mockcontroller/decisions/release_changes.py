@@ -101,32 +101,7 @@ REMOVED_CLASSES: Mapping[str, Removal] = {
     for name in ("OAuthBearerLoginCallbackHandler", "OAuthBearerValidatorCallbackHandler")
 }
 
-
-class Notice(NamedTuple):
-    """A change that the operator must check.
-
-    If ``config`` is set, the notice concerns only the nodes that set that config, with or without a listener prefix.
-    """
-
-    release: str
-    text: str
-    config: str = ""
-
-
-_ALLOW_URL = "the URL must be listed in the system property org.apache.kafka.sasl.oauthbearer.allowed.urls"
 JWKS_URL = "sasl.oauthbearer.jwks.endpoint.url"
-
-NOTICES = (
-    Notice("4.0", "nodes need Java 17 and a Log4j 2 configuration, and clients older than 2.1 cannot connect"),
-    Notice("4.0", "records over an hour in the future are rejected, unless message.timestamp.after.max.ms is set"),
-    Notice("4.0", _ALLOW_URL, config=JWKS_URL),
-    Notice("4.0", _ALLOW_URL, config="sasl.oauthbearer.token.endpoint.url"),
-    Notice(
-        "4.0", "JMX metrics need org.apache.kafka.common.metrics.JmxReporter in the list", config="metric.reporters"
-    ),
-    Notice("4.2", "the class must implement KafkaPrincipalSerde", config="principal.builder.class"),
-    Notice("4.4", "a custom assignor must not have the name of a built-in one", config="group.consumer.assignors"),
-)
 
 
 class Requirement(NamedTuple):

@@ -35,6 +35,7 @@ from kafkaproto.messages.describe_configs_response import DescribeConfigsResourc
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
 from kafkaproto.messages.metadata_response import MetadataResponsePartition
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.secrets import HIDDEN
 from mockcontroller.decisions.release_changes import REMOVED_TOPIC_CONFIGS
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.options.configs import MIN_INSYNC_REPLICAS
@@ -47,6 +48,7 @@ from mockcontroller.planner.log_directories import (
     select_online_replicas,
 )
 from mockcontroller.planner.probing import explain_failure
+from mockcontroller.upgrade.checks.notes.table import CONFIG_PROVIDERS, list_topic_configs
 from mockcontroller.upgrade.facts.cluster import ClusterFacts, Gap
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts.node_settings import parse_min_isr
@@ -60,7 +62,13 @@ _TOPICS_PER_REQUEST = 1_000
 
 _SUCCESSOR_CONFIGS = tuple(chain.from_iterable(removal.successors for removal in REMOVED_TOPIC_CONFIGS.values()))
 _TOPIC_CONFIGS = sorted(
-    {MIN_INSYNC_REPLICAS, *list_limit_changes("topic"), *REMOVED_TOPIC_CONFIGS, *_SUCCESSOR_CONFIGS}
+    {
+        MIN_INSYNC_REPLICAS,
+        *list_limit_changes("topic"),
+        *REMOVED_TOPIC_CONFIGS,
+        *_SUCCESSOR_CONFIGS,
+        *list_topic_configs(),
+    }
 )
 """The topic configs that the planner's rules read. No others are requested."""
 
@@ -261,7 +269,12 @@ async def _read_view(
 
 def _select_visible(configs: Sequence[DescribeConfigsResourceResult], source: ConfigSource) -> dict[str, str]:
     """Return the values from one source, except for those that the broker hides."""
-    return {name: value for name, value in select_source(configs, source).items() if value is not None}
+    values = select_source(configs, source)
+    visible_values = {name: value for name, value in values.items() if value is not None}
+    if CONFIG_PROVIDERS in values:
+        # A notice about data loss depends only on whether this config is set.
+        visible_values.setdefault(CONFIG_PROVIDERS, HIDDEN)
+    return visible_values
 
 
 def _find_min_isr(configs: Iterable[DescribeConfigsResourceResult]) -> int | Unknown:

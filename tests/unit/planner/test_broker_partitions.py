@@ -161,6 +161,19 @@ async def test_dynamic_configs_are_the_visible_values_among_the_synonyms(cluster
     assert facts.dynamic_configs[ALL_BROKERS] == {"num.io.threads": "4"}
 
 
+async def test_dynamic_config_providers_are_kept_although_their_value_is_hidden(cluster):
+    cluster.script(BROKER_ADDRESS, ApiKey.DESCRIBE_CONFIGS, build_configs(str(BROKER_ID), {"config.providers": None}))
+    facts = await read_partitions(cluster)
+    assert "config.providers" in facts.dynamic_configs[ALL_BROKERS]
+
+
+async def test_topic_configs_of_notices_are_requested(cluster):
+    cluster.script(BROKER_ADDRESS, ApiKey.METADATA, build_metadata())
+    await read_partitions(cluster)
+    request, *_ = cluster.list_requests(BROKER_ADDRESS, ApiKey.DESCRIBE_CONFIGS)
+    assert "unclean.leader.election.enable" in request.resources[0].configuration_keys
+
+
 async def test_dynamic_broker_configs_are_a_gap_if_only_the_bootstrap_address_responds(cluster):
     discovery = cluster.make_discovery(BROKER_ADDRESS, role=BROKER)
     facts = await add_partitions(build_cluster(brokers=(BROKER_ID,)), discovery, probes={})

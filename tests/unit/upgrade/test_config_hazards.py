@@ -19,7 +19,7 @@ from kafkaproto.constants import ConfigResourceType
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.upgrade.checks import config_hazards
 from mockcontroller.upgrade.checks.findings import Severity
-from mockcontroller.upgrade.checks.rules import binaries, configs, release_notes
+from mockcontroller.upgrade.checks.rules import binaries, configs
 from mockcontroller.upgrade.checks.static_validation import is_whole_file
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts.goal import Goal
@@ -176,12 +176,6 @@ def test_kafka_3_7_can_restart_with_an_unchanged_list_of_gone_voters():
     facts = stop(build_cluster("3.7", dynamic=False), 3)
     situation = build_situation(facts, gone={3})
     assert not configs.voter_list_may_change.apply(situation.focus_on(started=situation.members[2])).findings
-
-
-def test_upgrade_note_names_the_nodes_that_set_its_config():
-    facts = configure(build_cluster("4.1"), node_id=2, values={"principal.builder.class": "com.example.Builder"})
-    [finding] = apply_rule(release_notes.release_notes_are_heeded, facts, target="4.2")
-    assert finding.text.startswith("principal.builder.class is set on node 2.")
 
 
 @pytest.mark.parametrize(

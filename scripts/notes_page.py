@@ -1,0 +1,58 @@
+"""Generates the tables of ``docs/upgrade-notes.md`` from ``upgrade_notes.toml`` and the planner's notices."""
+
+from __future__ import annotations
+
+import tomllib
+from collections.abc import Sequence
+from itertools import groupby
+from pathlib import Path
+from typing import NamedTuple
+
+from mockcontroller.upgrade.checks.notes.table import NOTICES
+
+NOTES_PAGE = Path(__file__).resolve().parent.parent / "docs/upgrade-notes.md"
+_NOTES_FILE = Path(__file__).with_name("upgrade_notes.toml")
+_HEADING = "\n## Kafka "
+
+
+class Note(NamedTuple):
+    """An item in Kafka's upgrade notes. The TOML file describes the fields."""
+
+    version: str
+    change: str
+    rule: str = ""
+    notices: Sequence[str] = ()
+    feature: str = ""
+    reason: str = ""
+
+    @property
+    def release(self) -> str:
+        """The version without its patch number."""
+        return self.version.rpartition(".")[0]
+
+
+def read_notes() -> list[Note]:
+    """Return all notes, with the text of each reason in place of its key."""
+    document = tomllib.loads(_NOTES_FILE.read_text("utf-8"))
+    notes = [Note(version, **fields) for version, entries in document["notes"].items() for fields in entries]
+    return [note._replace(reason=document["reasons"][note.reason]) if note.reason else note for note in notes]
+
+
+def render_notes_page() -> str:
+    """Return the page with a table for each release after its introduction."""
+    page, _, _ = NOTES_PAGE.read_text("utf-8").partition(_HEADING)
+    for release, notes in groupby(read_notes(), key=lambda note: note.release):
+        page += f"{_HEADING}{release}\n\n| Version | Change | The planner |\n| --- | --- | --- |\n"
+        page += "".join(f"| {note.version} | {note.change} | {_describe_handling(note)} |\n" for note in notes)
+    return page
+
+
+def _describe_handling(note: Note) -> str:
+    if note.rule:
+        return f"**Rule** `{note.rule}`"
+    if note.feature:
+        return f"**Step** that raises {note.feature}"
+    if note.notices:
+        notices = [NOTICES[name] for name in note.notices]
+        return " ".join(f"**Notice** for {notice.release}: {notice.text}" for notice in notices)
+    return f"Not applicable: {note.reason}."
