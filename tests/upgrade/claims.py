@@ -16,6 +16,7 @@ from mockcontroller.upgrade.released.bounds import BOUNDS
 from tests.interop.real_kafka import NodeFailedError
 from tests.interop.secured import format_jaas_config
 
+from .data_loss import check_provider_allowlist, check_unclean_election
 from .levels import LEVEL_3_3_IV2, LEVEL_3_9_IV0
 from .node import BOOTSTRAP_SERVERS, COMBINED, CONTROLLER, STALE_ID, VOTERS
 from .planner import check_with_binaries, explain
@@ -187,4 +188,6 @@ HAZARD_CHECKS = {
     "hazard-oauth-url": check_oauth_url,
     "hazard-oauth-claims": check_oauth_claims,
     "hazard-static-voter-edit": check_static_voter_edit,
+    "hazard-provider-allowlist": check_provider_allowlist,
+    "hazard-unclean-election": check_unclean_election,
 }
