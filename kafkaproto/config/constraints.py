@@ -28,6 +28,7 @@ arbitrary code.
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from os import PathLike
@@ -117,6 +118,8 @@ class Constraints:
         return configs
 
 
+_log = logging.getLogger("kafkaproto.config")
+
 _SIXTEEN_MIB = 16 << 20
 _LEVEL_3_3_IV3 = 7
 _LEVEL_4_1_IV0 = 26
@@ -175,6 +178,8 @@ def load_constraints(path: str | PathLike[str]) -> Constraints:
 
     path = Path(path)
     constraints = _load_python(path) if path.suffix == ".py" else _load_toml(path)
+    if not constraints.constraints and not constraints.own:
+        _log.warning("%s defines no constraints and no configs", path)
 
     from kafkaproto.config.builtin import broker_configs, topic_configs
 
@@ -182,6 +187,15 @@ def load_constraints(path: str | PathLike[str]) -> Constraints:
     constraints.broker(broker_configs())
     constraints.topic(topic_configs())
     return constraints
+
+
+def describe_load_error(path: str | PathLike[str], error: Exception) -> str:
+    """Describe an error of `load_constraints` in a line that names the file once."""
+    if isinstance(error, OSError):
+        return f"{path}: {error.strerror or error}"
+    if isinstance(error, ConfigError) and error.config == Path(path).name:
+        return f"{path}: {error.rule}"
+    return f"{path}: {error}"
 
 
 def _load_python(path: Path) -> Constraints:
@@ -244,6 +258,16 @@ def _load_toml(path: Path) -> Constraints:
     return Constraints(constraints, own=customizers)
 
 
+_TYPE_NAMES: dict[type, str] = {
+    str: "a string in quotes",
+    int: "an integer",
+    float: "a number without quotes",
+    bool: "a boolean",
+}
+# Without quotes, 4.10 would be read as 4.1.
+_EXPECTED_VALUES = {"from": 'a string such as "4.4", or a level such as 33'}
+
+
 class _TableReader:
     """Consumes the keys of one TOML table, so that any key that remains at the end can be reported as unknown.
 
@@ -272,7 +296,10 @@ class _TableReader:
         expected_types = expected_type if isinstance(expected_type, tuple) else (expected_type,)
         is_unexpected_bool = isinstance(value, bool) and bool not in expected_types
         if is_unexpected_bool or not isinstance(value, expected_type):
-            raise self.build_error(f"{key} has an invalid type")
+            # Each integer is a number too.
+            kinds = [kind for kind in expected_types if kind is not int or float not in expected_types]
+            expected = " or ".join(_TYPE_NAMES[kind] for kind in kinds)
+            raise self.build_error(f"{key}: expected {_EXPECTED_VALUES.get(key, expected)}")
         return value
 
     def pop_resource(self) -> Resource:

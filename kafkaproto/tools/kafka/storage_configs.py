@@ -26,14 +26,12 @@ def definitions(constraints: str | None) -> ConfigDef:
     if constraints is None:
         return configs
 
-    from kafkaproto.config.constraints import load_constraints
+    from kafkaproto.config.constraints import describe_load_error, load_constraints
 
     try:
         return load_constraints(constraints).broker(configs)
-    except OSError as error:
-        raise ToolError(f"{constraints}: {error.strerror or error}") from None
-    except (KafkaProtoError, ValueError) as error:
-        raise ToolError(f"{constraints}: {error}") from None
+    except (OSError, KafkaProtoError, ValueError) as error:
+        raise ToolError(describe_load_error(constraints, error)) from None
 
 
 def violations(properties: NodeProperties, configs: ConfigDef, metadata_version: int) -> list[Violation]:

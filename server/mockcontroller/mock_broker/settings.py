@@ -190,14 +190,12 @@ def _collect_static_configs(
 def _load_definitions(constraints_path: str | Path) -> ConfigDef:
     """Return Kafka's broker config definitions, with the constraints of the file applied."""
     from kafkaproto.config.builtin import broker_configs
-    from kafkaproto.config.constraints import load_constraints
+    from kafkaproto.config.constraints import describe_load_error, load_constraints
 
     try:
         return load_constraints(constraints_path).broker(broker_configs())
-    except OSError as error:
-        raise OptionError(f"--config-constraints: {constraints_path}: {error.strerror or error}") from None
-    except ValueError as error:
-        raise OptionError(f"--config-constraints: {constraints_path}: {error}") from None
+    except (OSError, ValueError) as error:
+        raise OptionError(f"--config-constraints: {describe_load_error(constraints_path, error)}") from None
 
 
 def _parse_positive_int(properties: Mapping[str, str], name: str, default: int) -> int:

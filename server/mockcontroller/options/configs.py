@@ -95,12 +95,12 @@ class ConfigSettings(NamedTuple):
 
 def _load_constraints(path: str) -> Constraints:
     # Imported only if there is a file, because the definitions take time to read.
-    from kafkaproto.config.constraints import load_constraints
+    from kafkaproto.config.constraints import describe_load_error, load_constraints
 
     try:
         return load_constraints(path)
     except (OSError, ValueError) as error:
-        raise OptionError(f"--config-constraints {path}: {error}") from None
+        raise OptionError(f"--config-constraints {describe_load_error(path, error)}") from None
 
 
 def _parse_topics(texts: str | Iterable[str]) -> tuple[InitialTopic, ...]:

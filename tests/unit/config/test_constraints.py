@@ -13,7 +13,14 @@ import pytest
 
 from kafkaproto.config import validators
 from kafkaproto.config.builtin import broker_configs, topic_configs
-from kafkaproto.config.constraints import EXAMPLES, Constraint, Constraints, describe, load_constraints
+from kafkaproto.config.constraints import (
+    EXAMPLES,
+    Constraint,
+    Constraints,
+    describe,
+    describe_load_error,
+    load_constraints,
+)
 from kafkaproto.config.definitions import ConfigDef
 from kafkaproto.config.values import ConfigError
 from kafkaproto.protocol.releases import release_facts
@@ -189,7 +196,7 @@ def test_toml_range_includes_its_bounds(rules: Constraints, text: str, violation
         ),
         pytest.param(
             "[[constraint]]\nconfig = 'node.id'\nfrom = true\nempty = true",
-            "constraint 1: from has an invalid type",
+            'constraint 1: from: expected a string such as "4.4"',
             id="boolean level",
         ),
         pytest.param(
@@ -197,7 +204,7 @@ def test_toml_range_includes_its_bounds(rules: Constraints, text: str, violation
         ),
         pytest.param(
             "[[constraint]]\nconfig = 'node.id'\nfrom = 7\nat_least = '1'",
-            "at_least has an invalid type",
+            "at_least: expected a number without quotes",
             id="string bound",
         ),
         pytest.param(
@@ -248,6 +255,15 @@ def test_invalid_toml_file_reports_reason_in_one_line(tmp_path: Path, text: str,
         load_constraints(path)
     assert reason in str(error.value)
     assert "\n" not in str(error.value)
+    assert describe_load_error(path, error.value).count(path.name) == 1
+
+
+@pytest.mark.parametrize("name", ["empty.toml", "empty.py"])
+def test_empty_file_loads_with_a_warning(tmp_path: Path, caplog: pytest.LogCaptureFixture, name: str) -> None:
+    path = tmp_path / name
+    path.write_text("# Nothing yet.", "utf-8")
+    load_constraints(path)
+    assert caplog.messages == [f"{path} defines no constraints and no configs"]
 
 
 def test_python_file_adds_configs_and_constraints(tmp_path: Path) -> None:

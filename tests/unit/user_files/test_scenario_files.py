@@ -41,3 +41,10 @@ def test_every_option_of_the_process_gets_a_warning(name, write_scenario, caplog
     Plan.of({"scenario": write_scenario(f"{name} = {value}")})
     assert f"{name} is ignored; give {OPTIONS[name].flag} on the command line" in caplog.text
     assert "hunter2" not in caplog.text
+
+
+def test_empty_file_opens_with_a_warning(tmp_path, caplog):
+    path = tmp_path / "scenario.toml"
+    path.touch()
+    assert read_scenario(str(path)) == {}
+    assert caplog.messages == [f"--scenario {path} sets no options"]
