@@ -90,8 +90,8 @@ class Process:
         except ModuleNotFoundError as error:
             # The project is not on PyPI, and pip may belong to another environment than this program.
             text = (
-                f"--control: the package {error.name} is missing; reinstall this project with its control extra, "
-                'as in: pipx install --force ".[control]"'
+                f"--control: the package {error.name} is missing; reinstall this project with its control extra: "
+                'give pip, pipx or uv "kafkaproto[control] @ git+URL", or ".[control]" in a clone'
             )
             raise OptionError(text) from None
 

@@ -305,7 +305,8 @@ def test_two_files_of_one_kind_are_rejected(first: str, second: str) -> None:
     ("text", "message"),
     [
         pytest.param("process.roles=broker", "no valid node.id; give the id as ID=FILE$", id="no id"),
-        pytest.param("", "no valid node.id.*is empty", id="empty file"),
+        pytest.param("", "is empty; pass", id="empty file"),
+        pytest.param("services:\n  kafka: {}\n", "is YAML; .*docker exec.*strimzi.properties", id="Compose file"),
         pytest.param('node.id="1"', "no valid node.id.*has quotes", id="quoted id"),
         pytest.param(
             "KAFKA_NODE_ID=$ID\nKAFKA_BROKER_ID=1", "no valid node.id.*has a substitution", id="substituted id"

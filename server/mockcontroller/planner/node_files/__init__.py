@@ -33,6 +33,10 @@ from mockcontroller.upgrade.facts.unknown import Unknown
 
 _KAFKA_ENCODING = "ISO-8859-1"
 """The encoding in which Kafka reads properties files."""
+_FILE_ADVICE = (
+    "pass the node's server.properties or environment file, such as the output of `docker exec NAME env`, "
+    "or the file that a pod starts with (Strimzi: /tmp/strimzi.properties)"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,7 +133,9 @@ def _read_properties(path: Path, explicit_id: int | None, lines: Sequence[Entry]
                 cluster_id=cluster_id,
                 is_meta_properties=True,
             )
-        node_id = _require_id(node_id, no_configs)
+        if node_id is None:
+            # An id would not make the file usable, so the error does not ask for one.
+            raise ValueError(f"{problem}; {_FILE_ADVICE}")
         return NodeFile(path, node_id, properties=no_configs, declared_node_id=declared_id)
 
     configs = {name: interpret_value(path, name, text) for name, text in values.items() if is_config_name(name)}
@@ -185,7 +191,7 @@ def _mask_unknowns(configs: Mapping[str, str | Unknown]) -> dict[str, str]:
 
 
 def _explain_unusable_file(path: Path, problem: str) -> Unknown:
-    return Unknown(f"{path} {problem}; pass the node's server.properties or environment file")
+    return Unknown(f"{path} {problem}; {_FILE_ADVICE}")
 
 
 def _find_node_id(values: Mapping[str, str]) -> int | None:
@@ -196,12 +202,12 @@ def _find_node_id(values: Mapping[str, str]) -> int | None:
         return None
 
 
-def _require_id(node_id: int | None, configs: Mapping[str, str | Unknown] | Unknown) -> int:
+def _require_id(node_id: int | None, configs: Mapping[str, str | Unknown]) -> int:
     """Return the id, or raise ``ValueError``. If ``configs`` show why the id is unknown, the error says so."""
     if node_id is not None:
         return node_id
 
-    cause = configs if isinstance(configs, Unknown) else configs.get("node.id", configs.get("broker.id"))
+    cause = configs.get("node.id", configs.get("broker.id"))
     message = "no valid node.id; give the id as ID=FILE"
     if isinstance(cause, Unknown):
         message += f" ({cause.reason})"
