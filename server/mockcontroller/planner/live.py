@@ -11,6 +11,7 @@ import trio
 
 from kafkaproto.client import ClientConfig
 from kafkaproto.client.address_book import BROKER, CONTROLLER
+from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import AdminError, ClientError, DeadlineError, NotReadyError
 from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.event_loops import require_trio
@@ -74,6 +75,8 @@ class _LogUnavailable(NamedTuple):
 
     reason: Unknown
     lacks_leader: bool = False
+    controllers: Discovery | None = None
+    """Leads to the controllers, if they accept the client's credentials."""
 
 
 def inspect_cluster(**options: Any) -> ClusterFacts:
@@ -225,7 +228,9 @@ class ClusterInspector:
             return result
 
         no_leader_reason = result.reason if result.lacks_leader else None
-        facts = await PartialInspection(self._client, self._state, result.reason).run(no_leader_reason)
+        facts = await PartialInspection(self._client, self._state, result.reason, result.controllers).run(
+            no_leader_reason
+        )
         assert facts is not None, "a broker has responded"
         return facts
 
@@ -267,4 +272,12 @@ class ClusterInspector:
         except UnreadableLogError as error:
             return _LogUnavailable(error.reason)
         except ClientError as error:
-            return _LogUnavailable(explain_failure(CONTROLLER, error))
+            # A controller that denies the log, or is still starting, responds to other requests.
+            controllers = observer.discovery if _has_responded(error) else None
+            return _LogUnavailable(explain_failure(CONTROLLER, error), controllers=controllers)
+
+
+def _has_responded(error: ClientError) -> bool:
+    """Return whether the error, or the last one before a deadline, comes from a node that let the client in."""
+    last_error = error.last if isinstance(error, DeadlineError) else error
+    return isinstance(last_error, AdminError | NotReadyError)

@@ -38,6 +38,8 @@ class Responses:
     """The response of each node that responded, by node id."""
     failures: Mapping[int, Unknown] = field(default_factory=dict)
     """The reason for each node that was probed and did not respond, by node id."""
+    are_optional: bool = False
+    """Whether a node that denies its static configs counts as not asked for them."""
 
 
 def convert_static(probe: Probe) -> Properties | Unknown:
@@ -64,7 +66,11 @@ def add_static_configs(facts: ClusterFacts, *roles: Responses, otherwise: Unknow
 
 def _choose_static_configs(node_id: int, roles: Sequence[Responses], otherwise: Unknown) -> Properties | Unknown:
     """Return the configs that the node described in any of its roles, or else the first reason why it did not."""
-    candidates = [convert_static(role.probes[node_id]) for role in roles if node_id in role.probes]
+    candidates = []
+    for role in roles:
+        probe = role.probes.get(node_id)
+        if probe is not None and (probe.static is not None or not role.are_optional):
+            candidates.append(convert_static(probe))
     candidates += [role.failures[node_id] for role in roles if node_id in role.failures]
     for candidate in candidates:
         if not isinstance(candidate, Unknown):
@@ -106,14 +112,16 @@ def _add_unregistered_observers(facts: ClusterFacts, activity: FetchActivity) ->
 
     Kafka finalizes a level without checking such a node, and the node exits if it does not support the level.
     """
-    observer_ids = {observer.replica_id for observer in activity.after.observers}
-    unregistered_ids = observer_ids - facts.controllers.keys() - facts.brokers.keys()
-    controllers = [
-        replace(build_controller(node_id), ranges=_UNREGISTERED)
-        for node_id in unregistered_ids
-        if activity.is_fetching(node_id)
-    ]
+    unregistered_ids = list_unidentified_observers(facts, activity)
+    controllers = [replace(build_controller(node_id), ranges=_UNREGISTERED) for node_id in unregistered_ids]
     return facts.with_controllers(*controllers)
+
+
+def list_unidentified_observers(facts: ClusterFacts, activity: FetchActivity) -> list[int]:
+    """Return the ids of the nodes that fetch the log, and that the facts have in neither role."""
+    observer_ids = {observer.replica_id for observer in activity.after.observers}
+    unidentified_ids = observer_ids - facts.controllers.keys() - facts.brokers.keys()
+    return sorted(filter(activity.is_fetching, unidentified_ids))
 
 
 def _observe_controller(

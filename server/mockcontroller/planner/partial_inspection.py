@@ -16,7 +16,7 @@ from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.controller_lookup import ControllerLookup
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import AdminError, ClientError, DeadlineError, UnsupportedByServerError
-from kafkaproto.client.features import FeaturesAdmin, FeatureUpdate
+from kafkaproto.client.features import FeaturesAdmin
 from kafkaproto.client.quorum_info import QuorumInfo, read_quorum
 from kafkaproto.client.router import is_retriable
 from kafkaproto.client.views import Node, NodeApiVersions
@@ -28,6 +28,7 @@ from mockcontroller.planner import file_facts
 from mockcontroller.planner.broker_partitions import add_partitions
 from mockcontroller.planner.command_options import add_connection
 from mockcontroller.planner.inspection_state import InspectionState
+from mockcontroller.planner.level_evidence import add_proven_levels, request_dry_run
 from mockcontroller.planner.liveness import LEADER_CHANGE, FetchActivity, watch_fetches
 from mockcontroller.planner.observations import (
     NEEDS_DESCRIBE,
@@ -36,13 +37,18 @@ from mockcontroller.planner.observations import (
     add_static_configs,
     compare_declared_voters,
     convert_static,
+    list_unidentified_observers,
 )
 from mockcontroller.planner.patch_detection import add_patch_state
 from mockcontroller.planner.probing import explain_failure
+from mockcontroller.planner.unread_registrations import (
+    add_inferred_brokers,
+    list_registered_controllers,
+    mark_described_controllers,
+)
 from mockcontroller.planner.voter_survey import Survey, survey_voters
 from mockcontroller.storage.node_probe import parse_voters
-from mockcontroller.upgrade.facts.cluster import ClusterFacts, DryRun, Quorum
-from mockcontroller.upgrade.facts.goal import Goal
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, Quorum
 from mockcontroller.upgrade.facts.node_settings import read_bootstrap_servers
 from mockcontroller.upgrade.facts.roles import Broker, Controller
 from mockcontroller.upgrade.facts.unknown import Unknown
@@ -93,15 +99,27 @@ class PartialClient(ControllerLookup, FeaturesAdmin):
 
 
 class PartialInspection:
-    """Collects the facts that ordinary requests reveal. ``no_log_reason`` says why the log was not read."""
+    """Collects the facts that ordinary requests reveal. ``no_log_reason`` says why the log was not read.
 
-    def __init__(self, client: PartialClient, state: InspectionState, no_log_reason: Unknown) -> None:
+    With bootstrap servers, ``controllers`` leads to the controllers if those accept the client's credentials.
+    """
+
+    def __init__(
+        self,
+        client: PartialClient,
+        state: InspectionState,
+        no_log_reason: Unknown,
+        controllers: Discovery | None = None,
+    ) -> None:
         self._client = client
         self._inputs = state.inputs
         self._files = state.files
         self._no_log_reason = no_log_reason
         self._prober = state.make_prober()
         self._bootstrap_role = client.discovery.book.role
+        self._controllers = client.discovery if self._bootstrap_role == CONTROLLER else controllers
+        self._described_ids: frozenset[int] | None = None
+        """The controllers that DescribeCluster lists, if it could be asked."""
 
     async def run(self, no_leader_reason: Unknown | None) -> ClusterFacts | None:
         """Inspect the cluster, or return ``None`` if no bootstrap controller responds.
@@ -132,10 +150,11 @@ class PartialInspection:
         if _may_span_election(lookup.description, activity):
             facts = replace(facts, gaps=(*facts.gaps, LEADER_CHANGE))
         if lookup.no_leader_reason is None and not self._inputs.for_gate:
-            facts = replace(facts, dry_run=await self._request_dry_run(facts))
+            facts = replace(facts, dry_run=await request_dry_run(self._client, self._inputs, facts))
 
         facts = self._add_cluster_id_and_quorum(facts, activity)
-        return self._add_node_facts(facts, activity, controller_responses or Responses(), broker_responses)
+        facts = self._add_node_facts(facts, activity, controller_responses or Responses(), broker_responses)
+        return add_proven_levels(facts)
 
     async def _describe_quorum(self) -> _QuorumLookup:
         """Describe the quorum, and wait for a leader only as long as the inputs allow."""
@@ -212,19 +231,24 @@ class PartialInspection:
         return facts.with_controllers(*controllers)
 
     async def _query_voters(self, description: QuorumInfo) -> Responses:
-        """Probe the voters that fetch from the leader."""
-        if self._bootstrap_role == BROKER:
+        """Probe the voters that fetch from the leader, and ask the leader for the registered controllers."""
+        discovery = self._controllers
+        if discovery is None:
             # The controllers have already failed to respond, or have rejected these credentials.
             return Responses()
 
-        discovery = self._client.discovery
         quorum_addresses = description.list_addresses()
         addresses = {}
         for voter in description.voters:
             node_id = voter.replica_id
             if description.is_fetching(node_id):
                 addresses[node_id] = discovery.book.find_addresses(node_id) or quorum_addresses.get(node_id, [])
-        return await self._prober.ask(discovery, CONTROLLER, addresses)
+        responses = await self._prober.ask(discovery, CONTROLLER, addresses)
+        self._described_ids = await list_registered_controllers(discovery, responses, description.leader_id)
+        if self._bootstrap_role == CONTROLLER:
+            return responses
+        # Gates pass through brokers alone, so some access to the controllers must not be worse than none.
+        return Responses(responses.probes, are_optional=True)
 
     async def _survey_voters(self, broker_responses: Responses, no_leader_reason: Unknown) -> Survey | None:
         """Survey the bootstrap controllers, or else the controllers that the brokers' configs name."""
@@ -295,27 +319,6 @@ class PartialInspection:
         except ClientError as error:
             return replace(facts, partitions=explain_failure(BROKER, error))
 
-    async def _request_dry_run(self, facts: ClusterFacts) -> DryRun | Unknown | None:
-        """Send a validate-only update to the target level. Returns ``None`` unless that level is known to be higher.
-
-        The update has only metadata.version, because even a dry run can raise kraft.version. The client never uses
-        request version 0, which has no validate-only flag and would make the change.
-        """
-        level = Goal(release_version=self._inputs.release_version).level
-        if level is None or isinstance(facts.levels, Unknown):
-            return None
-        if level <= facts.levels[METADATA_VERSION]:
-            return None
-
-        update = FeatureUpdate(METADATA_VERSION, level)
-        with trio.move_on_after(self._inputs.leader_wait_s):
-            try:
-                errors = await self._client.update_features([update], validate_only=True)
-            except ClientError as error:
-                return _interpret_dry_run(level, error)
-            return _interpret_dry_run(level, errors[METADATA_VERSION])
-        return Unknown("the dry run got no response")
-
     def _add_cluster_id_and_quorum(self, facts: ClusterFacts, activity: FetchActivity | Unknown) -> ClusterFacts:
         """Add the cluster id, the latest description of the quorum, and the voters that the operator declared."""
         if self._client.known_cluster_id is not None:
@@ -347,6 +350,8 @@ class PartialInspection:
         facts = file_facts.add_listed_controllers(facts, running=False)
         facts = self._add_unknown_controllers(facts, facts.controllers.keys() - previous_ids)
 
+        if isinstance(activity, FetchActivity):
+            facts, broker_responses = self._add_non_voters(facts, activity, broker_responses)
         facts = add_node_states(facts, activity, controller_responses, broker_responses)
         if facts.quorum.has_leader is False:
             # No leader reports fetches, so a controller that did not respond counts as stopped.
@@ -358,6 +363,23 @@ class PartialInspection:
         addresses = [probe.address for probe in controller_responses.probes.values()]
         # Brokers are discovered here only if the operator gave their addresses, which the commands then use.
         return add_connection(facts, self._inputs, controllers=addresses, brokers=(), needed_files=needed_files)
+
+    def _add_non_voters(
+        self, facts: ClusterFacts, activity: FetchActivity, broker_responses: Responses
+    ) -> tuple[ClusterFacts, Responses]:
+        """Add the other registered controllers and the observers. Returns the facts and the brokers' responses."""
+        if self._described_ids is not None:
+            others = map(self._build_unknown_controller, self._described_ids - facts.controllers.keys())
+            facts = facts.with_controllers(*(replace(other, may_be_decommissioned=True) for other in others))
+            facts = mark_described_controllers(facts, self._described_ids)
+
+        observer_ids = list_unidentified_observers(facts, activity)
+        if observer_ids and self._bootstrap_role == CONTROLLER:
+            return add_inferred_brokers(facts, observer_ids)
+        if self._described_ids is None:
+            # Nothing shows that these nodes lack a registration, as `add_node_states` would report.
+            facts = self._add_unknown_controllers(facts, observer_ids)
+        return facts, broker_responses
 
 
 def is_transient(error: ClientError) -> bool:
@@ -389,14 +411,3 @@ def _add_levels(facts: ClusterFacts, versions: NodeApiVersions) -> ClusterFacts:
         return facts
     levels = {name: level for name, level in versions.finalized_features.items() if name != KRAFT_VERSION}
     return replace(facts, levels=levels)
-
-
-def _interpret_dry_run(level: int, error: ClientError | None) -> DryRun | Unknown:
-    """Return Kafka's verdict on the level, or an ``Unknown`` if the request failed for another reason."""
-    if error is None:
-        return DryRun(level, rejection=None)
-    if isinstance(error, AdminError) and error.code == ErrorCode.INVALID_UPDATE_VERSION:
-        return DryRun(level, rejection=error.server_message or error.name)
-    if isinstance(error, AdminError) and error.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
-        return Unknown("a dry run needs ALTER permission on the cluster")
-    return Unknown(str(error))

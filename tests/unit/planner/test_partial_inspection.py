@@ -15,7 +15,16 @@ from mockcontroller.planner import Unknown
 from mockcontroller.planner.observations import NEEDS_DESCRIBE
 from mockcontroller.upgrade.facts.cluster import DryRun
 from tests.unit.client.scripted import CLUSTER_ID, SILENCE
-from tests.unit.client.scripted_cluster import BROKER_ADDRESS, FOLLOWER, FOLLOWER_ID, LEADER, LEADER_ID, THIRD, THIRD_ID
+from tests.unit.client.scripted_cluster import (
+    BROKER_ADDRESS,
+    BROKER_ID,
+    FOLLOWER,
+    FOLLOWER_ID,
+    LEADER,
+    LEADER_ID,
+    THIRD,
+    THIRD_ID,
+)
 from tests.unit.planner.live_cluster import LEVEL_3_9, LEVEL_4_0, NO_LEADER, VOTER_LIST
 
 NOT_LOADED_EPOCH = -1
@@ -149,3 +158,33 @@ async def test_levels_of_a_broker_are_not_used_without_a_leader(cluster, autojum
     cluster.stop(LEADER, FOLLOWER, THIRD)
     facts = await inspect_without_leader(cluster)
     assert isinstance(facts.levels, Unknown)
+
+
+@pytest.mark.parametrize("bootstrap", [LEADER, BROKER_ADDRESS], ids=str)
+async def test_stale_registration_is_listed_but_not_dialled(cluster, bootstrap):
+    cluster.voters = [voter for voter in cluster.voters if voter.replica_id != THIRD_ID]
+    del cluster.voter_addresses[THIRD_ID]
+    facts = await cluster.inspect(bootstrap)
+    assert facts.controllers[THIRD_ID].is_described
+    assert facts.controllers[THIRD_ID].running is False
+    assert THIRD not in cluster.attempts
+
+
+async def test_observer_that_is_no_registered_controller_is_a_broker(cluster):
+    cluster.register_broker()
+    facts = await cluster.inspect(LEADER)
+    assert BROKER_ID not in facts.controllers
+    assert "--bootstrap-server" in facts.brokers[BROKER_ID].running.reason
+
+
+async def test_voters_that_deny_the_log_are_probed_with_bootstrap_servers_too(cluster):
+    facts = await cluster.inspect(BROKER_ADDRESS)
+    assert facts.static_configs[FOLLOWER_ID].current == cluster.settings
+
+
+async def test_voters_that_fail_a_probe_count_as_not_asked_with_bootstrap_servers(cluster, autojump_clock):
+    cluster.deny(ApiKey.DESCRIBE_CONFIGS)
+    cluster.stop(THIRD)
+    facts = await cluster.inspect(BROKER_ADDRESS)
+    assert facts.static_configs[FOLLOWER_ID].current.inherent
+    assert facts.static_configs[THIRD_ID].current.inherent

@@ -164,7 +164,8 @@ def test_config_audit_is_not_checked_without_the_dynamic_configs():
 )
 def test_rejected_dry_run_needs_the_operator_unless_the_plan_restarts_the_named_node(subject, needs_operator):
     dry_run = DryRun(Goal(release_version=TARGET).level, rejection=f"{subject} only supports versions 7-27")
-    [finding] = apply_rule(features.kafka_accepts_dry_run, replace(READY, dry_run=dry_run), TARGET)
+    facts = replace(build_cluster("4.1", brokers=(4,)), dry_run=dry_run)
+    [finding] = apply_rule(features.kafka_accepts_dry_run, facts, TARGET)
     assert finding.severity is Severity.BLOCKER
     assert finding.needs_operator == needs_operator
 

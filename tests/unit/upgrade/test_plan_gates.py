@@ -139,7 +139,7 @@ def test_gate_passes_for_a_controller_that_cannot_register_yet():
 
 def test_first_restart_names_a_minimum_that_a_later_stop_cannot_read():
     facts = with_topics(OLD, orders=Topic(replicas=BROKERS, min_isr=UNREADABLE))
-    assert plan(facts).steps[0].open_question.endswith("plan again: min.insync.replicas.")
+    assert "min.insync.replicas (DESCRIBE_CONFIGS" in plan(facts).steps[0].open_question
 
 
 def test_gate_of_a_broker_that_has_just_died_waits_for_its_fencing():

@@ -86,13 +86,29 @@ class Member:
         known_releases = [release for release in releases if isinstance(release, str)]
         return min(known_releases, key=release_number, default=releases[0])
 
+    @property
+    def proven_level(self) -> int:
+        """A metadata.version that each of the roles has been shown to support, or 0."""
+        return min(role.proven_level for role in self.roles)
+
+    @cached_property
+    def oldest_possible_release(self) -> str | None:
+        """The node's release, or else the release that introduced its proven level. ``None`` if it may run any."""
+        if not isinstance(self.release, Unknown):
+            return self.release
+        versions = known_metadata_versions()
+        supported_levels = [level for level in versions if level <= self.proven_level]
+        return versions[max(supported_levels)].release if supported_levels else None
+
     def predates(self, release: str) -> bool:
-        """Return whether the node runs an earlier release than this, or has an unknown release."""
-        return isinstance(self.release, Unknown) or not is_since(self.release, release)
+        """Return whether the node runs an earlier release than this, or may do so."""
+        return self.oldest_possible_release is None or not is_since(self.oldest_possible_release, release)
 
     def supports(self, updates: Collection[Update]) -> bool:
         """Return whether the node is known to support the levels of all these updates."""
         known_ranges = [role.ranges for role in self.roles if not isinstance(role.ranges, Unknown)]
+        if not known_ranges and self.oldest_possible_release is not None:
+            known_ranges = [find_release_ranges(self.oldest_possible_release)]
         if not known_ranges:
             return not updates
         for ranges in known_ranges:

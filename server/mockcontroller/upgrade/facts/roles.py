@@ -44,6 +44,12 @@ class Controller:
     """The id of the process that wrote its registration."""
     responds: Literal[True] | Unknown | None = None
     """Whether it responded at its listener, or why it did not. ``None`` if it was not asked."""
+    is_described: bool | None = None
+    """Whether DescribeCluster lists it, which shows that it is registered. ``None`` if that was not asked."""
+    may_be_decommissioned: bool = False
+    """Whether only DescribeCluster names it, which lists a decommissioned registration like any other."""
+    proven_level: int = 0
+    """A metadata.version that it has been shown to support, which matters if its ranges are unknown."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -76,3 +82,7 @@ class Broker:
     """The static configs in its registration, which config validation audits."""
     last_fetch_age_ms: int | None = None
     """The time since its last fetch, if it has stopped fetching and the leader remembers that fetch."""
+    is_inferred: bool = False
+    """Whether only its fetches were seen, so that its role and ``fenced`` are assumed."""
+    proven_level: int = 0
+    """A metadata.version that it has been shown to support, which matters if its ranges are unknown."""

@@ -6,9 +6,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cached_property
 
+from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, RELEASES, is_since, release_number
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.upgrade.facts.cluster import ClusterFacts, Gap, LogFacts
+from mockcontroller.upgrade.facts.dry_runs import find_accepted_level, names_controller
 from mockcontroller.upgrade.facts.gate_terms import HealthTerms
 from mockcontroller.upgrade.facts.goal import Goal
 from mockcontroller.upgrade.facts.members import Member, find_release
@@ -185,6 +187,24 @@ class Situation:
             return False
         return not self._starts_with_its_broker(controller)
 
+    def may_block_unread(self, controller: Controller) -> bool:
+        """Return whether the controller has a registration whose ranges are unknown, and may block the target."""
+        if not isinstance(controller.registered, Unknown) or self.goal.level is None:
+            return False
+        if not controller.is_described and not names_controller(self.facts, controller.node_id):
+            return False
+        # A registration that admits a metadata.version also admits the other levels of that release.
+        return self.goal.level > max(self.level, find_accepted_level(self.facts))
+
+    def deletes_unread(self, controller: Controller) -> bool:
+        """Return whether the plan deletes a registration that may be decommissioned already.
+
+        The command for that has no guards, so the operator must have declared the controller gone.
+        """
+        if not controller.may_be_decommissioned or not self.is_gone(controller) or controller.running is not False:
+            return False
+        return max(self.level, self.goal.level or 0) >= CONTROLLER_UNREGISTRATION_LEVEL
+
     def _starts_with_its_broker(self, controller: Controller) -> bool:
         """Return whether the controller is part of a combined node that is down.
 
@@ -196,6 +216,8 @@ class Situation:
         has_role = has_controller_role(self.facts.get_static_config(controller.node_id).next)
         if isinstance(has_role, Unknown):
             # Guess by the releases. An incorrect guess only leaves the registration for the next plan.
+            if isinstance(controller.registered, Unknown):
+                return True
             return find_release(controller.ranges) == find_release(broker.ranges)
         return has_role
 
@@ -347,9 +369,9 @@ class Situation:
         return any(member.predates(release) for member in self._outdated_by_release.values())
 
     @cached_property
-    def _outdated_by_release(self) -> Mapping[str | Unknown, Member]:
+    def _outdated_by_release(self) -> Mapping[str | None, Member]:
         """One outdated node for each release, which keeps `crosses` cheap enough to call for every topic."""
-        return {member.release: member for member in self.outdated}
+        return {member.oldest_possible_release: member for member in self.outdated}
 
     @property
     def connection(self) -> Connection:

@@ -35,6 +35,9 @@ def _group_peers(situation: Situation) -> list[list[Member]]:
     """Group the members that are reached in the same way."""
     groups: dict[tuple[bool, bool], list[Member]] = {}
     for member in situation.members.values():
+        if member.broker is not None and member.broker.is_inferred:
+            # No gate passes with this access, and one that is given other options must not excuse the brokers.
+            continue
         # No address is known for a node that neither votes nor has a readable registration.
         is_anonymous = member.broker is None and not member.is_voter and isinstance(member.release, Unknown)
         groups.setdefault((member.broker is None, is_anonymous), []).append(member)
@@ -68,9 +71,13 @@ def describe_missing_access(situation: Situation, *, stops_brokers: bool) -> str
         # Files say nothing about the access that the gates will have.
         return None
     facts = situation.facts
+    lists_brokers = any(not broker.is_inferred for broker in facts.brokers.values())
+    if isinstance(facts.partitions, Unknown) and not lists_brokers:
+        return "The gates cannot pass without the partitions. Plan again with --bootstrap-server, or CLUSTER_ACTION."
+
     needs = [gap.subject for gap in facts.gaps if gap.affects_stop_safety]
     if isinstance(facts.partitions, Unknown):
-        needs.append("the partitions, which --bootstrap-server can read from the brokers")
+        needs.append("the partitions")
     elif stops_brokers:
         needs += _list_needs_of_broker_stops(situation)
 
@@ -84,11 +91,11 @@ def describe_missing_access(situation: Situation, *, stops_brokers: bool) -> str
         if node_id not in unseen_ids and not member.has_down_role and _lacks_health_fact(member)
     ]
     if needed_ids:
-        needs.append(f"the state of {format_names('node', needed_ids)}")
+        needs.append(f"the state of {format_names('node', needed_ids)} (check their listeners, or pass --connect-to)")
 
     if not needs:
         return None
-    return f"The gates may fail for lack of access, so first make this readable and plan again: {'; '.join(needs)}."
+    return f"The gates may fail for lack of access. Plan again once you can read {'; '.join(needs)}."
 
 
 def _lacks_health_fact(member: Member) -> bool:
@@ -100,9 +107,9 @@ def _list_needs_of_broker_stops(situation: Situation) -> list[str]:
     facts = situation.facts
     needs = []
     if has_hidden_topics(situation):
-        needs.append("the hidden topics")
+        needs.append("the hidden topics (DESCRIBE on them)")
     if are_directories_denied(situation) and isinstance(facts.log, Unknown):
-        needs.append("the log directories, which show whether topics are hidden")
+        needs.append("the log directories (DESCRIBE on the cluster)")
 
     min_isrs = {layout.min_isr for layout in situation.partitions.layouts}
     if None in min_isrs:
@@ -110,5 +117,5 @@ def _list_needs_of_broker_stops(situation: Situation) -> list[str]:
         running_ids = [member.node_id for member in situation.broker_members if _is_fetching(member)]
         min_isrs.update(find_default_min_isr(facts, node_id) for node_id in running_ids)
     if any(isinstance(min_isr, Unknown) for min_isr in min_isrs):
-        needs.append(MIN_INSYNC_REPLICAS)
+        needs.append(f"{MIN_INSYNC_REPLICAS} (DESCRIBE_CONFIGS on the topics and the cluster)")
     return needs

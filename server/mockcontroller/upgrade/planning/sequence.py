@@ -28,7 +28,8 @@ from mockcontroller.upgrade.checks.rules.partitions import (
     no_only_copy_is_given_up,
 )
 from mockcontroller.upgrade.checks.rules.quorum import list_displaced_voters
-from mockcontroller.upgrade.checks.rules.startup import needs_floor, needs_migration
+from mockcontroller.upgrade.checks.rules.startup import WITH_CLUSTER_ACTION, needs_floor, needs_migration
+from mockcontroller.upgrade.facts.dry_runs import names_controller
 from mockcontroller.upgrade.facts.members import supports
 from mockcontroller.upgrade.facts.partitions import Layout
 from mockcontroller.upgrade.facts.roles import Controller
@@ -358,7 +359,7 @@ class _Planner:
             yield decision_steps.plan_decision_on_kept_brokers(self._situation, unexplained_ids)
 
     def _decommission_controllers(self) -> Iterator[Step]:
-        """Decommission the controllers that are gone, and the stale controllers that block the target."""
+        """Decommission the controllers that are gone, and the stale controllers that may block the target."""
         situation = self._situation
         steps_by_id = {}
         for node_id, controller in situation.facts.controllers.items():
@@ -373,15 +374,22 @@ class _Planner:
                 # Below this level, the command only marks the registration instead of deleting it.
                 if situation.level < CONTROLLER_UNREGISTRATION_LEVEL:
                     self._decommissioned_ids.append(node_id)
-            elif controller.decommissioned:
+            elif controller.decommissioned or situation.deletes_unread(controller):
                 self._decommissioned_ids.append(node_id)
 
         outcome = transitions.remove_controllers(situation.facts, steps_by_id.keys())
-        yield from self._simulation.apply_steps(list(steps_by_id.values()), outcome)
+        # Without the log, only the controller that Kafka names is certain to need its step, so it goes first.
+        ordered_ids = sorted(steps_by_id, key=lambda node_id: not names_controller(situation.facts, node_id))
+        yield from self._simulation.apply_steps([steps_by_id[node_id] for node_id in ordered_ids], outcome)
 
     def _needs_decommissioning(self, controller: Controller) -> bool:
         """Return whether a gone or stale controller needs the decommission command."""
         situation = self._situation
+        if situation.may_block_unread(controller):
+            return True
+        # A marked registration stays in DescribeCluster, so each new plan would repeat the step.
+        if controller.may_be_decommissioned or controller.is_described is False:
+            return False
         if situation.is_gone(controller) and not controller.decommissioned:
             return True
 
@@ -397,6 +405,8 @@ class _Planner:
 
     def _plan_decommissioning(self, node_id: int) -> Step:
         about = f"Decommission controller {node_id}. The command first checks for signs that it is running."
+        if isinstance(self._situation.facts.log, Unknown):
+            about += f" Run it {WITH_CLUSTER_ACTION}."
         if self._situation.is_strimzi:
             about += (
                 " If spec.kafka.metadataVersion is raised already, Strimzi may finalize it as soon as nothing blocks."

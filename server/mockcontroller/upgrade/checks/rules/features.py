@@ -7,7 +7,6 @@ The docstring of a rule is output: reports quote it as the reason for the rule.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import chain
@@ -26,15 +25,13 @@ from mockcontroller.upgrade.checks.finalization import (
     validate_under_leader,
 )
 from mockcontroller.upgrade.checks.findings import Finding, Severity, report_unknown, rule
-from mockcontroller.upgrade.checks.rules.startup import needs_migration
+from mockcontroller.upgrade.checks.rules.startup import WITH_CLUSTER_ACTION, needs_migration
+from mockcontroller.upgrade.facts.dry_runs import find_named_node
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown, require
 from mockcontroller.upgrade.text import remedies
 from mockcontroller.upgrade.text.advice import Advice
 from mockcontroller.upgrade.text.wording import format_metadata_version, format_names
-
-_NAMED_NODE = re.compile(r"\b(?P<role>controller|broker) (?P<node_id>\d{1,10})\b", re.IGNORECASE)
-"""Matches the node that Kafka names when it rejects a feature update."""
 
 
 def validate_now(situation: Situation) -> Report:
@@ -135,22 +132,35 @@ def kafka_accepts_dry_run(situation: Situation) -> Iterator[Finding]:
 def _report_rejected_dry_run(situation: Situation, error_message: str) -> Finding:
     """Report Kafka's error message, with advice on the node that it names if the plan does not restart that node."""
     text = f"Kafka rejects a dry run, and names only the first blocker: {error_message.rstrip('. ')}."
-    match = _NAMED_NODE.search(error_message)
-    if match is None:
+    named = find_named_node(situation.facts)
+    if named is None:
         return Finding(Severity.BLOCKER, text, needs_operator=True)
 
-    node_id = int(match["node_id"])
+    node_id = named.node_id
+    finding = Finding(Severity.BLOCKER, text, node_ids=(node_id,))
     member = situation.members.get(node_id)
+    if member is not None and (member.broker if named.is_broker else member.controller) is not None:
+        if member.has_down_role or situation.is_outdated(member):
+            # The plan restarts this node, so the operator has nothing to decide.
+            return finding
+        advice = Advice.of("its binaries support the level; if this lasts, restart it so that it registers again")
+        return replace(finding, advice=advice, needs_operator=True)
+
     remedy = "upgrade that node or, if it is permanently gone, remove its registration"
-    if match["role"].lower() == "broker":
-        stays_in_cluster = member is not None and member.broker is not None
+    if named.is_broker:
         may_hold_only_copy = situation.may_hold_only_copy(node_id)
         advice = advise_unregistering(remedy, node_id, situation.connection, may_hold_only_copy=may_hold_only_copy)
-    else:
-        stays_in_cluster = member is not None and member.controller is not None
-        advice = Advice.of(remedy, remedies.decommission(node_id, situation.connection))
+        return replace(finding, advice=advice, needs_operator=True)
+    advice = Advice.of(f"{remedy}, {WITH_CLUSTER_ACTION}", remedies.decommission(node_id, situation.connection))
+    return replace(finding, advice=advice, needs_operator=not _is_retired_by_plan(situation, node_id))
 
-    if stays_in_cluster:
-        # The plan restarts this node, so the operator has nothing to decide.
-        return Finding(Severity.BLOCKER, text, node_ids=(node_id,))
-    return Finding(Severity.BLOCKER, text, advice, node_ids=(node_id,), needs_operator=True)
+
+def _is_retired_by_plan(situation: Situation, controller_id: int) -> bool:
+    """Return whether the plan's own steps deal with a controller that a dry run names, and that is not a member."""
+    if controller_id not in situation.facts.controllers:
+        return False
+    if controller_id in situation.voter_ids | situation.listed_ids:
+        # The decommission command rejects it until the plan has removed it from the voters.
+        return True
+    # Until it is removed, no dry run can show that the nodes of an unknown release need no restart.
+    return not any(isinstance(member.release, Unknown) and not member.is_down for member in situation.outdated)

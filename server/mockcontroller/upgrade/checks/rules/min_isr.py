@@ -53,7 +53,10 @@ def compare_min_isr(situation: Situation) -> MinIsr:
     """Compare the value that each broker applies now with the value that it would apply after the upgrade."""
     if not situation.raises(ELIGIBLE_LEADER_REPLICAS_VERSION):
         return MinIsr()
-    if isinstance(situation.facts.partitions, Unknown) and not situation.broker_members:
+    knows_brokers = any(
+        member.broker is not None and not member.broker.is_inferred for member in situation.broker_members
+    )
+    if isinstance(situation.facts.partitions, Unknown) and not knows_brokers:
         warning = f"The brokers are unknown, so the plan leaves {ELIGIBLE_LEADER_REPLICAS_VERSION} out."
         return MinIsr(safe=False, warning=warning)
     if not situation.broker_members:

@@ -136,15 +136,23 @@ def nodes_run_release(situation: Situation) -> Iterator[Finding]:
         if not is_selected or member.has_down_role:
             continue
         if isinstance(member.release, Unknown):
-            # A node that is fully up reveals no more later on.
-            is_up = all(role.running is True for role in member.roles) and situation.facts.quorum.has_leader is True
-            yield replace(report_unknown("the release", member.release, member.node_id), is_lasting=is_up)
+            finding = report_unknown("the release", member.release, member.node_id)
+            yield replace(finding, is_lasting=not _may_respond_later(situation, member))
         elif member.predates(terms.release):
             ids_by_release.setdefault(member.release, []).append(member.node_id)
 
     for release, node_ids in ids_by_release.items():
         text = f"Running Kafka {release} instead of {terms.release} or later: {format_names('node', node_ids)}."
         yield Finding(Severity.WARNING, text, node_ids=tuple(node_ids))
+
+
+def _may_respond_later(situation: Situation, member: Member) -> bool:
+    """Return whether waiting may reveal the release of a node that has not responded."""
+    if situation.facts.quorum.has_leader is not True or any(role.running is not True for role in member.roles):
+        return True
+    # A starting voter fetches before it responds, and without the log no registration shows its release meanwhile.
+    reaches_controllers = any(controller.responds is True for controller in situation.facts.controllers.values())
+    return member.is_voter and reaches_controllers and isinstance(situation.facts.log, Unknown)
 
 
 def lacks_registration(situation: Situation, member: Member) -> bool:

@@ -9,12 +9,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, format_level
 from mockcontroller.decisions.features.validation import Cause, Rejection, Update
 from mockcontroller.decisions.release_changes import KRAFT_ONLY, MINIMUM_LEVEL
 from mockcontroller.metadata.features import MIGRATION, PRE_MIGRATION
 from mockcontroller.upgrade.checks.blocker_report import Blocker
 from mockcontroller.upgrade.checks.findings import Finding, Severity, report_unknown, rule
+from mockcontroller.upgrade.facts.dry_runs import names_controller
 from mockcontroller.upgrade.facts.members import Member, find_release_ranges, supports
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
@@ -23,6 +25,8 @@ from mockcontroller.upgrade.text.advice import Advice
 from mockcontroller.upgrade.text.wording import capitalize, format_metadata_version, format_names
 
 SNAPSHOT_FILES = "__cluster_metadata-0/*.checkpoint"
+WITH_CLUSTER_ACTION = "as a user with CLUSTER_ACTION"
+"""Says who can decommission a controller. The command reads the metadata log, and writes a registration."""
 
 
 def needs_floor(situation: Situation) -> bool:
@@ -179,3 +183,26 @@ def registrations_are_current(situation: Situation) -> Iterator[Finding]:
         text = f"Stale, and so blocking a later upgrade: the registration of {format_names('controller', stale_ids)}."
         advice = Advice.of("to remove one now, pass --gone ID")
         yield Finding(Severity.WARNING, text, advice, node_ids=tuple(stale_ids))
+    yield from _report_unread_registrations(situation)
+
+
+def _report_unread_registrations(situation: Situation) -> Iterator[Finding]:
+    """Warn of each stale registration that only DescribeCluster shows, unless a dry run has named it as a blocker."""
+    for node_id, controller in situation.facts.controllers.items():
+        is_unread = controller.may_be_decommissioned and situation.is_stale(controller)
+        if not is_unread or controller.running is not False or names_controller(situation.facts, node_id):
+            continue
+        text = f"Controller {node_id} is registered, but not running. Unless it is decommissioned, it may block"
+        if situation.may_block_unread(controller):
+            text += " this upgrade."
+            advice = Advice.of(f"run the plan's step for it {WITH_CLUSTER_ACTION}")
+        elif situation.deletes_unread(controller):
+            continue
+        elif situation.level >= CONTROLLER_UNREGISTRATION_LEVEL:
+            text += " a later upgrade."
+            advice = Advice.of(f"to remove it now, pass --gone {node_id}")
+        else:
+            text += " a later upgrade."
+            command = remedies.decommission(node_id, situation.connection)
+            advice = Advice.of(f"if it is permanently gone, decommission it {WITH_CLUSTER_ACTION}", command)
+        yield Finding(Severity.WARNING, text, advice, node_ids=(node_id,))
