@@ -41,6 +41,36 @@ def allow_on_cluster(cluster, user, *operations):
     allow(cluster, user, "--cluster", *(f"--operation={name}" for name in operations))
 
 
+def build_sasl_ssl_settings():
+    """Return the server properties for PLAIN over TLS, with the users "node" and "operator". Names are passwords."""
+    options = 'username="node" password="node" user_node="node" user_operator="operator"'
+    jaas_config = format_jaas_config("plain.Plain", options=options)
+    return {
+        "listener.security.protocol.map": "CONTROLLER:SASL_SSL,CLIENT:SASL_SSL",
+        "super.users": "User:node",
+        "sasl.enabled.mechanisms": "PLAIN",
+        "sasl.mechanism.controller.protocol": "PLAIN",
+        "sasl.mechanism.inter.broker.protocol": "PLAIN",
+        "listener.name.client.plain.sasl.jaas.config": jaas_config,
+        "listener.name.controller.plain.sasl.jaas.config": jaas_config,
+    }
+
+
+def build_sasl_ssl_client(user, trust):
+    return {"security.protocol": "SASL_SSL", **trust, **build_password_settings("PLAIN", user=user, password=user)}
+
+
+def authenticate_traffic(cluster, trust):
+    """Let the test's own traffic use PLAIN over TLS, as the super user."""
+    cluster.topics.security = {
+        "security.protocol": "SASL_SSL",
+        "sasl.mechanism": "PLAIN",
+        "sasl.username": "node",
+        "sasl.password": "node",
+        "ssl.ca.location": trust["ssl.truststore.location"],
+    }
+
+
 def boot_with_separate_credentials(cluster, release, roles, metadata_version):
     """Start brokers with SCRAM and controllers with mutual TLS, and return the `ClientFiles`.
 

@@ -14,19 +14,23 @@ import trustme
 
 from kafkaproto.client import ClientConfig
 from tests.certificates import Certificates
-from tests.interop.secured import build_password_settings, format_jaas_config
 
+from .admin_case import ordinary_admin
 from .case_table import CaseTable
 from .network import format_host_name
 from .node import BROKER, COMBINED, CONTROLLER, STALE_ID
 from .planner import explain, request_plan, request_report
-from .security import AUTHORIZER, allow_on_cluster, boot_with_separate_credentials
+from .security import (
+    AUTHORIZER,
+    allow_on_cluster,
+    authenticate_traffic,
+    boot_with_separate_credentials,
+    build_sasl_ssl_client,
+    build_sasl_ssl_settings,
+)
 
-SECURITY_CASES = CaseTable()
+SECURITY_CASES = CaseTable(ordinary_admin=ordinary_admin)
 case = SECURITY_CASES.register
-
-_NODE_PASSWORD = "n"
-_OPERATOR_PASSWORD = "o"
 
 
 @case(target="4.4")
@@ -41,40 +45,17 @@ def secured(cluster):
     certificates = Certificates(cluster.directory, trustme.CA())
     trust = certificates.write_trust_store()
     key_store = certificates.write_key_store(node.host, format_host_name(node.node_id))
-    _restart_with_sasl_ssl(cluster, node, tls_settings=trust | key_store)
+    cluster.restart(node.node_id, changes=build_sasl_ssl_settings() | trust | key_store)
     _set_client_credentials(cluster, trust)
-
-
-def _restart_with_sasl_ssl(cluster, node, *, tls_settings):
-    own_credentials = f'username="node" password="{_NODE_PASSWORD}"'
-    accepted_users = f'user_node="{_NODE_PASSWORD}" user_operator="{_OPERATOR_PASSWORD}"'
-    jaas_config = format_jaas_config("plain.Plain", options=f"{own_credentials} {accepted_users}")
-    security = {
-        "listener.security.protocol.map": "CONTROLLER:SASL_SSL,CLIENT:SASL_SSL",
-        "super.users": "User:node",
-        "sasl.enabled.mechanisms": "PLAIN",
-        "sasl.mechanism.controller.protocol": "PLAIN",
-        "sasl.mechanism.inter.broker.protocol": "PLAIN",
-        "listener.name.client.plain.sasl.jaas.config": jaas_config,
-        "listener.name.controller.plain.sasl.jaas.config": jaas_config,
-    }
-    cluster.restart(node.node_id, changes=security | tls_settings)
 
 
 def _set_client_credentials(cluster, trust):
     """Authenticate the planner as the operator, and the test's own traffic as the node."""
-    sasl_settings = build_password_settings("PLAIN", user="operator", password=_OPERATOR_PASSWORD)
-    operator = {"security.protocol": "SASL_SSL", **trust, **sasl_settings}
+    operator = build_sasl_ssl_client("operator", trust)
     cluster.controller_config = ClientConfig.from_properties(operator)
     cluster.planner_credentials = ["--command-config", cluster.write_client_properties("operator", operator)]
     cluster.broker_credentials = cluster.planner_credentials
-    cluster.topics.security = {
-        "security.protocol": "SASL_SSL",
-        "sasl.mechanism": "PLAIN",
-        "sasl.username": "node",
-        "sasl.password": _NODE_PASSWORD,
-        "ssl.ca.location": trust["ssl.truststore.location"],
-    }
+    authenticate_traffic(cluster, trust)
 
 
 @case(target="4.4")
