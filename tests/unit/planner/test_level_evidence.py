@@ -67,6 +67,11 @@ def test_outdated_registration_of_an_upgraded_node_ends_the_plan():
     assert summarize(plan(build_seen_cluster(reject("Controller 3")))) == ["operator"]
 
 
+def test_combined_node_is_restarted_if_only_the_dry_run_shows_its_broker():
+    facts = replace(build_cluster(brokers=(1, 2, 3)), brokers={}, partitions=UNREADABLE, dry_run=reject("Broker 3"))
+    assert list_restarted_ids(facts) == [2, 3, 1]
+
+
 def test_named_stale_controller_is_decommissioned_before_one_that_may_block():
     first, second, _finalization = plan(build_seen_cluster(reject("Controller 9"), stale_ids=(8, 9))).steps
     assert first.command.endswith("--controller-id 9 --reregister")

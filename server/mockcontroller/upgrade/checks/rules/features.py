@@ -26,7 +26,9 @@ from mockcontroller.upgrade.checks.finalization import (
 )
 from mockcontroller.upgrade.checks.findings import Finding, Severity, report_unknown, rule
 from mockcontroller.upgrade.checks.rules.startup import WITH_CLUSTER_ACTION, needs_migration
-from mockcontroller.upgrade.facts.dry_runs import find_named_node
+from mockcontroller.upgrade.facts.dry_runs import NamedNode, find_named_node
+from mockcontroller.upgrade.facts.members import Member
+from mockcontroller.upgrade.facts.node_settings import is_controller_only
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown, require
 from mockcontroller.upgrade.text import remedies
@@ -139,7 +141,7 @@ def _report_rejected_dry_run(situation: Situation, error_message: str) -> Findin
     node_id = named.node_id
     finding = Finding(Severity.BLOCKER, text, node_ids=(node_id,))
     member = situation.members.get(node_id)
-    if member is not None and (member.broker if named.is_broker else member.controller) is not None:
+    if member is not None and _may_have_named_role(situation, member, named):
         if member.has_down_role or situation.is_outdated(member):
             # The plan restarts this node, so the operator has nothing to decide.
             return finding
@@ -153,6 +155,14 @@ def _report_rejected_dry_run(situation: Situation, error_message: str) -> Findin
         return replace(finding, advice=advice, needs_operator=True)
     advice = Advice.of(f"{remedy}, {WITH_CLUSTER_ACTION}", remedies.decommission(node_id, situation.connection))
     return replace(finding, advice=advice, needs_operator=not _is_retired_by_plan(situation, node_id))
+
+
+def _may_have_named_role(situation: Situation, member: Member, named: NamedNode) -> bool:
+    if not named.is_broker:
+        return member.controller is not None
+    # Controllers show neither the partitions nor the broker of a combined node.
+    may_be_unlisted = isinstance(situation.facts.partitions, Unknown) and not is_controller_only(member.config)
+    return member.broker is not None or may_be_unlisted
 
 
 def _is_retired_by_plan(situation: Situation, controller_id: int) -> bool:
