@@ -58,6 +58,7 @@ ifneq ($(shell cat $(READY) 2>/dev/null),$(CURDIR))
 $(READY): force
 endif
 $(READY): requirements.lock pyproject.toml
+	@echo "make: installing the locked dependencies into $(VENV); this may take a few minutes" >&2
 	@set -eu; \
 	uv=$$(command -v uv || true); \
 	python=$$($(find_python)) || true; \
@@ -74,6 +75,7 @@ $(READY): requirements.lock pyproject.toml
 		echo "make: no Python $(MIN) or later found; install one, or name it: make PYTHON=/path/to/python3" >&2; exit 1; \
 	fi; \
 	printf '%s\n' '$(CURDIR)' > $@
+	@echo "make: the commands are in $(BIN)" >&2
 
 # Where it can't be built there is no such file, so that each target tries again.
 $(NATIVE): $(wildcard kafkaproto/native/*.[ch]) scripts/native/compiling.py | $(READY)
