@@ -171,7 +171,12 @@ def check_failed_log_directory(cluster, *, metadata_version, stays_in_isr):
 
     node.stop()
     failed.unlink()
-    detached.rename(failed)
+    if stays_in_isr:
+        detached.rename(failed)
+    else:
+        # The other repair that the plan advises: a new disk.
+        node.storage_options.append("--ignore-formatted")
+        node.format_data()
     cluster.launch(node)
     assert run_gate(cluster, ok_to_stop, TIMEOUT_S)["outcome"] == "passed"
 

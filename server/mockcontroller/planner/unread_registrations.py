@@ -55,6 +55,6 @@ def add_inferred_brokers(facts: ClusterFacts, observer_ids: list[int]) -> tuple[
         for node_id in observer_ids
     ]
     nodes = format_names("node", observer_ids)
-    assumption = f"A node that fetches the log and is not listed as a controller is an unfenced broker: {nodes}."
+    assumption = f"A node that fetches the log and is not listed as a controller is a broker: {nodes}."
     facts = replace(facts.with_brokers(*brokers), assumptions=(*facts.assumptions, assumption))
     return facts, Responses(failures=dict.fromkeys(observer_ids, unknown))

@@ -407,10 +407,6 @@ class _Planner:
         about = f"Decommission controller {node_id}. The command first checks for signs that it is running."
         if isinstance(self._situation.facts.log, Unknown):
             about += f" Run it {WITH_CLUSTER_ACTION}."
-        if self._situation.is_strimzi:
-            about += (
-                " If spec.kafka.metadataVersion is raised already, Strimzi may finalize it as soon as nothing blocks."
-            )
         return Step(remedies.decommission(node_id, self._connection), about, phase=Phase.STALE_NODES)
 
     def _finalize(self) -> Iterator[Step]:

@@ -170,6 +170,8 @@ def _classify_state(situation: Situation, role: Controller | Broker) -> str:
     if situation.is_gone(role):
         return "gone"
     if isinstance(role, Broker):
+        if role.is_inferred:
+            return _UNKNOWN
         return "fenced" if role.fenced else "unfenced"
     if role.decommissioned:
         return "decommissioned"

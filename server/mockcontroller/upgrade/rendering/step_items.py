@@ -36,7 +36,7 @@ def _build_step_item(step: Step) -> Item:
         return Item(f"FIRST: {step.about}", step.instructions, step.details)
     sentences = [step.about if step.has_way_back else f"IRREVERSIBLE: {step.about}", step.open_question]
     if step.health is not None and step.phase is Phase.FINALIZE:
-        sentences.append("Run on the new binaries for a while first, since this is the last point for a rollback.")
+        sentences.append("Run on the new binaries for a while first, while you can still roll back.")
     commands = []
     if not step.is_managed:
         sentences.append(_describe_gates(step))
@@ -49,7 +49,7 @@ def _describe_gates(step: Step) -> str:
     if step.restarts:
         return "If a command fails, stop, and repair or roll back the node that it names."
     if step.dry_run is not None:
-        return "Run each command only if the previous one succeeded. The dry run may need a retry."
+        return "Run one command at a time, until it succeeds."
     return "" if step.health is None else "Stop if the health check fails."
 
 

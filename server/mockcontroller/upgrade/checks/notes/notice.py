@@ -10,7 +10,7 @@ from dataclasses import KW_ONLY, dataclass
 from enum import Enum, auto
 from typing import NamedTuple
 
-from kafkaproto.protocol.releases import is_since, known_metadata_versions
+from kafkaproto.protocol.releases import is_since
 from mockcontroller.upgrade.checks.findings import Finding, Severity
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.situation import Situation
@@ -105,9 +105,10 @@ class Notice:
             return None
 
         release = self.release if self.until is None else situation.goal.release
+        mark = "CAUTION: " if self.is_critical else ""
         return Finding(
             Severity.WARNING,
-            f"{release}: {self.text}{_describe_subjects(subjects)}",
+            f"{release}: {mark}{self.text}{_describe_subjects(subjects)}",
             node_ids=tuple(sorted({int(subject.name) for subject in subjects if subject.noun == NODE})),
             topics=tuple(subject.name for subject in subjects if subject.noun == TOPIC),
             source=self.source,
@@ -122,11 +123,9 @@ class Notice:
         target = situation.goal.release
         if target is None or not is_since(target, self.release) or not situation.needs_new_binaries(member):
             return False
-        if not _may_predate(situation, member, target):
-            return False
         if self.until is not None:
             return not is_since(target, self.until)
-        return _may_predate(situation, member, self.in_all_patches or self.release)
+        return member.predates(self.in_all_patches or self.release)
 
     def _may_reach_unseen_brokers(self, situation: Situation) -> bool:
         """Return whether the source may hide all brokers, which are then taken to be as old as the controllers."""
@@ -134,14 +133,6 @@ class Notice:
         if self.role is not Role.BROKER or not may_hide_brokers:
             return False
         return any(self._reaches(situation, member) for member in situation.members.values())
-
-
-def _may_predate(situation: Situation, member: Member, release: str) -> bool:
-    if not isinstance(member.release, Unknown) or member.is_down or isinstance(situation.facts.levels, Unknown):
-        return member.predates(release)
-    # A node exits on a level that it does not support, so a running one is at least as new as the finalized level.
-    finalized = known_metadata_versions().get(situation.level)
-    return finalized is None or not is_since(finalized.release, release)
 
 
 def _describe_subjects(subjects: Sequence[Subject]) -> str:

@@ -40,9 +40,8 @@ NOTICES: Mapping[str, Notice] = {
     # Kafka's notes have this only under 4.4.0.
     "provider-allowlist": Notice(
         "4.2",
-        f"From 4.2.2 on, a node ignores its dynamic configs if the system property {_PROVIDER_ALLOWLIST} omits one of "
-        f"its {CONFIG_PROVIDERS}. A shorter retention can then delete data. If you set that property, list each "
-        "provider's class before the restart.",
+        f"From 4.2.2 on, a node can ignore its dynamic configs, such as retention, and so delete data. "
+        f"If you set the system property {_PROVIDER_ALLOWLIST}, first list each class of {CONFIG_PROVIDERS} in it.",
         source="apache/kafka pull request 23480; measured on 4.2.2, 4.3.1, 4.3.2 and 4.4.0",
         affects=[NodeConfig(CONFIG_PROVIDERS)],
         is_critical=True,

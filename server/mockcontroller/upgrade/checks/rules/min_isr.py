@@ -127,6 +127,6 @@ def _describe_change(
         f"{value} on {format_names('broker', node_ids)}" for value, node_ids in brokers_by_value.items()
     )
     return (
-        f"--release-version enables {ELIGIBLE_LEADER_REPLICAS_VERSION}, which permanently replaces "
+        f"Enabling {ELIGIBLE_LEADER_REPLICAS_VERSION} permanently replaces "
         f"{MIN_INSYNC_REPLICAS} ({old_values}) with {source} ({new_values})."
     )
