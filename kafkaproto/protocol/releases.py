@@ -241,8 +241,18 @@ _OLDER_REGISTRATIONS: Mapping[str, Mapping[str, tuple[int, int]]] = {
 }
 """The feature ranges that controllers of older releases register. Their configs are the only other known facts."""
 
-_OLDER_VERSIONS = {"3.7": "3.7.2", "3.8": "3.8.1"}
-"""The patch versions on which the older releases were measured."""
+_PATCHES_WITHOUT_FACT_FILES = ("3.3.2", "3.4.1", "3.5.2", "3.6.2", "3.7.2", "3.8.1", "3.9.2", "4.2.2", "4.3.2")
+"""The tested patch versions of the older releases, and those that share the facts of an earlier patch version."""
+
+
+def _find_last_patches() -> Mapping[str, str]:
+    versions = [path.stem.removeprefix("kafka-") for path in _find_fact_files().values()]
+    versions += _PATCHES_WITHOUT_FACT_FILES
+    return MappingProxyType({_drop_patch_number(version): version for version in sorted(versions, key=release_number)})
+
+
+LAST_TESTED_PATCHES = _find_last_patches()
+"""The patch version that ``make upgrade-test`` runs and that plans recommend, for each release from 3.3 on."""
 
 REGISTERING_RELEASES = (*_OLDER_REGISTRATIONS, *RELEASES)
 """The releases whose controllers register (KIP-919), from the oldest to the newest."""
@@ -261,16 +271,19 @@ def release_of(version: str) -> str:
 @cache
 def release_facts(release: str) -> ReleaseFacts:
     """Return the facts of a release, such as ``4.4`` or ``4.4.0``. Raises ``ValueError`` if there are none."""
-    path = _find_fact_files().get(release_of(release))
-    # A full version must be exactly the patch version that was measured.
-    if path is None or release not in (release_of(release), path.stem.removeprefix("kafka-")):
+    minor = release_of(release)
+    path = _find_fact_files().get(minor)
+    # A full version must be a patch version that was measured.
+    if path is None or release not in (minor, path.stem.removeprefix("kafka-"), LAST_TESTED_PATCHES[minor]):
         raise ValueError(f"no facts of Kafka {release!r}; there are {', '.join(RELEASES)}")
     return load_facts(path)
 
 
 def get_measured_version(release: str) -> str:
     """Return the patch version, such as ``4.2.1``, on which a release in ``REGISTERING_RELEASES`` was measured."""
-    return _OLDER_VERSIONS.get(release) or release_facts(release).full
+    if release in _OLDER_REGISTRATIONS:
+        return LAST_TESTED_PATCHES[release]
+    return release_facts(release).full
 
 
 def registered_features(release: str) -> Mapping[str, tuple[int, int]]:

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import time
 
+from kafkaproto.protocol.releases import LAST_TESTED_PATCHES
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.interop.real_kafka import CLUSTER_ID, NodeFailedError, RealNode
 
 from .network import format_host_name, format_ip
 from .polling import eventually
 
-_PATCH_RELEASES = "3.3.2 3.4.1 3.5.2 3.6.2 3.7.2 3.8.1 3.9.1 4.0.2 4.1.2 4.2.1 4.3.1 4.4.0"
-VERSIONS = {version.rpartition(".")[0]: version for version in _PATCH_RELEASES.split()}
+VERSIONS = dict(LAST_TESTED_PATCHES)
 """The patch release that is run for each release line."""
 NEWEST_RELEASE = list(VERSIONS)[-1]
 BROKER = "broker"
@@ -38,6 +38,11 @@ _SMALL_NODE_SETTINGS = {
 }
 
 
+def _select_patch(release):
+    """Return the version to run for a release such as ``4.0``. A full version stands for itself."""
+    return VERSIONS.get(release, release)
+
+
 class Node(RealNode):
     """A real Kafka node whose server.properties are ``settings``.
 
@@ -50,7 +55,7 @@ class Node(RealNode):
     def __init__(self, parent, network, node_id, release, roles, listener="CONTROLLER"):
         directory = parent / f"{node_id}-{roles.replace(',', '-')}"
         port = network.add_endpoint(node_id)
-        super().__init__(VERSIONS[release], node_id, folder=directory, cluster_id=CLUSTER_ID, port=port)
+        super().__init__(_select_patch(release), node_id, folder=directory, cluster_id=CLUSTER_ID, port=port)
         self._network = network
         self.release = release
         self.roles = roles
@@ -96,7 +101,7 @@ class Node(RealNode):
         self.configure()
         hosts = self.folder / "hosts"
         hosts.write_text(self._network.format_hosts_file(self.node_id))
-        self.version = VERSIONS[self.release]
+        self.version = _select_patch(self.release)
         self.tools = KafkaTools(self.version)
         self.tools.jvm_options = [f"-Djdk.net.hosts.file={hosts}", *self.jvm_options]
         # A broker in ZooKeeper mode has no roles, and needs no formatting.

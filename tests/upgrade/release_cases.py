@@ -79,3 +79,9 @@ def ineffective_kraft_version(cluster):
 def dynamic_3_9(cluster):
     """3.9, three dynamic voters"""
     cluster.boot("3.9", {1: COMBINED, 2: CONTROLLER, 3: CONTROLLER}, dynamic=True)
+
+
+@case(target="4.3")
+def from_4_2(cluster):
+    """4.2, one dynamic voter"""
+    cluster.boot("4.2", {1: COMBINED}, dynamic=True)

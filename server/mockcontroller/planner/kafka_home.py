@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from kafkaproto.protocol.releases import REGISTERING_RELEASES, get_measured_version, is_since
+from kafkaproto.protocol.releases import LAST_TESTED_PATCHES, REGISTERING_RELEASES, is_since
 from kafkaproto.tools.runner import ToolError
 from mockcontroller.real_kafka.distribution import KafkaDistribution
 from mockcontroller.real_kafka.errors import KafkaUnavailable
@@ -13,7 +13,7 @@ from mockcontroller.real_kafka.java import find_java
 
 OPTION = "--kafka-home"
 AUTO = "auto"
-"""The value that downloads the target release instead of naming a directory."""
+"""The value that downloads the recommended patch of the target release instead of naming a directory."""
 
 
 def start_validator(home: str | Path, release: str | None) -> InputValidator:
@@ -43,7 +43,7 @@ def start_validator(home: str | Path, release: str | None) -> InputValidator:
 def _list_jars(home: str | Path, release: str) -> list[Path]:
     """Return the jars in ``home``, or download those of ``release`` if ``home`` is `AUTO`."""
     if home == AUTO:
-        return list(KafkaDistribution.fetch(get_measured_version(release)).jars)
+        return list(KafkaDistribution.fetch(LAST_TESTED_PATCHES[release]).jars)
     root = Path(home)
     if not home or not root.is_dir():
         raise ToolError(f"{OPTION} {home}: no such directory")

@@ -53,6 +53,7 @@ def test_facts_are_loaded_once() -> None:
 
 def test_release_is_found_by_its_full_version() -> None:
     assert release_facts("4.4.0").release == "4.4"
+    assert release_facts("4.2.1") == release_facts("4.2.2")
 
 
 @pytest.mark.parametrize("release", ["3.8", "4.4.1", "4", "", "4.5"])

@@ -20,6 +20,7 @@ from mockcontroller.upgrade.checks.rules import (
     node_files,
     nodes,
     partitions,
+    patch_fixes,
     quorum,
     release_notes,
     replicas,
@@ -116,6 +117,7 @@ _UPGRADE_RULES = (
     conversion.conversion_is_safe,
     startup.older_binaries_can_read_log,
     release_notes.release_notes_are_heeded,
+    patch_fixes.patch_has_known_fixes,
     binaries.binaries_accept_their_inputs,
 )
 _DOWNGRADE_RULES = (
