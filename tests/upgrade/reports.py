@@ -10,9 +10,11 @@ from functools import partial
 
 from .node import BOOTSTRAP_SERVERS, BROKER, COMBINED, CONTROLLER, MIN_ISR
 from .outages import list_topics
+from .patches import PATCH_CHECKS
 from .planner import PASSED, ask_to_stop, can_succeed, check_with_binaries, request_plan, request_report, run_planner
 from .polling import eventually, poll
 from .security import allow, allow_on_cluster, boot_with_separate_credentials
+from .stored_states import STORED_STATE_CHECKS
 
 _SCREEN_LINES = 24
 _ELECTION_WAIT_S = 10
@@ -166,4 +168,6 @@ REPORT_CHECKS = {
     "report-lost-static-majority": partial(check_lost_majority, dynamic=False),
     "report-lost-dynamic-majority": partial(check_lost_majority, dynamic=True),
     "report-changed-ports": check_changed_ports,
+    **STORED_STATE_CHECKS,
+    **PATCH_CHECKS,
 }

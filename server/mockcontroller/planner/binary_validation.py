@@ -1,7 +1,8 @@
-"""Validates the node configs, the topic configs and the metadata log with the target release's own classes."""
+"""Validates the configs, the metadata log and ``bootstrap.checkpoint`` with the target release's own classes."""
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Self
@@ -17,6 +18,7 @@ from mockcontroller.planner.kafka_home import OPTION, start_validator
 from mockcontroller.planner.log_facts import describe_position
 from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.input_validator import InputValidator, Rejection
+from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.record_copy import RecordCopy
 from mockcontroller.storage.replay import Progress
 from mockcontroller.upgrade.checks.static_validation import hide_unknowns, is_whole_file
@@ -50,8 +52,11 @@ class BinaryValidation:
     def __exit__(self, *exception: object) -> None:
         self._validator.close()
 
-    def add_verdicts(self, facts: ClusterFacts) -> ClusterFacts:
-        """Return the facts with the validator's objections. Inputs that are unknown are not validated."""
+    def add_verdicts(self, facts: ClusterFacts, directory: MetadataDirectory | None = None) -> ClusterFacts:
+        """Return the facts with the validator's objections. Inputs that are unknown are not validated.
+
+        ``directory`` is the source of the facts, unless they come from a running cluster.
+        """
         release = self._validator.release
         record_count = format_count(len(self._copy.records), "metadata record")
         self.inputs.on_notice(f"Kafka {release} validates the configs and {record_count}")
@@ -67,9 +72,20 @@ class BinaryValidation:
                 topic_objections = self._validate_topics(facts.dynamic_configs)
             if not isinstance(facts.log, Unknown):
                 log_objections = self._replay_log()
+            bootstrap_objections = self._read_bootstrap(directory)
         except KafkaUnavailable as error:
             raise ToolError(f"{OPTION} {self.inputs.kafka_home}: {error}") from None
-        return replace(facts, verdicts=BinaryVerdicts(release, node_objections, topic_objections, log_objections))
+        verdicts = BinaryVerdicts(release, node_objections, topic_objections, log_objections, bootstrap_objections)
+        return replace(facts, verdicts=verdicts)
+
+    def _read_bootstrap(self, directory: MetadataDirectory | None) -> tuple[Objection, ...] | Unknown:
+        if directory is None or not directory.bootstrap_file.exists():
+            return Unknown("it is read only with --from, if the directory has it", inherent=True)
+        if not os.access(directory.bootstrap_file, os.R_OK):
+            # The node's own user may have the permission.
+            return Unknown("there is no permission to read it")
+        rejections = self._validator.read_bootstrap(directory.bootstrap_file.parent)
+        return tuple(Objection(subject=None, reason=directory.describe(rejection.reason)) for rejection in rejections)
 
     def _validate_node(self, properties: Properties) -> tuple[Objection, ...]:
         values, unknowns = self._split_properties(properties)

@@ -18,6 +18,7 @@ from mockcontroller.planner.inputs import Inputs
 from mockcontroller.planner.log_facts import describe_log, supply_levels
 from mockcontroller.planner.node_files import read_node_files
 from mockcontroller.planner.patch_detection import add_patch_state
+from mockcontroller.planner.stored_states import add_state_of_copy
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.effective_options import voters_of
 from mockcontroller.storage.errors import DirectoryError
@@ -40,15 +41,15 @@ def inspect_directory(path: str | Path, **options: Any) -> ClusterFacts:
     # The image is freed before the collector resumes, which would otherwise visit every partition once.
     with pause_gc():
         if inputs.kafka_home is None:
-            return _inspect(Path(path), inputs)
+            return _inspect(MetadataDirectory.find(Path(path)), inputs)
         with BinaryValidation(inputs) as validation:
-            return validation.add_verdicts(_inspect(Path(path), validation.inputs))
+            directory = MetadataDirectory.find(Path(path))
+            return validation.add_verdicts(_inspect(directory, validation.inputs), directory)
 
 
-def _inspect(path: Path, inputs: Inputs) -> ClusterFacts:
+def _inspect(directory: MetadataDirectory, inputs: Inputs) -> ClusterFacts:
     files = read_node_files(map(str, inputs.server_properties))
     unknown_records = inputs.make_unknown_records()
-    directory = MetadataDirectory.find(path)
     _check_cluster_id(directory, inputs.config.expect_cluster_id)
     log = load(
         directory,
@@ -80,6 +81,7 @@ def _inspect(path: Path, inputs: Inputs) -> ClusterFacts:
             facts, {METADATA_VERSION: _read_formatted_level(directory)}, source="bootstrap.checkpoint"
         )
 
+    facts = add_state_of_copy(facts, directory)
     facts = file_facts.add_node_files(facts, files)
     facts = file_facts.add_listed_controllers(facts, running=NOT_IN_THE_LOG)
     facts = file_facts.report_unused_files(facts, files)

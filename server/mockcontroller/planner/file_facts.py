@@ -11,6 +11,7 @@ from kafkaproto.config.node_listeners import split_list
 from kafkaproto.records.errors import FileError
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, read_meta_properties
 from mockcontroller.planner.node_files import NodeFile
+from mockcontroller.planner.stored_states import add_states_of_files
 from mockcontroller.upgrade.facts.cluster import ClusterFacts, Gap, Properties, StaticConfig, StoredIdentity
 from mockcontroller.upgrade.facts.config_files import ConfigFile
 from mockcontroller.upgrade.facts.image_facts import build_controller
@@ -23,7 +24,7 @@ _UNEDITED_FILES_ASSUMPTION = (
 
 
 def add_node_files(facts: ClusterFacts, files: Sequence[NodeFile]) -> ClusterFacts:
-    """Return the facts with the static configs, ids and gaps of the files.
+    """Return the facts with the static configs, ids, stored states and gaps of the files.
 
     A file holds the configs that its node starts with next. If the node did not describe its own configs, the file is
     also taken as the configs that it runs with.
@@ -40,12 +41,13 @@ def add_node_files(facts: ClusterFacts, files: Sequence[NodeFile]) -> ClusterFac
             configs[file.node_id] = _build_static_config(running, file.properties)
         if not isinstance(file.properties, Unknown):
             config_files[file.node_id] = ConfigFile(str(file.path), file.variable_prefix)
-    return replace(
+    facts = replace(
         facts.with_static_configs(configs),
         config_files=config_files,
         gaps=(*facts.gaps, *gaps),
         identities=(*facts.identities, *identities),
     )
+    return add_states_of_files(facts, files)
 
 
 def _build_static_config(running: Properties | Unknown, from_file: Properties | Unknown) -> StaticConfig:

@@ -7,6 +7,7 @@ import org.apache.kafka.image.MetadataDelta;
 import org.apache.kafka.image.MetadataImage;
 import org.apache.kafka.image.MetadataProvenance;
 import org.apache.kafka.metadata.MetadataRecordSerde;
+import org.apache.kafka.metadata.bootstrap.BootstrapMetadata;
 import org.apache.kafka.server.common.MetadataVersion;
 import org.apache.kafka.storage.internals.log.LogConfig;
 
@@ -18,11 +19,13 @@ import java.io.PrintStream;
 import java.lang.reflect.InvocationTargetException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Properties;
 import java.util.TreeMap;
 
@@ -53,6 +56,7 @@ public final class InputValidator {
             switch (kind) {
                 case 'N' -> out.println(JSON.writeValueAsString(validateNode(readConfigs(in))));
                 case 'T' -> out.println(JSON.writeValueAsString(validateTopic(readConfigs(in))));
+                case 'B' -> out.println(JSON.writeValueAsString(readBootstrap(readConfigs(in).get("directory"))));
                 case 'R' -> replay.take(in.readLong(), in.readNBytes(in.readInt()));
                 case 'E' -> {
                     out.println(JSON.writeValueAsString(replay.finish()));
@@ -66,6 +70,26 @@ public final class InputValidator {
     @SuppressWarnings("unchecked")
     private static Map<String, String> readConfigs(DataInputStream in) throws IOException {
         return JSON.readValue(in.readNBytes(in.readInt()), TreeMap.class);
+    }
+
+    /** Reads bootstrap.checkpoint, as a node does at every start. */
+    private static List<Rejection> readBootstrap(String directory) throws ReflectiveOperationException {
+        String readerName = "org.apache.kafka.metadata.bootstrap.BootstrapDirectory";
+        try {
+            if (isOnClassPath(readerName)) {
+                var constructor = Class.forName(readerName).getConstructors()[0];
+                // Before 4.0, the second parameter is inter.broker.protocol.version.
+                Object reader = constructor.getParameterCount() == 1
+                    ? constructor.newInstance(directory)
+                    : constructor.newInstance(directory, Optional.empty());
+                reader.getClass().getMethod("read").invoke(reader);
+            } else {
+                BootstrapMetadata.class.getMethod("fromDirectory", Path.class).invoke(null, Path.of(directory));
+            }
+        } catch (InvocationTargetException error) {
+            return List.of(new Rejection(null, describe(error), false));
+        }
+        return List.of();
     }
 
     private static List<Rejection> validateTopic(Map<String, String> configs) {

@@ -3,6 +3,7 @@
 Requests go to its standard input, so no secret is in a file or an argument. Each begins with a letter:
 
 * ``N`` and ``T``: a length and a JSON object with the configs of a node or a topic
+* ``B``: a length and a JSON object with the ``directory`` of a ``bootstrap.checkpoint``
 * ``R``: a record's position, a length and its value. It has no response.
 * ``E``: the end of the records
 
@@ -27,6 +28,7 @@ _PROGRAM = Path(__file__).with_name("InputValidator.java")
 
 _NODE_CONFIGS = b"N"
 _TOPIC_CONFIGS = b"T"
+_BOOTSTRAP = b"B"
 _RECORD = b"R"
 _END_OF_RECORDS = b"E"
 
@@ -94,6 +96,10 @@ class InputValidator:
     def validate_topic(self, configs: Mapping[str, str]) -> list[Rejection]:
         """Return the rejections of a topic's configs."""
         return self._validate_configs(_TOPIC_CONFIGS, configs)
+
+    def read_bootstrap(self, directory: Path) -> list[Rejection]:
+        """Read the ``bootstrap.checkpoint`` in a log directory. Returns its rejection, if there is one."""
+        return self._validate_configs(_BOOTSTRAP, {"directory": str(directory)})
 
     def replay(self, records: Iterable[tuple[int, bytes]]) -> list[Rejection]:
         """Replay records, each a position and a value. Returns the first rejection, if there is one."""

@@ -20,7 +20,7 @@ from typing import IO, NamedTuple
 
 from kafkaproto.constants import METADATA_PARTITION
 from kafkaproto.records.segment import segment_base_offset
-from kafkaproto.records.snapshot import snapshot_id
+from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT, snapshot_id
 from kafkaproto.records.state_files import LEADER_EPOCHS_FILE, META_PROPERTIES_FILE, QUORUM_STATE_FILE
 from mockcontroller.storage.errors import DirectoryError
 
@@ -144,7 +144,7 @@ class Unpacked:
 
     def _choose_target(self, path: PurePosixPath, partition: PurePosixPath) -> Path | None:
         """Return the path to write a member to, or ``None`` if the member is not needed."""
-        if path.name == META_PROPERTIES_FILE and path.parent in (partition, partition.parent):
+        if path.name in (META_PROPERTIES_FILE, BOOTSTRAP_SNAPSHOT) and path.parent in (partition, partition.parent):
             return self.root / path.name
         if path.parent != partition:
             return None

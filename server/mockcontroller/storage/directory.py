@@ -63,6 +63,12 @@ class MetadataDirectory:
         """The path of ``meta.properties``, which may not exist."""
         return self.root / META_PROPERTIES_FILE
 
+    @property
+    def bootstrap_file(self) -> Path:
+        """The path at which ``bootstrap.checkpoint`` can be read, if it exists."""
+        root = self.root if self.unpacked is None else self.unpacked.root
+        return root / BOOTSTRAP_SNAPSHOT
+
     @classmethod
     def find(cls, path: Path) -> MetadataDirectory:
         """Open a log directory, its parent, its metadata partition, an archive of one of these, or a snapshot.

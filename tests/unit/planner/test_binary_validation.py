@@ -4,6 +4,7 @@ The validator runs the target release's own checks, and returns a `Rejection` fo
 into an `Objection`, whose reason is `Unknown` if incomplete input may have caused the failure.
 """
 
+import shutil
 from dataclasses import replace
 from unittest.mock import Mock
 
@@ -13,7 +14,7 @@ from kafkaproto.constants import ConfigResourceType
 from kafkaproto.secrets import HIDDEN
 from kafkaproto.tools.runner import ToolError
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
-from mockcontroller.planner import Unknown, kafka_home
+from mockcontroller.planner import Unknown, inspect_directory, kafka_home
 from mockcontroller.planner.binary_validation import BinaryValidation
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.real_kafka.errors import KafkaUnavailable
@@ -21,7 +22,8 @@ from mockcontroller.real_kafka.input_validator import InputValidator, Rejection
 from mockcontroller.upgrade.facts.cluster import StaticConfig
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts.verdicts import Objection
-from tests.unit.upgrade.clusters import build_cluster
+from tests.unit.storage.samples import write_cluster_directory
+from tests.unit.upgrade.clusters import build_cluster, list_failed_rules, plan
 
 TARGET = "4.1"
 NODE_ID = 1
@@ -175,3 +177,21 @@ def test_replay_reports_progress_every_thousand_records(validator):
         on_replay_progress=lambda progress: counts.append(progress.records),
     )
     assert counts == [1_000, 2_000]
+
+
+@pytest.mark.parametrize("is_archive", [False, True])
+def test_rejected_bootstrap_checkpoint_blocks(validator, tmp_path, is_archive):
+    source = write_cluster_directory(tmp_path / "data")
+    (source / "bootstrap.checkpoint").write_text("old level")
+    if is_archive:
+        source = shutil.make_archive("copy", "tar", source)
+    validator.read_bootstrap.side_effect = lambda root: [Rejection(None, (root / "bootstrap.checkpoint").read_text())]
+    facts = inspect_directory(source, kafka_home=".", release_version=TARGET)
+    assert facts.verdicts.bootstrap == (Objection(None, "old level"),)
+    assert "binaries_accept_their_inputs" in list_failed_rules(
+        plan(replace(build_cluster(), verdicts=facts.verdicts), TARGET)
+    )
+
+
+def test_bootstrap_checkpoint_of_a_running_cluster_is_unknown():
+    assert validate(build_cluster()).bootstrap.inherent

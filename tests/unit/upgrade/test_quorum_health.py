@@ -45,7 +45,7 @@ STATIC = build_cluster(dynamic=False)
 @pytest.mark.parametrize(
     ("down_ids", "conclusion", "advice"),
     [
-        ((3,), "Not responding: voter 3. A majority (2 of 3) responds.", "compare their addresses"),
+        ((3,), "Not responding: voter 3. A majority (2 of 3) responds.", "start node 3"),
         ((2, 3), "Not responding: voters 2, 3. The majority (2 of 3) is lost.", "start the voters"),
     ],
 )
@@ -70,7 +70,7 @@ def test_stop_loses_the_majority_if_another_voter_cannot_vote(state):
 
 
 @pytest.mark.parametrize(
-    ("gone", "advice"), [({3}, "a gone voter of a static quorum counts"), (set(), "start those voters")]
+    ("gone", "advice"), [({3}, "a gone voter of a static quorum counts"), (set(), "start voter 3")]
 )
 def test_advice_on_a_missing_static_voter_depends_on_whether_it_is_gone(gone, advice):
     [finding] = apply_rule(quorum.majority_is_caught_up, stop(STATIC, 3), stopped_id=2, gone=gone)

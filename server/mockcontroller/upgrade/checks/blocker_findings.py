@@ -11,7 +11,9 @@ from kafkaproto.protocol.releases import METADATA_VERSION, format_level
 from mockcontroller.decisions.features.validation import LACKS_IT, Cause, Rejection
 from mockcontroller.upgrade.checks.blocker_report import Blocker, Report
 from mockcontroller.upgrade.checks.findings import Finding, Severity
+from mockcontroller.upgrade.checks.retired_roles import may_have_retired_broker
 from mockcontroller.upgrade.checks.rules.quorum import are_indispensable, may_be_declared_gone
+from mockcontroller.upgrade.facts.node_settings import read_roles
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.text import remedies
 from mockcontroller.upgrade.text.advice import Action, Advice
@@ -44,7 +46,16 @@ def _build_group_key(situation: Situation, blocker: Blocker) -> Hashable:
         blocker.node_id in situation.members,
         _is_decommissioned_member(situation, blocker),
         _may_be_gone(situation, blocker.node_id),
+        _may_be_retired_broker(situation, blocker),
     )
+
+
+def _may_be_retired_broker(situation: Situation, blocker: Blocker) -> bool:
+    """Return whether the blocker is a broker's registration that a restart of its node may not renew."""
+    if not isinstance(blocker.found, Rejection) or blocker.found.cause is not Cause.BROKER:
+        return False
+    member = None if blocker.node_id is None else situation.members.get(blocker.node_id)
+    return member is not None and may_have_retired_broker(member) and "broker" not in read_roles(member.config.next)
 
 
 def _is_decommissioned_member(situation: Situation, blocker: Blocker) -> bool:
@@ -121,6 +132,9 @@ def advise_on_nodes(situation: Situation, blocker: Blocker, node_ids: Sequence[i
     is_broker = blocker.found.cause is Cause.BROKER
     stays_in_cluster = member is not None and (is_broker or member.controller is not None)
 
+    if _may_be_retired_broker(situation, blocker):
+        # files_keep_roles has the command, and its precondition.
+        return Advice.of("if that role is retired, remove its registration: see the plan", action=action)
     if stays_in_cluster:
         return Advice.of(_describe_restart(situation, blocker.found, node_ids), action=action)
     if action in (Action.DECOMMISSION, Action.DECOMMISSION_IF_GONE):

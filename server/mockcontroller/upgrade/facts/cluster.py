@@ -14,6 +14,7 @@ defaults instead, so a rule must check the fact that they belong to:
 
 from __future__ import annotations
 
+import uuid
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from types import MappingProxyType
@@ -98,6 +99,18 @@ class StoredIdentity(NamedTuple):
     is_certain: bool = True
 
 
+class StoredState(NamedTuple):
+    """What a node's metadata directory records about its place in the quorum. ``None`` is a value that was not read."""
+
+    origin: str
+    """The path of its ``meta.properties``."""
+    directory_id: uuid.UUID | None
+    voter_ids: frozenset[int] | None
+    """The static voters in its ``quorum-state``."""
+    is_certain: bool = True
+    """False if the file may belong to another of the node's log directories, each of which has its own id."""
+
+
 class DryRun(NamedTuple):
     """Kafka's response to a validate-only update of metadata.version. ``rejection`` is ``None`` for a success."""
 
@@ -140,6 +153,8 @@ class ClusterFacts:
     """The files that the operator passed, by node id."""
     identities: tuple[StoredIdentity, ...] = ()
     """The node ids and cluster ids that were found in the nodes' files."""
+    stored_states: Mapping[int, StoredState] = field(default_factory=dict)
+    """The states of the metadata directories that were read, by node id."""
     dry_run: DryRun | Unknown | None = None
     """Kafka's own validation of the target, or ``None`` if it was not requested."""
     verdicts: BinaryVerdicts | None = None
@@ -154,7 +169,7 @@ class ClusterFacts:
 
     def __post_init__(self) -> None:
         # Store read-only copies in key order, so that the facts stay immutable and reports list nodes by id.
-        for name in ("levels", "controllers", "brokers", "static_configs", "config_files"):
+        for name in ("levels", "controllers", "brokers", "static_configs", "config_files", "stored_states"):
             mapping = getattr(self, name)
             if isinstance(mapping, dict):
                 object.__setattr__(self, name, MappingProxyType(dict(sorted(mapping.items()))))

@@ -1,6 +1,6 @@
 """Reads the settings that the rules need from a node's static configs.
 
-Each reader returns an `Unknown` if the configs, or the value that it needs, are unknown.
+Unless it says otherwise, a reader returns an `Unknown` if the configs, or the value that it needs, are unknown.
 
 ``mockcontroller.upgrade`` defines the term *inherent*.
 """
@@ -76,6 +76,26 @@ def read_bootstrap_servers(properties: Properties | Unknown) -> tuple[Address, .
         return parse_addresses(text)
     except ValueError as error:
         return Unknown(f"{QUORUM_BOOTSTRAP_SERVERS} is invalid: {error}")
+
+
+def list_log_directories(properties: Properties | Unknown) -> list[str] | Unknown:
+    """Return the distinct log directories that are set. The first has the metadata log."""
+    if isinstance(properties, Unknown):
+        return properties
+    data_setting = "log.dirs" if "log.dirs" in properties else "log.dir"
+    directories: list[str] = []
+    for name in ("metadata.log.dir", data_setting):
+        text = read_setting(properties, name)
+        if isinstance(text, Unknown):
+            return text
+        directories += node_listeners.split_list(text)
+    return list(dict.fromkeys(directories))
+
+
+def read_roles(properties: Properties | Unknown) -> frozenset[str]:
+    """Return the roles that ``process.roles`` is known to have. There are none if it is unknown or not set."""
+    text = read_setting(properties, PROCESS_ROLES)
+    return frozenset(() if isinstance(text, Unknown) else node_listeners.split_list(text))
 
 
 def has_controller_role(properties: Properties | Unknown) -> bool | Unknown:

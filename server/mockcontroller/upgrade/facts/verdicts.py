@@ -32,3 +32,5 @@ class BinaryVerdicts(NamedTuple):
     """The objections to topic configs."""
     log: tuple[Objection, ...]
     """The objections to the metadata log."""
+    bootstrap: tuple[Objection, ...] | Unknown = ()
+    """The objections to the ``bootstrap.checkpoint`` of the inspected directory."""

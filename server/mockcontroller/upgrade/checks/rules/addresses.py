@@ -1,4 +1,4 @@
-"""Rules about how voters find and recognize each other: addresses, node ids and the cluster id.
+"""Rules about how voters find and recognize each other: addresses, node ids, directory ids and the cluster id.
 
 ``mockcontroller.upgrade`` defines the terms *situation* and *member*. A member runs with ``config.current``, and starts
 with ``config.next`` after a restart.
@@ -18,6 +18,7 @@ from kafkaproto.protocol.addresses import Address
 from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from mockcontroller.upgrade.checks.findings import Finding, Severity, report_unknown, report_unknown_setting, rule
 from mockcontroller.upgrade.checks.rules.quorum import count_majority, is_voting
+from mockcontroller.upgrade.checks.voter_directories import compare_directory_ids
 from mockcontroller.upgrade.facts.cluster import Properties, StoredIdentity
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.node_settings import (
@@ -324,9 +325,9 @@ def _find_doubted_voters(situation: Situation) -> set[int]:
     return doubted_ids
 
 
-@rule(source="KIP-631")
+@rule(source="KIP-631, KIP-853")
 def stored_ids_match(situation: Situation) -> Iterator[Finding]:
-    """A node does not start on a directory with another node id, and voters reject a peer with another cluster id."""
+    """A node does not start with another node id in its directory, nor vote with another cluster id or directory id."""
     if situation.facts.cluster_id == "":
         yield Finding(Severity.WARNING, "The cluster id is empty, so no command can pin it. Check their addresses.")
 
@@ -340,6 +341,8 @@ def stored_ids_match(situation: Situation) -> Iterator[Finding]:
         else:
             unknown = Unknown(f"{mismatch}; the node fails with it, unless that is another machine's directory")
             yield report_unknown("the directory", unknown, identity.node_id)
+
+    yield from compare_directory_ids(situation)
 
 
 def _describe_id_mismatch(situation: Situation, identity: StoredIdentity) -> str | None:

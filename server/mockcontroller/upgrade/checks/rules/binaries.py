@@ -10,8 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
+from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT
 from mockcontroller.upgrade.checks.config_hazards import Hazard, find_static_hazards, find_topic_hazards
 from mockcontroller.upgrade.checks.findings import STATIC_CONFIGS, Finding, Severity, report_unknown, rule
+from mockcontroller.upgrade.checks.patches import choose_patch
 from mockcontroller.upgrade.checks.rules.configs import CORRECT_FILE, CORRECT_TOPIC
 from mockcontroller.upgrade.checks.rules.startup import needs_floor
 from mockcontroller.upgrade.facts.members import Member
@@ -43,6 +45,7 @@ def binaries_accept_their_inputs(situation: Situation) -> Iterator[Finding]:
             yield from _report_node(situation, verdicts, member)
         yield from _report_topics(situation, verdicts)
         yield from _report_log(situation, verdicts)
+        yield from _report_bootstrap(situation, verdicts)
 
 
 def _report_node(situation: Situation, verdicts: BinaryVerdicts, member: Member) -> Iterator[Finding]:
@@ -99,6 +102,20 @@ def _report_log(situation: Situation, verdicts: BinaryVerdicts) -> Iterator[Find
         # If the log has a legacy level, the plan replaces the present records by a snapshot.
         advice = None if needs_floor(situation) else Advice.of("install these binaries on no node")
         yield from _report_objection(situation, objection, subject, readers=situation.members.values(), advice=advice)
+
+
+def _report_bootstrap(situation: Situation, verdicts: BinaryVerdicts) -> Iterator[Finding]:
+    """Yield the findings about ``bootstrap.checkpoint``, which a node reads at every start."""
+    if isinstance(verdicts.bootstrap, Unknown):
+        # The plan excludes the one patch release that is known to reject an intact file.
+        yield report_unknown(BOOTSTRAP_SNAPSHOT, verdicts.bootstrap, hazard_depends=False)
+        return
+
+    recommended = choose_patch(situation, verdicts.release).recommended
+    advice = Advice.of(f"use Kafka {recommended}; if that rejects the file too, restore the file")
+    readers = situation.members.values()
+    for objection in verdicts.bootstrap:
+        yield from _report_objection(situation, objection, BOOTSTRAP_SNAPSHOT, readers=readers, advice=advice)
 
 
 def _list_corrected_names(hazards: Iterable[Hazard]) -> set[str]:

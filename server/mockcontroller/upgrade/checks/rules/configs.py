@@ -32,6 +32,9 @@ from mockcontroller.upgrade.text.config_advice import advise_config_change
 from mockcontroller.upgrade.text.wording import format_names
 
 _SOURCE = "Kafka's config definitions; measured on real nodes"
+_NO_QUORUM_STATE = Unknown(
+    "pass the meta.properties in a copy of the node's metadata directory with --server-properties", inherent=True
+)
 CORRECT_FILE = Advice.of("correct the file, and pass it with --server-properties")
 CORRECT_TOPIC = Advice.of("correct it with kafka-configs")
 
@@ -83,15 +86,49 @@ def voter_list_may_change(situation: Situation) -> Iterator[Finding]:
     affected_ids = []
     for member in situation.starting_members:
         release = situation.get_next_release(member)
-        if isinstance(release, Unknown) or is_since(release, first_release):
+        if isinstance(release, str) and is_since(release, first_release):
             continue
-        if _has_changed_voter_list(situation, member):
+        yield from _compare_with_quorum_state(situation, situation.started or member, release)
+        if isinstance(release, str) and _has_changed_voter_list(situation, member):
             affected_ids.append(member.node_id)
 
     if affected_ids:
         text = f"Kafka before {first_release} does not start after {STATIC_VOTERS} has changed."
         advice = Advice.of(f"change it together with the binaries, for a target of {first_release} or later")
         yield Finding(Severity.HAZARD, text, advice, node_ids=tuple(affected_ids))
+
+
+def _compare_with_quorum_state(situation: Situation, member: Member, release: str | Unknown) -> Iterator[Finding]:
+    """Check the file of a node that has not described the list that it last ran with, and starts with ``release``."""
+    file_list = read_voter_list(member.config.next)
+    if not member.config.is_from_file or isinstance(file_list, Unknown) or not file_list:
+        return
+
+    node_id = member.node_id
+    quorum = situation.facts.quorum
+    state = situation.facts.stored_states.get(node_id)
+    if state is None or state.voter_ids is None:
+        # A voter that agrees with the leader shows no sign of an edit. A broker can have run with any list.
+        agrees_with_leader = not isinstance(quorum.voters, Unknown) and file_list.keys() == situation.voters.keys()
+        starts_observer = situation.started is not None and not member.is_voter
+        hazard_depends = quorum.is_dynamic is not True and (starts_observer or not agrees_with_leader)
+        yield report_unknown("the quorum-state file", _NO_QUORUM_STATE, node_id, hazard_depends=hazard_depends)
+        return
+    if file_list.keys() == state.voter_ids:
+        return
+
+    first_release = changes.STATIC_VOTER_EDITS
+    stored_voters = format_names("voter", sorted(state.voter_ids))
+    listed_voters = format_names("voter", sorted(file_list))
+    problem = (
+        f"Kafka before {first_release} does not start node {node_id}: its quorum-state has {stored_voters}, "
+        f"but its {STATIC_VOTERS} has {listed_voters}"
+    )
+    if isinstance(release, Unknown):
+        yield report_unknown("the release", Unknown(problem), node_id)
+    else:
+        advice = Advice.of(f"restore the list, or start that node with Kafka {first_release} or later")
+        yield Finding(Severity.HAZARD, f"{problem}.", advice, node_ids=(node_id,), needs_operator=True)
 
 
 def _has_changed_voter_list(situation: Situation, member: Member) -> bool:

@@ -8,18 +8,25 @@ The docstring of a rule is output: reports quote it as the reason for the rule.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 
 from kafkaproto.config import node_listeners
 from kafkaproto.config.node_rules.endpoints import INTER_BROKER_LISTENER, INTER_BROKER_PROTOCOL
 from kafkaproto.constants import PROCESS_ROLES, QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.protocol.addresses import Address
-from mockcontroller.upgrade.checks.blockers import advise_unregistering
 from mockcontroller.upgrade.checks.findings import Finding, Severity, report_unknown, report_unknown_setting, rule
+from mockcontroller.upgrade.checks.retired_roles import (
+    advise_on_retired_broker,
+    has_retired_broker,
+    may_have_retired_broker,
+)
+from mockcontroller.upgrade.checks.rules.quorum import may_be_declared_gone
 from mockcontroller.upgrade.facts.cluster import Properties
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.node_settings import (
     read_bootstrap_servers,
     read_bound_address,
+    read_roles,
     read_setting,
     read_voter_list,
 )
@@ -43,6 +50,7 @@ _PLACEMENT_SETTINGS = (
 _BROKER_PLACEMENT_SETTINGS = (*_PLACEMENT_SETTINGS, INTER_BROKER_LISTENER, INTER_BROKER_PROTOCOL)
 
 _OMITTED = Unknown("the running node has it, but its file does not; pass the whole file")
+_ONLY_FILE = Unknown("a file does not show whether it was edited since the last start", inherent=True)
 _EDITED = Unknown("its file differs from what it runs with; apply that change in a restart of its own")
 
 
@@ -60,6 +68,8 @@ def files_keep_roles(situation: Situation) -> Iterator[Finding]:
     for member in situation.members.values():
         running_config = member.config.current
         file_config = member.config.next
+        if not read_roles(file_config) and may_have_retired_broker(member):
+            yield _report_retired_broker(situation, member)
         if isinstance(file_config, Unknown):
             continue
         if not isinstance(running_config, Unknown):
@@ -76,7 +86,7 @@ def files_keep_roles(situation: Situation) -> Iterator[Finding]:
             continue
 
         if member.is_voter and "controller" not in roles:
-            yield _report_edit(situation, member, f"lacks the role controller in {PROCESS_ROLES}")
+            yield _report_missing_controller_role(situation, member)
         if member.broker is not None and "broker" not in roles:
             yield _report_missing_broker_role(situation, member)
 
@@ -117,26 +127,35 @@ def _has_voter_addresses(properties: Properties) -> bool:
     return any(_is_set(properties, name) for name in _VOTER_ADDRESS_SETTINGS)
 
 
+def _report_missing_controller_role(situation: Situation, member: Member) -> Finding:
+    """Report a voter whose file lacks the controller role, which it may have given up on purpose."""
+    finding = _report_edit(situation, member, f"lacks the role controller in {PROCESS_ROLES}")
+    # --gone spares a broker with the same id only while that runs.
+    keeps_broker = member.broker is not None and member.broker.running is True
+    if not keeps_broker or not may_be_declared_gone(situation, member):
+        return finding
+    remedy = f"correct it before that node restarts or, if that voter is retired, pass --gone {member.node_id}"
+    return replace(finding, advice=Advice.of(remedy))
+
+
 def _report_missing_broker_role(situation: Situation, member: Member) -> Finding:
     """Report a registered broker whose file lacks the broker role, whether or not it already runs without it."""
-    running_roles = read_setting(member.config.current, PROCESS_ROLES)
-    may_run_as_broker = (
-        member.config.is_from_file
-        or isinstance(running_roles, Unknown)
-        or "broker" in node_listeners.split_list(running_roles)
-    )
-    if may_run_as_broker:
-        return _report_edit(situation, member, f"lacks the role broker in {PROCESS_ROLES}")
+    if has_retired_broker(member):
+        return _report_retired_broker(situation, member)
+    finding = _report_edit(situation, member, f"lacks the role broker in {PROCESS_ROLES}")
+    if may_have_retired_broker(member):
+        return replace(finding, advice=advise_on_retired_broker(situation, member))
+    return finding
 
-    text = (
-        f"Node {member.node_id} runs without the role broker, but is still registered as one. No restart changes that."
-    )
-    advice = advise_unregistering(
-        "if that broker is retired, reassign its replicas and remove its registration",
-        member.node_id,
-        situation.connection,
-        may_hold_only_copy=situation.may_hold_only_copy(member.node_id),
-    )
+
+def _report_retired_broker(situation: Situation, member: Member) -> Finding:
+    """Report a broker's registration that the node did not renew at its last start."""
+    if has_retired_broker(member):
+        problem = "runs without the role broker, but is still registered as one. No restart changes that"
+    else:
+        problem = "has registered newer binaries as a controller, but not as a broker"
+    text = f"Node {member.node_id} {problem}."
+    advice = advise_on_retired_broker(situation, member)
     # The plan ends at this finding, so none of an upgrade's steps would be checked.
     is_upgrade = any(situation.raises(update.feature) for update in situation.goal.updates)
     severity = Severity.HAZARD if is_upgrade else Severity.WARNING
@@ -202,6 +221,12 @@ def _report_missing_voter_list(situation: Situation, member: Member) -> Finding:
 def files_keep_directories_and_listeners(situation: Situation) -> Iterator[Finding]:
     """Only a restart shows whether a node finds its data in other directories, and is reached at other listeners."""
     for member in situation.members.values():
+        if member.config.is_from_file:
+            # Other rules compare the file with the ids and addresses that the cluster has stored.
+            yield report_unknown(
+                "the earlier directories and listeners", _ONLY_FILE, member.node_id, hazard_depends=False
+            )
+            continue
         setting_names = _PLACEMENT_SETTINGS if member.broker is None else _BROKER_PLACEMENT_SETTINGS
         for name in setting_names:
             running_value = read_setting(member.config.current, name)

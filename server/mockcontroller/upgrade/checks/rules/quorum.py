@@ -140,9 +140,18 @@ def _describe_responses(situation: Situation) -> str:
 
 
 def _advise_without_leader(situation: Situation) -> Advice:
-    if len(_list_responding_voters(situation)) < count_majority(situation.voter_ids):
+    responding_ids = _list_responding_voters(situation)
+    if len(responding_ids) < count_majority(situation.voter_ids):
         return Advice.of("start the voters that are down, with their data; do not format them")
-    return Advice.of("compare their addresses and ids: check again with --from DIR --server-properties FILE...")
+
+    comparison = "compare their addresses and ids: check again with --from DIR --server-properties FILE..."
+    silent_ids = sorted(situation.voter_ids.difference(responding_ids, situation.goal.gone))
+    if not silent_ids:
+        return Advice.of(comparison)
+    start = f"start {format_names('node', silent_ids)} with the existing data; do not format it"
+    if situation.facts.quorum.is_dynamic is not False:
+        start += ". A controller on a new disk responds, but cannot vote"
+    return Advice.of(f"{start}. If the voters still elect no leader, {comparison}")
 
 
 @rule(source="KIP-595, KIP-853")
@@ -260,8 +269,24 @@ def _report_shortfall(situation: Situation, voter_ids: frozenset[int], missing_i
             "start a newly formatted controller with its id and address, and plan again without --gone"
         )
     else:
-        advice = Advice.of("start those voters, and wait until they have caught up")
+        advice = _advise_on_missing_voters(situation, missing_ids)
     return Finding(Severity.HAZARD, text, advice, outage=outage)
+
+
+def _advise_on_missing_voters(situation: Situation, missing_ids: list[int]) -> Advice:
+    """Name the remedy for each voter, since one that already runs gains nothing from a start."""
+    ids_by_remedy: dict[str, list[int]] = {}
+    for node_id in missing_ids:
+        controller = situation.facts.controllers.get(node_id)
+        if controller is not None and controller.new_directory_id is not None:
+            remedy = "replace the old directory of {voters} in the voter set, as kafka-upgrade plan shows"
+        elif controller is not None and controller.running is True:
+            remedy = "wait for {voters} to catch up"
+        else:
+            remedy = "start {voters}, and let each catch up"
+        ids_by_remedy.setdefault(remedy, []).append(node_id)
+    clauses = [remedy.format(voters=format_names("voter", node_ids)) for remedy, node_ids in ids_by_remedy.items()]
+    return Advice.of("; ".join(clauses))
 
 
 @rule(source="KIP-853")

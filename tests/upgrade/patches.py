@@ -1,0 +1,65 @@
+"""Confirms what the planner knows about patch releases, on their classes and on real nodes."""
+
+from __future__ import annotations
+
+import pytest
+
+from kafkaproto.protocol.releases import REGISTERING_RELEASES
+from mockcontroller.real_kafka.distribution import KafkaDistribution
+from mockcontroller.real_kafka.input_validator import InputValidator
+from scripts.import_release import facts
+from tests.interop.real_kafka import NodeFailedError
+
+from .levels import LEVEL_3_9_IV0
+from .node import COMBINED, SNAPSHOT_BYTES, VERSIONS
+from .planner import request_plan
+
+_FIXED = VERSIONS["4.0"]
+
+
+def check_join_group_versions(_cluster):
+    """4.0.0 lacks JoinGroup v0 and v1, and later patches have them."""
+    for version, lowest in {"4.0.0": 2, _FIXED: 0}.items():
+        apis = facts.query(KafkaDistribution.fetch(version))["apis"]
+        assert [api["min"] for api in apis if api["name"] == "JoinGroup"] == [lowest]
+
+
+def check_old_bootstrap_checkpoint(cluster):
+    """4.0.0 exits on a directory formatted below 3.3-IV3, as ``--kafka-home`` predicts. A later patch starts."""
+    cluster.boot("3.9", {1: COMBINED}, metadata_version="3.3-IV2", settings={1: {SNAPSHOT_BYTES: "1024"}})
+    node = cluster.nodes[1]
+    assert cluster.shell.upgrade_metadata_version(LEVEL_3_9_IV0).returncode == 0
+    node.wait_for_snapshot(after_offset=cluster.probe.find_quorum().high_watermark)
+    node.stop()
+
+    def plan_with(version):
+        home = KafkaDistribution.fetch(version).folder
+        return request_plan(cluster, "4.0", "--from", str(node.data_folder), "--kafka-home", str(home))
+
+    assert any("bootstrap.checkpoint" in blocker for blocker in plan_with("4.0.0")["blockers"])
+    steps = plan_with(_FIXED)["plan"]
+    assert {restart["minimumVersion"] for step in steps for restart in step["restarts"]} == {"4.0.1"}
+
+    node.change("4.0.0")
+    with pytest.raises(NodeFailedError):
+        cluster.start(node)
+    assert "BootstrapDirectory.read" in node.log()
+    node.change(_FIXED)
+    cluster.start(node)
+    node.stop()
+    _check_each_release_reads_bootstrap(node.data_folder, cluster.directory / "empty")
+
+
+def _check_each_release_reads_bootstrap(intact_directory, damaged_directory):
+    damaged_directory.mkdir()
+    (damaged_directory / "bootstrap.checkpoint").touch()
+    for release in REGISTERING_RELEASES:
+        with InputValidator(KafkaDistribution.fetch(VERSIONS[release]).jars) as validator:
+            assert validator.read_bootstrap(intact_directory) == [], release
+            assert validator.read_bootstrap(damaged_directory) != [], release
+
+
+PATCH_CHECKS = {
+    "patch-join-group": check_join_group_versions,
+    "patch-old-bootstrap-checkpoint": check_old_bootstrap_checkpoint,
+}
