@@ -51,19 +51,6 @@ TIMESTAMP_BOUNDS = "3.6"
 """Earlier releases lack the configs that replace message.timestamp.difference.max.ms."""
 
 
-class Patch(NamedTuple):
-    """The lowest patch release to upgrade to, and the defect of the earlier ones."""
-
-    version: str
-    reason: str
-
-
-LOWEST_PATCHES: Mapping[str, Patch] = {
-    "3.9": Patch("3.9.1", "3.9.0 does not start with a controller listener on 0.0.0.0"),
-    "4.2": Patch("4.2.1", "4.2.0 can break transactional producers during the restart (KAFKA-20322)"),
-}
-
-
 class Removal(NamedTuple):
     """A config that has no effect from ``release`` on. Its value belongs in each of ``successors``."""
 

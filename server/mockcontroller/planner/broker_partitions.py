@@ -49,6 +49,7 @@ from mockcontroller.planner.log_directories import (
 )
 from mockcontroller.planner.probing import explain_failure
 from mockcontroller.upgrade.checks.notes.table import CONFIG_PROVIDERS, list_topic_configs
+from mockcontroller.upgrade.checks.patch_conditions import PATCH_TOPIC_CONFIGS
 from mockcontroller.upgrade.facts.cluster import ClusterFacts, Gap
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts.node_settings import parse_min_isr
@@ -68,6 +69,7 @@ _TOPIC_CONFIGS = sorted(
         *REMOVED_TOPIC_CONFIGS,
         *_SUCCESSOR_CONFIGS,
         *list_topic_configs(),
+        *PATCH_TOPIC_CONFIGS,
     }
 )
 """The topic configs that the planner's rules read. No others are requested."""

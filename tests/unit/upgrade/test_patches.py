@@ -17,7 +17,7 @@ BROKER_ID = 4
 PLAIN = build_cluster("3.9", brokers=(BROKER_ID,))
 TIERED = configure(PLAIN, BROKER_ID, {"remote.log.storage.system.enable": "TRUE"})
 WITH_CALLBACK = configure(PLAIN, BROKER_ID, {"client.quota.callback.class": "acme.Quotas"})
-WITH_NEW_GROUPS = build_cluster("4.1", brokers=(BROKER_ID,))
+WITH_NEW_GROUPS = replace(build_cluster("4.1", brokers=(BROKER_ID,)), topic_names=("__consumer_offsets",))
 POLICY = "group.consumer.migration.policy"
 TIERED_TOPIC = {"remote.storage.enable": "true"}
 TOPICS = {
@@ -40,6 +40,7 @@ WITH_TOPICS = with_topic_configs(TIERED, **TOPICS)
         (TIERED, "4.4", "4.4.0"),
         (WITH_CALLBACK, "4.2", "4.2.2"),
         (WITH_NEW_GROUPS, "4.3", "4.3.2"),
+        (replace(WITH_NEW_GROUPS, topic_names=()), "4.3", "4.3.0"),
         (configure(WITH_NEW_GROUPS, BROKER_ID, {POLICY: "upgrade"}), "4.2", "4.2.1"),
         (configure(WITH_NEW_GROUPS, BROKER_ID, {POLICY: "disabled"}), "4.2", "4.2.2"),
         (hide_configs(PLAIN, BROKER_ID), "4.3", "4.3.2"),

@@ -44,6 +44,8 @@ VERDICTS = {
     "old binaries": (CLUSTER, "ready"),
     "config that a step fixes": (SMALL_SEGMENTS, "ready"),
     "stale registration": (add_stale_controller(CLUSTER), "ready"),
+    "unseen snapshots": (replace(CLUSTER, log=replace(CLUSTER.log, begins_with_snapshot=True)), "ready"),
+    "unreadable log": (replace(CLUSTER, log=UNREADABLE), "needs a decision"),
     "single node": (SINGLE_NODE, "ready with announced outages"),
     "uncontrolled shutdown": (
         configure(CLUSTER, 4, {"controlled.shutdown.enable": "false"}),

@@ -107,10 +107,7 @@ EXAMPLES = {
     "auto-join-after-removal": Example(
         hide_configs(stop(configure(PLAIN, 1, {AUTO_JOIN: "true"}), 3), 3), hide_configs(stop(PLAIN, 3), 3), gone=(3,)
     ),
-    "group-downgrade": Example(replace(PLAIN, topic_names=("__consumer_offsets",))),
-    "group-migration-policy": vary_config("group.consumer.migration.policy", "DISABLED", "upgrade"),
     "remote-metadata-min-isr": Example(replace(PLAIN, topic_names=("__remote_log_metadata",))),
-    "quota-callback": Example(configure_broker("client.quota.callback.class", "a.Callback")),
     "telemetry-size-4.3": Example(SUBSCRIBED),
     "telemetry-size": Example(SUBSCRIBED),
     "storage-format": Example(PLAIN, STRIMZI),
@@ -243,10 +240,10 @@ def test_brokers_that_the_source_hides_get_their_notices():
     assert evaluate("old-clients", replace(WITHOUT_LOG, brokers={})) is not None
 
 
-def test_running_node_of_unknown_release_is_as_new_as_the_finalized_level():
+def test_running_node_of_unknown_release_is_as_new_as_its_proven_level():
     facts = change_controller(CURRENT, 2, ranges=UNREADABLE)
-    assert evaluate("java", facts) is None
-    assert evaluate("java", stop(facts, 2)) is not None
+    assert evaluate("java", facts) is not None
+    assert evaluate("java", change_controller(facts, 2, proven_level=facts.levels["metadata.version"])) is None
 
 
 def test_standby_of_a_static_quorum_joins_only_after_a_conversion():

@@ -1,6 +1,7 @@
 """Decides whether a cluster uses the features that the defects of patch releases concern.
 
-A condition holds unless the facts rule it out. Those named ``may_`` read no topics, since each planned restart asks.
+A condition holds unless the facts rule it out. Those named ``may_`` read no topic configs, since each planned
+restart asks.
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ _TIERED_BROKER = "remote.log.storage.system.enable"
 _BROKER_RETENTION_BYTES = "log.retention.bytes"
 _NO_LIMIT = "-1"
 _MIGRATION_POLICY = "group.consumer.migration.policy"
+_OFFSETS_TOPIC = "__consumer_offsets"
 _GROUP_VERSION = "group.version"
 _EXCERPT = Unknown("the file is an excerpt", inherent=True)
 
@@ -56,7 +58,10 @@ def may_forbid_group_migration(situation: Situation) -> bool:
 
 
 def _may_have_consumer_protocol(situation: Situation) -> bool:
-    return isinstance(situation.facts.levels, Unknown) or situation.get_level(_GROUP_VERSION) > 0
+    facts = situation.facts
+    # Kafka creates this topic for the first group. Without the log, ACLs may hide it.
+    may_have_groups = isinstance(facts.log, Unknown) or _OFFSETS_TOPIC in facts.topic_names
+    return may_have_groups and (isinstance(facts.levels, Unknown) or situation.get_level(_GROUP_VERSION) > 0)
 
 
 def _may_have_setting(situation: Situation, name: str, matches: Callable[[str], bool]) -> bool:

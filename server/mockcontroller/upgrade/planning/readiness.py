@@ -68,12 +68,21 @@ class Triage:
     steps: Sequence[Step] = ()
 
     @property
+    def lacks_facts(self) -> bool:
+        """Whether something was not checked, apart from the other nodes' snapshots.
+
+        No access shows those, so no static quorum that has run for an hour would be ready for Kafka 4.0. As with the
+        version of Java, the report mentions them, and the gate stops the roll at a node that does not start.
+        """
+        return any(not finding.is_from(startup.log_has_no_legacy_level) for finding in self.unchecked)
+
+    @property
     def readiness(self) -> Readiness:
         """The verdict. Whether to go on despite an unknown fact is the operator's decision."""
         if self.problems or any(step.is_safe is False and not step.needs_decision for step in self.steps):
             return Readiness.NOT_READY
         has_open_step = any(step.needs_decision or step.open_question for step in self.steps)
-        if self.decisions or self.unchecked or has_open_step:
+        if self.decisions or self.lacks_facts or has_open_step:
             return Readiness.NEEDS_DECISION
         return Readiness.READY_WITH_OUTAGES if self.outages else Readiness.READY
 

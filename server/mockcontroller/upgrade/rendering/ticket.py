@@ -62,7 +62,7 @@ def _build_items(findings: Iterable[Finding]) -> list[Item]:
 def _list_decisions(assessment: Assessment) -> list[Item]:
     questions = dict.fromkeys(step.open_question for step in assessment.checked_steps if step.open_question)
     items = [*_build_items(assessment.triage.decisions), *map(Item, questions)]
-    if not assessment.is_complete:
+    if assessment.triage.lacks_facts:
         items.append(Item("Supply what was not checked, or accept that it may hide a hazard."))
     return items
 

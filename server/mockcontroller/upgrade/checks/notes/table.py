@@ -11,11 +11,11 @@ from mockcontroller.decisions.release_changes import JWKS_URL
 from mockcontroller.upgrade.checks.notes import auto_join, conditions
 from mockcontroller.upgrade.checks.notes.conditions import NodeConfig, TopicConfig, equals
 from mockcontroller.upgrade.checks.notes.notice import Notice, Role
+from mockcontroller.upgrade.checks.patch_conditions import QUOTA_CALLBACK
 
 CONFIG_PROVIDERS = "config.providers"
 _UNCLEAN_ELECTION = "unclean.leader.election.enable"
 _JMX_REPORTER = "org.apache.kafka.common.metrics.JmxReporter"
-_QUOTA_CALLBACK = "client.quota.callback.class"
 _PLUGIN_CONFIGS = (
     "authorizer.class.name",
     "principal.builder.class",
@@ -23,7 +23,7 @@ _PLUGIN_CONFIGS = (
     "kafka.metrics.reporters",
     "create.topic.policy.class.name",
     "alter.config.policy.class.name",
-    _QUOTA_CALLBACK,
+    QUOTA_CALLBACK,
 )
 _PROVIDER_ALLOWLIST = "org.apache.kafka.automatic.config.providers"
 
@@ -162,36 +162,12 @@ NOTICES: Mapping[str, Notice] = {
         affects=[auto_join.find_returning_voters],
         is_lasting=True,
     ),
-    "group-downgrade": Notice(
-        "4.2",
-        "Before 4.2.2 and 4.3.2, a very large group can break on returning to the classic protocol.",
-        source="KAFKA-20845",
-        role=Role.BROKER,
-        only_if=conditions.has_topic("__consumer_offsets"),
-        until="4.4",
-    ),
-    "group-migration-policy": Notice(
-        "4.2",
-        "Before 4.2.2, classic members can join a consumer group despite group.consumer.migration.policy=disabled, "
-        "and leave it stuck with both protocols.",
-        source="KAFKA-20640",
-        role=Role.BROKER,
-        affects=[NodeConfig("group.consumer.migration.policy", equals("disabled"))],
-        until="4.3",
-    ),
     "remote-metadata-min-isr": Notice(
         "4.3",
         "Check min.insync.replicas of __remote_log_metadata: only a new topic gets the default of 2.",
         source="KIP-1235",
         role=Role.BROKER,
         only_if=conditions.has_topic("__remote_log_metadata"),
-    ),
-    "quota-callback": Notice(
-        "4.3",
-        f"Before 4.3.2, a {_QUOTA_CALLBACK} can stop receiving cluster metadata.",
-        source="KAFKA-20746",
-        affects=[NodeConfig(_QUOTA_CALLBACK)],
-        until="4.4",
     ),
     "telemetry-size-4.3": Notice(
         "4.3",

@@ -16,6 +16,7 @@ from mockcontroller.upgrade.checks.findings import STATIC_CONFIGS, Finding, Seve
 from mockcontroller.upgrade.checks.patches import choose_patch
 from mockcontroller.upgrade.checks.rules.configs import CORRECT_FILE, CORRECT_TOPIC
 from mockcontroller.upgrade.checks.rules.startup import needs_floor
+from mockcontroller.upgrade.checks.static_validation import list_assumed_values
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
@@ -56,7 +57,9 @@ def _report_node(situation: Situation, verdicts: BinaryVerdicts, member: Member)
     for objection in verdicts.nodes.get(member.node_id, ()):
         if isinstance(objection.reason, Unknown):
             subject = STATIC_CONFIGS if objection.subject is None else f"the {objection.subject}"
-            yield report_unknown(subject, objection.reason, member.node_id)
+            # facts_were_readable states the assumption about a hidden value that the node runs with.
+            if objection.subject not in list_assumed_values(member, verdicts.release):
+                yield report_unknown(subject, objection.reason, member.node_id)
             continue
 
         corrected_names = _list_corrected_names(find_static_hazards(situation, member))

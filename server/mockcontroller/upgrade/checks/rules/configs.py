@@ -176,7 +176,7 @@ def _report_hazards(situation: Situation, hazards: Iterable[Hazard], *, fatal_se
     """
     groups: dict[tuple[str, str], list[Hazard]] = {}
     for hazard in hazards:
-        key = (_describe_owner_type(hazard), str(hazard.finding.violation))
+        key = (_describe_owner_type(situation, hazard), str(hazard.finding.violation))
         groups.setdefault(key, []).append(hazard)
 
     for (owner_type, violation), group in groups.items():
@@ -199,11 +199,14 @@ def _advise_on_choice(hazard: Hazard) -> Advice:
     return CORRECT_FILE if hazard.finding.static else CORRECT_TOPIC
 
 
-def _describe_owner_type(hazard: Hazard) -> str:
+def _describe_owner_type(situation: Situation, hazard: Hazard) -> str:
     """Return the noun that precedes the names of the topics or nodes in a finding."""
     if hazard.finding.resource.type == ConfigResourceType.TOPIC:
         return "Topic"
-    return "server.properties of node" if hazard.finding.static else "Dynamic config of broker"
+    if not hazard.finding.static:
+        return "Dynamic config of broker"
+    file = situation.facts.get_config_file(int(hazard.finding.resource.name))
+    return "Environment of node" if file.variable_prefix else "server.properties of node"
 
 
 def _build_blockers(situation: Situation, hazards: Sequence[Hazard]) -> tuple[Blocker, ...]:

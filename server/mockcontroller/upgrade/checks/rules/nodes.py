@@ -12,6 +12,7 @@ from dataclasses import replace
 
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from mockcontroller.upgrade.checks.findings import Finding, Severity, report_unknown, rule
+from mockcontroller.upgrade.checks.retired_roles import has_retired_broker
 from mockcontroller.upgrade.checks.rules.quorum import may_be_declared_gone
 from mockcontroller.upgrade.facts.members import Member, find_release
 from mockcontroller.upgrade.facts.situation import Situation
@@ -30,6 +31,9 @@ def nodes_are_running(situation: Situation) -> Iterator[Finding]:
         return
 
     down_members = [member for member in situation.judged_members if _is_down(member)]
+    if situation.is_copy:
+        # Files show only that such a node's broker is fenced, which files_keep_roles explains.
+        down_members = [member for member in down_members if not has_retired_broker(member)]
     if down_members:
         down_ids = tuple(member.node_id for member in down_members)
         if situation.is_gate:
