@@ -26,7 +26,8 @@ from mockcontroller.planner.inputs import Inputs
 from mockcontroller.planner.inspection_state import InspectionState
 from mockcontroller.planner.log_follower import UnreadableLogError
 from mockcontroller.planner.log_inspection import LogInspection
-from mockcontroller.planner.partial_inspection import PartialClient, PartialInspection, is_transient
+from mockcontroller.planner.partial_client import PartialClient, is_transient
+from mockcontroller.planner.partial_inspection import PartialInspection
 from mockcontroller.planner.probing import explain_failure
 from mockcontroller.storage.replay import pause_gc
 from mockcontroller.upgrade.facts.cluster import ClusterFacts

@@ -6,19 +6,16 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
-from contextlib import aclosing, suppress
+from contextlib import aclosing
 from dataclasses import replace
 from typing import NamedTuple
 
 import trio
 
 from kafkaproto.client.address_book import BROKER, CONTROLLER
-from kafkaproto.client.controller_lookup import ControllerLookup
 from kafkaproto.client.discovery import Discovery
-from kafkaproto.client.errors import AdminError, ClientError, DeadlineError, UnsupportedByServerError
-from kafkaproto.client.features import FeaturesAdmin
-from kafkaproto.client.quorum_info import QuorumInfo, read_quorum
-from kafkaproto.client.router import is_retriable
+from kafkaproto.client.errors import AdminError, ClientError, UnsupportedByServerError
+from kafkaproto.client.quorum_info import QuorumInfo
 from kafkaproto.client.views import Node, NodeApiVersions
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -39,6 +36,7 @@ from mockcontroller.planner.observations import (
     convert_static,
     list_unidentified_observers,
 )
+from mockcontroller.planner.partial_client import PartialClient, is_transient
 from mockcontroller.planner.patch_detection import add_patch_state
 from mockcontroller.planner.probing import explain_failure
 from mockcontroller.planner.unread_registrations import (
@@ -69,33 +67,6 @@ class _QuorumLookup(NamedTuple):
     @classmethod
     def without_leader(cls, reason: Unknown) -> _QuorumLookup:
         return cls(description=reason, no_leader_reason=reason)
-
-
-class PartialClient(ControllerLookup, FeaturesAdmin):
-    """A client of the bootstrap nodes, which needs no CLUSTER_ACTION."""
-
-    @property
-    def discovery(self) -> Discovery:
-        """The discovery that holds this client's addresses and connections."""
-        return self._discovery
-
-    async def describe_quorum_anywhere(self) -> QuorumInfo:
-        """Describe the quorum, even without permission to look up the leader.
-
-        Finding the leader among controllers needs ALTER permission. If that lookup fails, each bootstrap node is tried
-        in turn, and the lookup's error is raised if none of them describes the quorum.
-        """
-        try:
-            return await self.describe_metadata_quorum()
-        except (AdminError, UnsupportedByServerError) as error:
-            if error.api != "DescribeCluster":
-                raise
-            for address in self._bootstrap:
-                with suppress(ClientError):
-                    deadline = self._discovery.pool.make_node_deadline()
-                    connection = await self._discovery.connect(address, deadline)
-                    return await read_quorum(connection, deadline)
-            raise
 
 
 class PartialInspection:
@@ -380,11 +351,6 @@ class PartialInspection:
             # Nothing shows that these nodes lack a registration, as `add_node_states` would report.
             facts = self._add_unknown_controllers(facts, observer_ids)
         return facts, broker_responses
-
-
-def is_transient(error: ClientError) -> bool:
-    """Return whether the error may go away by itself, for example once a leader is elected."""
-    return isinstance(error, DeadlineError) or is_retriable(error)
 
 
 def _may_span_election(first: QuorumInfo | Unknown, activity: FetchActivity | Unknown) -> bool:

@@ -13,7 +13,7 @@ import trio
 from kafkaproto.client.errors import ClientError
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.planner.live import ClusterInspector
-from mockcontroller.planner.partial_inspection import is_transient
+from mockcontroller.planner.partial_client import is_transient
 from mockcontroller.upgrade.assessment import Assessment, Outcome
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.rendering.finding_items import list_not_checked

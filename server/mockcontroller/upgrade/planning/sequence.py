@@ -28,29 +28,25 @@ from mockcontroller.upgrade.checks.rules.partitions import (
     no_only_copy_is_given_up,
 )
 from mockcontroller.upgrade.checks.rules.quorum import list_displaced_voters
-from mockcontroller.upgrade.checks.rules.startup import WITH_CLUSTER_ACTION, needs_floor, needs_migration
+from mockcontroller.upgrade.checks.rules.startup import needs_floor, needs_migration
 from mockcontroller.upgrade.facts.dry_runs import names_controller
-from mockcontroller.upgrade.facts.members import supports
 from mockcontroller.upgrade.facts.partitions import Layout
-from mockcontroller.upgrade.facts.roles import Controller
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown, UnknownFactError, collect_until_unknown, require
 from mockcontroller.upgrade.planning import (
     config_steps,
     decision_steps,
     feature_steps,
+    membership_steps,
     restart_steps,
     strimzi,
     transitions,
 )
 from mockcontroller.upgrade.planning.gate_access import describe_missing_access
 from mockcontroller.upgrade.planning.simulation import Simulation
-from mockcontroller.upgrade.planning.steps import ConfigChange, Phase, Reassignment, Step, VoterRepair
+from mockcontroller.upgrade.planning.steps import ConfigChange, Phase, Step
 from mockcontroller.upgrade.text import remedies
-from mockcontroller.upgrade.text.wording import format_names
 
-_SMALLEST_REDUNDANT_QUORUM = 3
-"""The lowest number of voters that keeps a majority while one voter restarts."""
 _CHOSEN_BY_OPERATOR = "VALUE"
 """The placeholder that the simulation uses for a config value that the operator has yet to choose."""
 _NO_MIGRATION = 0
@@ -169,31 +165,13 @@ class _Planner:
         for voter_id, voter in self._situation.voters.items():
             if not self._situation.is_gone(self._situation.facts.controllers[voter_id]):
                 continue
-            command = remedies.remove_controller(voter, self._connection)
-            about = f"Remove voter {voter_id} from the quorum."
-            if len(self._situation.voting_members) < _SMALLEST_REDUNDANT_QUORUM:
-                about += " Too few voters remain to survive a restart: to avoid that, add a controller before going on."
-            step = Step(command, about, phase=Phase.STALE_NODES)
+            step = membership_steps.plan_voter_removal(self._situation, voter)
             yield self._simulation.apply_step(step, transitions.remove_voters(self._situation, [voter_id]))
 
     def _repair_voters(self) -> Iterator[Step]:
         """Make each controller that runs with a new directory a voter again."""
         for voter in list_displaced_voters(self._situation):
-            new_directory_id = self._situation.facts.controllers[voter.voter_id].new_directory_id
-            assert new_directory_id is not None
-            about = (
-                f"Make controller {voter.voter_id} a voter again: remove its old directory, then add it from its own "
-                "machine, with its server.properties and your client settings in one file. Wait until it is listed as "
-                "a voter."
-            )
-            remove_command = remedies.remove_controller(voter, self._connection)
-            add_command = remedies.add_controller(self._connection)
-            step = Step(
-                command="",
-                about=about,
-                repair=VoterRepair(voter.voter_id, voter.directory_id, new_directory_id),
-                instructions=(remove_command, add_command),
-            )
+            step = membership_steps.plan_voter_repair(self._situation, voter)
             yield self._simulation.apply_step(step, transitions.repair_voter(self._situation, voter.voter_id))
 
     def _fix_dynamic_configs(self) -> Iterator[Step]:
@@ -259,20 +237,7 @@ class _Planner:
             return
 
         departed_ids = find_departed_brokers(self._situation)
-        source_ids = tuple(sorted(departed_ids))
-        target_ids = tuple(member.node_id for member in self._situation.broker_members)
-        topics = self._situation.partitions.list_topics(layouts)
-        about = (
-            f"Reassign the replicas of {format_names('topic', topics)} from {format_names('broker', source_ids)} "
-            f"to {format_names('broker', target_ids)}, with Kafka's kafka-reassign-partitions. Wait until its --verify "
-            "reports completion."
-        )
-        has_too_few_brokers = any(len(layout.replicas - layout.removing) > len(target_ids) for layout in layouts)
-        if has_too_few_brokers:
-            about += " Where too few brokers remain, add one first. A lower replication factor may cause outages."
-        elif self._situation.outdated:
-            about += " The announced outages assume that any of those brokers may receive a replica."
-        step = Step(command="", about=about, reassignment=Reassignment(source_ids, target_ids, topics))
+        step = membership_steps.plan_reassignment(self._situation, layouts, departed_ids)
 
         # Catching up changes the layouts, so they are listed again.
         self._simulation.assume(transitions.catch_up(self._situation))
@@ -369,8 +334,8 @@ class _Planner:
             if node_id in situation.listed_ids:
                 # A leader rejects every update while its controller.quorum.voters lists a decommissioned controller.
                 continue
-            if self._needs_decommissioning(controller):
-                steps_by_id[node_id] = self._plan_decommissioning(node_id)
+            if membership_steps.needs_decommissioning(situation, controller):
+                steps_by_id[node_id] = membership_steps.plan_decommissioning(situation, node_id)
                 # Below this level, the command only marks the registration instead of deleting it.
                 if situation.level < CONTROLLER_UNREGISTRATION_LEVEL:
                     self._decommissioned_ids.append(node_id)
@@ -381,33 +346,6 @@ class _Planner:
         # Without the log, only the controller that Kafka names is certain to need its step, so it goes first.
         ordered_ids = sorted(steps_by_id, key=lambda node_id: not names_controller(situation.facts, node_id))
         yield from self._simulation.apply_steps([steps_by_id[node_id] for node_id in ordered_ids], outcome)
-
-    def _needs_decommissioning(self, controller: Controller) -> bool:
-        """Return whether a gone or stale controller needs the decommission command."""
-        situation = self._situation
-        if situation.may_block_unread(controller):
-            return True
-        # A marked registration stays in DescribeCluster, so each new plan would repeat the step.
-        if controller.may_be_decommissioned or controller.is_described is False:
-            return False
-        if situation.is_gone(controller) and not controller.decommissioned:
-            return True
-
-        # A patched leader skips a registration that is marked as decommissioned.
-        voters = [member.controller for member in situation.voting_members if member.controller is not None]
-        if controller.decommissioned and all(voter.patched for voter in voters):
-            return False
-
-        registered = controller.registered
-        if registered is None or isinstance(registered, Unknown):
-            return False
-        return not all(supports(registered, update) for update in situation.goal.updates)
-
-    def _plan_decommissioning(self, node_id: int) -> Step:
-        about = f"Decommission controller {node_id}. The command first checks for signs that it is running."
-        if isinstance(self._situation.facts.log, Unknown):
-            about += f" Run it {WITH_CLUSTER_ACTION}."
-        return Step(remedies.decommission(node_id, self._connection), about, phase=Phase.STALE_NODES)
 
     def _finalize(self) -> Iterator[Step]:
         """Raise the feature levels, after preserving min.insync.replicas if the new levels would change it."""
