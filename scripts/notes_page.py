@@ -23,6 +23,7 @@ class Note(NamedTuple):
     rule: str = ""
     notices: Sequence[str] = ()
     feature: str = ""
+    patch: str = ""
     reason: str = ""
 
     @property
@@ -50,6 +51,8 @@ def render_notes_page() -> str:
 def _describe_handling(note: Note) -> str:
     if note.rule:
         return f"**Rule** `{note.rule}`"
+    if note.patch:
+        return "A plan [excludes the earlier patch releases](upgrade-rules.md#patch-releases)."
     if note.feature:
         return f"**Step** that raises {note.feature}"
     if note.notices:

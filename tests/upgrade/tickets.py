@@ -16,8 +16,9 @@ from tests.interop.secured import build_password_settings, format_jaas_config
 from tests.plan_texts import MAX_WORDS, count_words
 
 from .network import format_host_name
-from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR
+from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, SNAPSHOT_BYTES
 from .planner import BLOCKED, PASSED, request_plan, run_planner
+from .polling import eventually
 from .security import AUTHORIZER, allow
 
 _TEXTS = Path(__file__).with_name("plan_texts")
@@ -37,7 +38,7 @@ def check_combined(cluster):
 
 
 def check_secured(cluster):
-    """Three controllers and three brokers, with SASL_SSL, ACLs and a config provider."""
+    """Three controllers and three brokers, with SASL_SSL, ACLs and a config provider. Its log has been trimmed."""
     certificates = Certificates(cluster.directory, trustme.CA())
     trust_store = certificates.write_trust_store()
     secrets = cluster.directory / "secrets.properties"
@@ -47,6 +48,10 @@ def check_secured(cluster):
     cluster.settings |= {
         **AUTHORIZER,
         **trust_store,
+        SNAPSHOT_BYTES: "1024",
+        # The log is read from a snapshot only once its first segment is gone.
+        "metadata.log.segment.ms": "2000",
+        "metadata.max.retention.ms": "1",
         "super.users": "User:admin",
         "config.providers": "file",
         "config.providers.file.class": "org.apache.kafka.common.config.provider.FileConfigProvider",
@@ -77,6 +82,8 @@ def check_secured(cluster):
     cluster.start_all()
     cluster.topics.create("orders")
     allow(cluster, "shop", "--topic", "orders", "--operation", "Write")
+    first_segments = [node.metadata_directory / f"{0:020}.log" for node in cluster.list_running(CONTROLLER)]
+    eventually(lambda: not any(path.exists() for path in first_segments), "the controllers have trimmed their logs")
     _verify_plan(cluster, "secured")
 
 

@@ -54,7 +54,8 @@ _REREGISTER_HELP = """
 
 with Kafka's own software alone, in a dynamic quorum (docs/decommissioning.md covers static ones):
   Format an empty directory for the id with --no-initial-controllers, start a controller of the new release on it, and
-  stop it once it has registered. Repeat that before each later upgrade."""
+  stop it once it has registered. Repeat that before each later upgrade.
+  Give it controller.quorum.auto.join.enable=false, or it may become a voter that the quorum depends on."""
 
 _REREGISTER_ADVICE = "on stock Kafka, add --reregister (see --help)"
 

@@ -22,9 +22,7 @@ from mockcontroller.upgrade.facts.cluster import ClusterFacts, DryRun
 from mockcontroller.upgrade.facts.dry_runs import find_accepted_level, find_named_node
 from mockcontroller.upgrade.facts.goal import Goal
 from mockcontroller.upgrade.facts.roles import Broker, Controller
-from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
-from mockcontroller.upgrade.text.wording import format_names
 
 
 async def request_dry_run(client: FeaturesAdmin, inputs: Inputs, facts: ClusterFacts) -> DryRun | Unknown | None:
@@ -77,7 +75,7 @@ def add_proven_levels(facts: ClusterFacts) -> ClusterFacts:
         if controller.caught_up is True
     ]
     brokers = [replace(broker, proven_level=broker_level) for broker in facts.brokers.values() if _keeps_up(broker)]
-    return _add_assumption(facts.with_controllers(*controllers).with_brokers(*brokers), finalized_level)
+    return facts.with_controllers(*controllers).with_brokers(*brokers)
 
 
 def _find_level_of_brokers(facts: ClusterFacts) -> int:
@@ -96,17 +94,3 @@ def _may_be_skipped(controller: Controller) -> bool:
 
 def _keeps_up(broker: Broker) -> bool:
     return broker.is_fetching and not broker.is_lagging and not broker.fenced
-
-
-def _add_assumption(facts: ClusterFacts, finalized_level: int) -> ClusterFacts:
-    """State for which nodes the dry run is the only evidence."""
-    members = Situation(facts, Goal()).members.values()
-    unseen = [member for member in members if isinstance(member.release, Unknown)]
-    node_ids = [member.node_id for member in unseen if member.proven_level > finalized_level]
-    if not node_ids:
-        return facts
-    assumption = (
-        f"Kafka's dry run has checked the release of {format_names('node', node_ids)}. "
-        "It skips a node that is unregistered or decommissioned."
-    )
-    return replace(facts, assumptions=(*facts.assumptions, assumption))

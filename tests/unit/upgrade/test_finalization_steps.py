@@ -49,7 +49,7 @@ def test_finalization_after_restarts_waits_for_its_dry_run():
     assert finalization["dryRun"] == f"{finalization['command']} --dry-run"
     lines = [line.strip() for line in render_text(assessment).splitlines()]
     assert lines.index(finalization["dryRun"]) + 1 == lines.index(finalization["command"])
-    assert "until it succeeds" in " ".join(lines)
+    assert "Retry a failed command" in " ".join(lines)
 
 
 def test_finalization_without_restarts_has_no_dry_run():

@@ -1,7 +1,9 @@
 """Under Strimzi, each step is a change of a resource, and none finalizes early."""
 
+from mockcontroller.metadata.configs import ALL_BROKERS
 from mockcontroller.planner import render_json, render_text
 from mockcontroller.upgrade.facts.situation import STRIMZI_LISTENER
+from mockcontroller.upgrade.planning.transitions import alter_configs
 from tests.plan_texts import unwrap
 from tests.unit.upgrade.clusters import build_cluster, configure, plan, with_topic_configs
 from tests.unit.upgrade.situations import add_stale_controller
@@ -42,7 +44,27 @@ def test_level_is_held_before_the_last_blocker_is_removed():
 
 def test_topic_is_fixed_in_its_resource():
     facts = with_topic_configs(build_strimzi_cluster(), orders={"segment.bytes": "500000"})
-    assert_in_order(plan(facts), "spec.config of the topic's KafkaTopic", 'segment.bytes: "1048576"', "Let Strimzi")
+    assert_in_order(
+        plan(facts), "spec.config of the KafkaTopic for topic orders", 'segment.bytes: "1048576"', "Let Strimzi"
+    )
+
+
+def test_fix_of_one_brokers_dynamic_value_does_not_replace_the_shared_value():
+    facts = alter_configs(build_strimzi_cluster(), {ALL_BROKERS._replace(name="4"): {"log.segment.bytes": "500000"}})
+    assert_in_order(plan(facts), "only if it has the value", 'log.segment.bytes: "1048576"')
+
+
+def test_differing_fixes_are_not_merged():
+    facts = configure(build_strimzi_cluster(), 1, {"metric.reporters": "a,"})
+    facts = configure(facts, 4, {"metric.reporters": "b,"})
+    assert_in_order(plan(facts), 'node 1, set: metric.reporters: "a"', 'node 4, set: metric.reporters: "b"')
+
+
+def test_no_step_edits_a_file():
+    facts = configure(build_strimzi_cluster(), 4, {"sasl.oauthbearer.jwks.endpoint.url": "https://idp.test"})
+    descriptions = " ".join(step.description for step in plan(facts, "4.4").steps)
+    assert "expected.audience" in descriptions
+    assert "server.properties" not in descriptions
 
 
 def test_downgrade_changes_the_resource_before_strimzi_could_undo_it():

@@ -19,6 +19,7 @@ from tests.unit.upgrade.clusters import (
     BLOCKED,
     Topic,
     build_cluster,
+    build_controller,
     change_controller,
     configure,
     edit_file,
@@ -58,6 +59,7 @@ VERDICTS = {
         "needs a decision",
     ),
     "reassignment": (REASSIGNING, "needs a decision"),
+    "replica on an unregistered broker": (with_layout(CLUSTER, replicas={4, 5, 7}, isr={4, 5}), "needs a decision"),
     "dead voter": (stop(CLUSTER, 2), "not ready"),
     "lagging replica": (with_layout(CLUSTER, replicas={4, 5, 6}, isr={4, 5}), "not ready"),
     "failed directory": (FAILED_DIRECTORY, "not ready"),
@@ -74,6 +76,27 @@ def test_first_line_says_whether_the_operator_can_begin(facts, verdict):
         assert assessment.exit_code == BLOCKED
 
 
+UNCLEAN = with_topic_configs(
+    build_cluster("3.7", brokers=(4,), dynamic=False), a={"unclean.leader.election.enable": "true"}
+)
+TIERED = with_topic_configs(CLUSTER, a={"remote.storage.enable": "true", "retention.bytes": "1"})
+
+
+@pytest.mark.parametrize(
+    ("facts", "risk"),
+    [
+        (UNCLEAN, "unclean.leader"),
+        (UNCLEAN.with_controllers(*(build_controller(node_id, "4.2") for node_id in (1, 2, 3))), "unclean.leader"),
+        (TIERED, "KAFKA-20732"),
+    ],
+)
+def test_confirmed_risk_to_data_needs_a_decision(facts, risk):
+    assessment = plan(facts)
+    [decision] = assessment.triage.decisions
+    assert risk in decision.text
+    assert not assessment.is_ready
+
+
 def test_step_that_loses_the_majority_makes_the_cluster_not_ready():
     text = render_text(plan(stop(CLUSTER, 3), gone={3}))
     assert ": not ready\n" in text
@@ -84,7 +107,7 @@ def test_step_that_loses_the_majority_makes_the_cluster_not_ready():
 def test_ready_check_warns_against_finalizing_on_old_binaries():
     text = render_text(check_cluster(CLUSTER, Goal(release_version="4.2")))
     assert "Do not finalize yet" in text
-    assert "Install Kafka 4.2 on nodes 1, 2, 3, 4, 5, 6" in text
+    assert "Install Kafka 4.2.2 on nodes 1, 2, 3, 4, 5, 6" in text
 
 
 @pytest.mark.parametrize("facts", [CLUSTER, SINGLE_NODE])
@@ -183,3 +206,10 @@ def test_thousands_of_topics_are_split_over_short_commands():
     commands = [step.command for step in plan(facts, "4.1").steps if step.config_change]
     assert max(map(len, commands)) < 10_000
     assert re.findall(r"payments\S+", " ".join(commands)) == topics
+
+
+def test_release_that_only_a_dry_run_has_checked_must_be_confirmed():
+    proven_level = Goal(release_version="4.2").level
+    facts = change_controller(build_cluster("4.2", level="4.1"), 2, ranges=UNREADABLE, proven_level=proven_level)
+    [decision] = plan(facts).triage.decisions
+    assert decision.text.startswith("Only Kafka's dry run has checked the release of node 2.")

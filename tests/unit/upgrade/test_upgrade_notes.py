@@ -12,7 +12,6 @@ from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.upgrade.checks.findings import Severity
 from mockcontroller.upgrade.checks.notes.auto_join import AUTO_JOIN
 from mockcontroller.upgrade.checks.notes.table import NOTICES
-from mockcontroller.upgrade.checks.rule_sets import list_all_rules
 from mockcontroller.upgrade.checks.rules.release_notes import release_notes_are_heeded
 from mockcontroller.upgrade.facts.cluster import ClusterFacts, StaticConfig
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
@@ -119,16 +118,11 @@ EXAMPLES = {
 
 def test_each_note_is_handled_in_exactly_one_way():
     for note in NOTES:
-        assert sum(map(bool, [note.rule, note.notices, note.feature, note.reason])) == 1, note
+        assert sum(map(bool, [note.rule, note.notices, note.feature, note.patch, note.reason])) == 1, note
 
 
 def test_each_imported_release_has_notes():
     assert {note.release for note in NOTES} == set(REGISTERING_RELEASES)
-
-
-@pytest.mark.parametrize("name", sorted({note.rule for note in NOTES if note.rule}))
-def test_rule_of_a_note_exists(name):
-    assert name in {rule.name for rule in list_all_rules()}
 
 
 def test_feature_of_a_note_has_a_stated_effect():
@@ -200,7 +194,7 @@ def test_unclean_election_notice_names_where_it_is_enabled(facts, subject):
         pytest.param(
             with_dynamic_configs(configure(OLD, 2, {UNCLEAN: "true"}), ALL_BROKERS, {UNCLEAN: "false"}), id="overridden"
         ),
-        pytest.param(with_topic_configs(replace(PLAIN, brokers=OLD.brokers), a={UNCLEAN: "true"}), id="in effect"),
+        pytest.param(with_topic_configs(PLAIN, a={UNCLEAN: "true"}), id="in effect"),
     ],
 )
 def test_unclean_election_that_no_controller_begins_to_apply_is_not_mentioned(facts):

@@ -102,6 +102,8 @@ class Finding:
     """All topics that the finding concerns, if it has no ``outage``. The text names only the first few."""
     is_lasting: bool = False
     """Whether it fails a gate however long the gate waits."""
+    is_choice: bool = False
+    """Whether the operator must choose between heeding and accepting this warning. The plan assumes the latter."""
     source: str = ""
     """Where to read more than the rule's own source says, such as a KIP. ``--verbose`` shows it."""
 

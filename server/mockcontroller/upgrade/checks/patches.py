@@ -45,6 +45,7 @@ PATCH_DEFECTS = (
     PatchDefect(("4.0.1",), "rejects clients that need JoinGroup v0 or v1"),
     PatchDefect(("4.0.1",), "does not start on a directory formatted below 3.3-IV3"),
     PatchDefect(("4.2.1",), "can break transactional producers during the restart (KAFKA-20322)"),
+    PatchDefect(("4.2.1",), "has defects of share and streams groups (KAFKA-20505, KAFKA-20254)"),
     PatchDefect(
         ("4.2.2",),
         "lets groups mix protocols although migration is disabled (KAFKA-20640)",

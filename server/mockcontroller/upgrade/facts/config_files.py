@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from typing import NamedTuple
 
@@ -11,6 +12,8 @@ BITNAMI_PREFIX = "KAFKA_CFG_"
 VARIABLE_SEPARATORS = {"_": ".", "__": "_", "___": "-"}
 """The character of a config name that each run of underscores in a variable name encodes, except for Bitnami."""
 
+_NEEDS_QUOTES = re.compile(r"""[\s"'`$\\;&|<>()#~]""")
+"""Matches what a shell interprets in an assignment, where it expands no wildcards."""
 _UTF_16_UNIT_BYTES = 2
 
 
@@ -33,7 +36,7 @@ class ConfigFile(NamedTuple):
         """Return the line that gives the config exactly this value."""
         if not self.variable_prefix:
             value = "".join(map(_escape_for_properties, value))
-        elif value:
+        elif _NEEDS_QUOTES.search(value):
             # Docker's --env-file keeps quotes, so a value gets them only if a shell or Compose needs them.
             value = shlex.quote(value)
         return f"{self.format_name(name)}={value}"

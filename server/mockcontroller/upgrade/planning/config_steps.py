@@ -1,4 +1,4 @@
-"""Builds the steps that change dynamic configs."""
+"""Builds the steps that change configs without a restart."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from kafkaproto.constants import ConfigResourceType
 from mockcontroller.metadata.configs import Resource
+from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.planning.steps import ConfigChange, Step
 from mockcontroller.upgrade.text import remedies
 from mockcontroller.upgrade.text.config_advice import describe_owner
@@ -62,3 +63,13 @@ def _plan_manual_fix(resource: Resource, fix: Fix) -> Step:
         details=(Detail(text, lines),),
         config_change=ConfigChange((resource,), fix),
     )
+
+
+def plan_choice(situation: Situation, node_id: int, name: str) -> Step:
+    """Plan the edit of a static config whose value only the operator can choose."""
+    file = situation.facts.get_config_file(node_id)
+    if situation.is_strimzi:
+        about = f"Change the Kafka resource so that node {node_id} gets {name}."
+    else:
+        about = f"Set {file.format_name(name)} in {file.path} of node {node_id}."
+    return Step(command="", about=about, open_question=f"Choose a value for {name}.")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.upgrade.checks.rules.startup import WITH_CLUSTER_ACTION
@@ -13,6 +14,7 @@ from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.planning.steps import Phase, Reassignment, Step, VoterRepair
 from mockcontroller.upgrade.text import remedies
+from mockcontroller.upgrade.text.document import Detail
 from mockcontroller.upgrade.text.wording import format_names
 
 _SMALLEST_REDUNDANT_QUORUM = 3
@@ -91,4 +93,7 @@ def plan_decommissioning(situation: Situation, node_id: int) -> Step:
     about = f"Decommission controller {node_id}. The command first checks for signs that it is running."
     if isinstance(situation.facts.log, Unknown):
         about += f" Run it {WITH_CLUSTER_ACTION}."
-    return Step(remedies.decommission(node_id, situation.connection), about, phase=Phase.STALE_NODES)
+    step = Step(remedies.decommission(node_id, situation.connection), about, phase=Phase.STALE_NODES)
+    if node_id in situation.goal.gone:
+        return step
+    return replace(step, details=(Detail("Its registration looks stale. If it is to run again, upgrade it instead."),))

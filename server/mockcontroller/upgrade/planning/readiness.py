@@ -11,11 +11,11 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 
 from mockcontroller.upgrade.checks.findings import Finding, Severity
+from mockcontroller.upgrade.checks.rule_sets import DEFECT_RULES
 from mockcontroller.upgrade.checks.rules import (
     binaries,
     configs,
     features,
-    nodes,
     quorum,
     release_notes,
     replicas,
@@ -37,8 +37,8 @@ _PLANNED_RULES = (
 """The rules whose violations the steps resolve. A violation of any other rule is a problem."""
 _DAMAGE_RULES = (quorum.quorum_has_leader, replicas.log_directories_are_online, startup.log_can_be_replayed)
 """The rules whose violations need a repair rather than a decision."""
-_HEALTH_RULES = (nodes.nodes_are_running, quorum.voters_have_their_directories, replicas.replicas_are_in_sync)
-"""The rules whose mere warnings are problems, since the cluster does not pass ``health`` with them."""
+_HEALTH_RULES = tuple(rule for rule in DEFECT_RULES if rule not in _DAMAGE_RULES)
+"""The rules that report a defect as a mere warning. The cluster does not pass ``health`` with one."""
 
 
 class Readiness(StrEnum):
@@ -71,7 +71,7 @@ class Triage:
     def lacks_facts(self) -> bool:
         """Whether something was not checked, apart from the other nodes' snapshots.
 
-        No access shows those, so no static quorum that has run for an hour would be ready for Kafka 4.0. As with the
+        No access shows those, so no static quorum with a trimmed log would be ready for Kafka 4.0. As with the
         version of Java, the report mentions them, and the gate stops the roll at a node that does not start.
         """
         return any(not finding.is_from(startup.log_has_no_legacy_level) for finding in self.unchecked)
@@ -110,8 +110,7 @@ def _select_list(triage: Triage, finding: Finding, failing_steps: Sequence[Step]
         return triage.work if is_resolved else triage.problems
     if finding.is_from(*_HEALTH_RULES):
         return triage.problems
-    if finding.is_from(replicas.no_reassignment_is_running) and any(step.restarts for step in triage.steps):
-        # The gates permit restarts during a reassignment, but the plan's outages were predicted for its result.
+    if finding.is_choice and triage.steps:
         return triage.decisions
     if _is_announced_outage(finding, triage.steps):
         return triage.outages

@@ -197,9 +197,7 @@ class _Planner:
             if not needs_choice or node_id is None:
                 continue
             name = hazard.finding.violation.config
-            file = self._situation.facts.get_config_file(node_id)
-            about = f"Set {file.format_name(name)} in {file.path} of node {node_id}."
-            step = Step(command="", about=about, open_question=f"Choose a value for {name}.")
+            step = config_steps.plan_choice(self._situation, node_id, name)
             outcome = transitions.edit_file(self._situation.facts, node_id, {name: _CHOSEN_BY_OPERATOR})
             yield self._simulation.apply_step(step, outcome)
 

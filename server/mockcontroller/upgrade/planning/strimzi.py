@@ -8,6 +8,7 @@ documentation.
 from __future__ import annotations
 
 import json
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
@@ -59,10 +60,14 @@ def _describe_step(situation: Situation, step: Step) -> Step:
 
 def _list_config_details(step: Step, change: ConfigChange) -> tuple[Detail, ...]:
     if change.resources[0].type == ConfigResourceType.TOPIC:
-        edits = _list_edits("spec.config of the topic's KafkaTopic", change.values)
+        names = [resource.name for resource in change.resources]
+        topics = format_names("topic", names, limit=len(names))
+        edits = _list_edits(f"spec.config of the KafkaTopic for {topics}", change.values)
         condition = "If a topic has no KafkaTopic"
     else:
-        edits = _list_edits(_NODE_CONFIGS, change.values)
+        # The resource applies to all brokers, so a value that was set past it must not replace one that works.
+        restriction = "" if step.phase is Phase.FINALIZE else ", only if it has the value that this report objects to"
+        edits = _list_edits(_NODE_CONFIGS + restriction, change.values)
         condition = "Then, for the dynamic value"
     if not step.command:
         return (*edits, Detail(f"{condition}, make the change yourself."), *step.details)
@@ -84,7 +89,7 @@ def _list_checks(step: Step) -> list[Detail]:
 
 def _describe_restarts(restarts: Sequence[Restart]) -> str:
     if restarts[0].awaits_snapshot:
-        return f"{NEEDS_SNAPSHOT} Wait until it has one, or force one."
+        return f"{NEEDS_SNAPSHOT} Wait until it has one, or force one as follows."
     release = next((restart.release for restart in restarts if restart.release), None)
     nodes = format_all_nodes(sorted(restart.node_id for restart in restarts))
     if release is None:
@@ -98,13 +103,7 @@ def _list_restart_details(situation: Situation, restarts: Sequence[Restart]) -> 
     if down_ids:
         details.append(Detail(f"Find out why no pod runs for {format_all_nodes(down_ids)}, and repair that."))
 
-    dropped_ids: set[int] = set()
-    properties: dict[str, str | None] = {}
-    for restart in restarts:
-        dropped_ids.update(restart.drop_voters)
-        properties.update(restart.properties)
-    # Strimzi derives the voter list from the node pools, and ignores it among the configs.
-    properties.pop(STATIC_VOTERS, None)
+    dropped_ids = {node_id for restart in restarts for node_id in restart.drop_voters}
     if dropped_ids:
         controllers = format_names("controller", sorted(dropped_ids))
         details.append(Detail(f"Remove {controllers} from the KafkaNodePool, which defines {STATIC_VOTERS}."))
@@ -117,16 +116,34 @@ def _list_restart_details(situation: Situation, restarts: Sequence[Restart]) -> 
             "for each."
         )
         details.append(Detail(text))
-    details += _list_edits(_NODE_CONFIGS, properties)
+    edits = _list_static_edits(restarts)
+    details += edits
     if version is not None:
-        timing = ", in the same edit" if properties else ""
+        timing = ", in the same edit" if edits else ""
         text = f"Set spec.kafka.version in the Kafka resource{timing}:"
         details += [Detail(text, [_format_field("version", version)]), *list_patch_cautions(situation, restarts)]
-    elif not properties and len(down_ids) < len(restarts):
+    elif not edits and len(down_ids) < len(restarts):
         annotation = _format_field("strimzi.io/manual-rolling-update", "true")
         details.append(Detail("Annotate the running pods of those nodes:", [annotation]))
     details.append(Detail("Wait until the pods have restarted, and the Kafka resource is Ready."))
     return tuple(details)
+
+
+def _list_static_edits(restarts: Sequence[Restart]) -> list[Detail]:
+    """Return the edits of the configs that all nodes share. If nodes need different values, only one can apply."""
+    ids_by_setting: dict[tuple[str, str | None], list[int]] = {}
+    for restart in restarts:
+        for name, value in restart.properties.items():
+            # Strimzi derives the voter list from the node pools, and ignores it among the configs.
+            if name != STATIC_VOTERS:
+                ids_by_setting.setdefault((name, value), []).append(restart.node_id)
+    value_counts = Counter(name for name, _ in ids_by_setting)
+    edits = _list_edits(_NODE_CONFIGS, {name: value for name, value in ids_by_setting if value_counts[name] == 1})
+    for (name, value), node_ids in ids_by_setting.items():
+        if value_counts[name] > 1:
+            place = f"{_NODE_CONFIGS}, only if it has the present value of {format_all_nodes(node_ids)}"
+            edits += _list_edits(place, {name: value})
+    return edits
 
 
 def _list_edits(place: str, changes: Mapping[str, str | None]) -> list[Detail]:

@@ -49,7 +49,7 @@ def _describe_gates(step: Step) -> str:
     if step.restarts:
         return "If a command fails, stop, and repair or roll back the node that it names."
     if step.dry_run is not None:
-        return "Run one command at a time, until it succeeds."
+        return "Retry a failed command; never skip one."
     return "" if step.health is None else "Stop if the health check fails."
 
 

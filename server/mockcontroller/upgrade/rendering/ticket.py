@@ -8,6 +8,7 @@ from dataclasses import replace
 from mockcontroller.upgrade.assessment import Assessment
 from mockcontroller.upgrade.checks.blocker_report import Role
 from mockcontroller.upgrade.checks.findings import Finding
+from mockcontroller.upgrade.checks.patches import choose_patch
 from mockcontroller.upgrade.checks.rules.features import kafka_accepts_dry_run, leader_accepts_target
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.planning.steps import Step
@@ -81,9 +82,10 @@ def _list_work(assessment: Assessment) -> list[Item]:
             items.append(Item(finding.text))
         else:
             items.append(build_item(finding))
-    if outdated_ids and not has_whole_plan:
+    if outdated_ids and situation.goal.release is not None and not has_whole_plan:
+        version = choose_patch(situation, situation.goal.release).recommended
         nodes = format_names("node", sorted(outdated_ids))
-        items.append(Item(f"Install Kafka {situation.goal.release} on {nodes}, in the order of a plan."))
+        items.append(Item(f"Install Kafka {version} on {nodes}, in the order of a plan."))
     return items
 
 

@@ -78,6 +78,8 @@ class Notice:
     """The conditions that find the subjects to name. If there are any, one of them must find a subject."""
     is_critical: bool = False
     """Whether data or the quorum is at risk, so that the subjects that could not be read are named too."""
+    is_choice: bool = False
+    """Whether finding a subject confirms the hazard, so that the operator must avert or accept it."""
     in_all_patches: str | None = None
     """For a change that came with patch releases, which look alike: the first release known to have it throughout."""
     until: str | None = None
@@ -108,9 +110,10 @@ class Notice:
         mark = "CAUTION: " if self.is_critical else ""
         return Finding(
             Severity.WARNING,
-            f"{release}: {mark}{self.text}{_describe_subjects(subjects)}",
+            f"{release}: {mark}{self.text}{_describe_subjects(situation, subjects)}",
             node_ids=tuple(sorted({int(subject.name) for subject in subjects if subject.noun == NODE})),
             topics=tuple(subject.name for subject in subjects if subject.noun == TOPIC),
+            is_choice=self.is_choice and any(subject.evidence is not Evidence.UNREAD for subject in subjects),
             source=self.source,
         )
 
@@ -135,8 +138,10 @@ class Notice:
         return any(self._reaches(situation, member) for member in situation.members.values())
 
 
-def _describe_subjects(subjects: Sequence[Subject]) -> str:
+def _describe_subjects(situation: Situation, subjects: Sequence[Subject]) -> str:
     """Return the sentences that name the subjects, each after a space."""
+    if len(subjects) > 1 and set(subjects) == {Subject(NODE, str(node_id)) for node_id in situation.members}:
+        return " Applies to all nodes."
     certain = [subject for subject in subjects if subject.evidence is Evidence.CERTAIN]
     uncertain = [subject for subject in subjects if subject.evidence is not Evidence.CERTAIN]
     text = ""

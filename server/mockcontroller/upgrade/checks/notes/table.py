@@ -31,11 +31,15 @@ NOTICES: Mapping[str, Notice] = {
     "unclean-election": Notice(
         "3.9",
         f"Controllers begin to apply {_UNCLEAN_ELECTION}=true, so a replica that is out of sync can "
-        "become leader and lose acknowledged records. Unless you want that, set it to false before the first restart.",
+        "become leader and lose acknowledged records. Unless you want that, set it to false before any restart.",
         source="Measured on 3.7.2 and 3.9",
         role=Role.CONTROLLER,
         affects=[TopicConfig(_UNCLEAN_ELECTION, equals("true")), NodeConfig(_UNCLEAN_ELECTION, equals("true"))],
         is_critical=True,
+        is_choice=True,
+        # The brokers' restarts follow those of the controllers, and are what may trigger such an election.
+        is_lasting=True,
+        only_if=lambda scope: scope.situation.crosses("3.9"),
     ),
     # Kafka's notes have this only under 4.4.0.
     "provider-allowlist": Notice(
@@ -55,6 +59,7 @@ NOTICES: Mapping[str, Notice] = {
         role=Role.CONTROLLER,
         only_if=auto_join.may_end_dynamic,
         affects=[auto_join.find_joining_controllers],
+        is_choice=True,
         is_critical=True,
         is_lasting=True,
     ),
@@ -200,7 +205,7 @@ NOTICES: Mapping[str, Notice] = {
     ),
     "pem-store-type": Notice(
         "4.4",
-        "PEM certificates load into the JVM's default keystore.type instead of PKCS12. Test TLS if yours differs.",
+        "PEM stores use the JVM's keystore.type. Test TLS unless it is PKCS12.",
         affects=[NodeConfig("ssl.keystore.type", equals("PEM")), NodeConfig("ssl.truststore.type", equals("PEM"))],
     ),
     "local-retention": Notice(

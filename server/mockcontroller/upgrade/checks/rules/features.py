@@ -130,13 +130,25 @@ def kafka_accepts_dry_run(situation: Situation) -> Iterator[Finding]:
     elif dry_run is not None and dry_run.rejection is not None and dry_run.level == situation.goal.level:
         yield _report_rejected_dry_run(situation, dry_run.rejection)
 
+    unseen = [
+        member for member in situation.members.values() if member.proven_level and isinstance(member.release, Unknown)
+    ]
+    node_ids = tuple(member.node_id for member in unseen if member.proven_level > situation.level)
+    if node_ids:
+        text = (
+            f"Only Kafka's dry run has checked the release of {format_names('node', node_ids)}. It skips a node that "
+            "is unregistered or decommissioned, which would exit on the new level."
+        )
+        advice = Advice.of(f"confirm that each runs Kafka {situation.goal.release} or later before you finalize")
+        yield Finding(Severity.WARNING, text, advice, node_ids=node_ids, is_choice=True)
+
 
 def _report_rejected_dry_run(situation: Situation, error_message: str) -> Finding:
     """Report Kafka's error message, with advice on the node that it names if the plan does not restart that node."""
     text = f"Kafka rejects a dry run, and names only the first blocker: {error_message.rstrip('. ')}."
     named = find_named_node(situation.facts)
     if named is None:
-        return Finding(Severity.BLOCKER, text, needs_operator=True)
+        return Finding(Severity.BLOCKER, text, Advice.of("resolve that cause"), needs_operator=True)
 
     node_id = named.node_id
     finding = Finding(Severity.BLOCKER, text, node_ids=(node_id,))

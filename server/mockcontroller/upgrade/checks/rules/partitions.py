@@ -233,7 +233,12 @@ def replicas_are_on_remaining_brokers(situation: Situation) -> Iterator[Finding]
         advice = "reassign them before any restart"
         if not all(layout.has_leader for layout in layouts):
             advice = f"restore a leader for those that have none, then {advice}"
-        yield Finding(Severity.WARNING, text, Advice.of(advice))
+        undeclared_ids = sorted(departed_ids - situation.goal.gone)
+        if undeclared_ids:
+            advice += (
+                f". Start {format_names('broker', undeclared_ids)} instead, unless it is permanently gone (--gone)"
+            )
+        yield Finding(Severity.WARNING, text, Advice.of(advice), is_choice=bool(undeclared_ids))
 
 
 @rule(source="KAFKA-15583")

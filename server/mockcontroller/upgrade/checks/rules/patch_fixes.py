@@ -43,14 +43,15 @@ def _report_tiered_topics(situation: Situation) -> Iterator[Finding]:
     configs = situation.facts.dynamic_configs
     topics = [] if isinstance(configs, Unknown) else list_size_limited_tiered_topics(situation, configs)
     has_unseen_topics = isinstance(configs, Unknown) or situation.partition_gap is not None
+    has_restarts = bool(situation.outdated)
     if topics:
         subject = format_names("topic", topics)
-    elif has_unseen_topics and may_use_tiered_storage(situation):
+    elif has_restarts and has_unseen_topics and may_use_tiered_storage(situation):
         subject = "any tiered topic with retention.bytes"
     else:
         return
     finding = _warn(situation, TIERED_RETENTION, subject, alternative=", or set retention.bytes=-1 on those topics")
-    yield replace(finding, topics=tuple(topics))
+    yield replace(finding, topics=tuple(topics), is_choice=has_restarts and bool(topics))
 
 
 def _report_quota_callbacks(situation: Situation) -> Iterator[Finding]:

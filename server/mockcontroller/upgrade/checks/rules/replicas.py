@@ -117,7 +117,9 @@ def no_reassignment_is_running(situation: Situation) -> Iterator[Finding]:
     if rates:
         text += f", throttled to {' or '.join(rates)} bytes/s"
     advice = Advice.of("let it complete first; kafka-reassign-partitions --verify then removes any throttle")
-    yield Finding(Severity.WARNING, f"{text}.", advice, topics=situation.partitions.list_topics(layouts))
+    yield Finding(
+        Severity.WARNING, f"{text}.", advice, topics=situation.partitions.list_topics(layouts), is_choice=True
+    )
 
 
 def _list_throttle_rates(situation: Situation) -> list[str]:
