@@ -109,7 +109,8 @@ def _mask_connection(text):
 def _ignore_leader(text):
     """Return the lines in a form that is the same whichever voter leads, and so restarts last."""
     text = re.sub(r"Restart nodes \d, \d, \d", "Restart the voters", text)
-    return sorted(" ".join(line.replace("active", "running").split()) for line in text.splitlines())
+    text = re.sub(r"(--node-id|# restart node) [123]\b", r"\1 VOTER", text)
+    return [" ".join(line.replace("active", "running").split()) for line in text.splitlines()]
 
 
 TICKET_CHECKS = {

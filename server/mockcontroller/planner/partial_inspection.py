@@ -153,7 +153,7 @@ class PartialInspection:
         Returns the facts and the controllers' responses, which are ``None`` if the survey found no controller.
         """
         if isinstance(lookup.description, QuorumInfo):
-            return facts, await self._query_controllers(facts, lookup.description)
+            return facts, await self._query_voters(lookup.description)
         if lookup.no_leader_reason is None:
             # DescribeQuorum was rejected, so no voter is known.
             return facts, Responses()
@@ -201,8 +201,12 @@ class PartialInspection:
         controllers = [self._build_unknown_controller(node_id) for node_id in node_ids]
         return facts.with_controllers(*controllers)
 
-    async def _query_controllers(self, facts: ClusterFacts, description: QuorumInfo) -> Responses:
-        """Probe the controllers that fetch from the leader, and ask the leader for the registered controllers."""
+    async def _query_voters(self, description: QuorumInfo) -> Responses:
+        """Probe the voters that fetch from the leader, and ask the leader for the registered controllers.
+
+        No other controller is probed. An unlisted broker may fetch with its id, and credentials must not go to a stale
+        address.
+        """
         discovery = self._controllers
         if discovery is None:
             # The controllers have already failed to respond, or have rejected these credentials.
@@ -215,15 +219,7 @@ class PartialInspection:
             if description.is_fetching(node_id):
                 addresses[node_id] = discovery.book.find_addresses(node_id) or quorum_addresses.get(node_id, [])
         responses = await self._prober.ask(discovery, CONTROLLER, addresses)
-        registered = await list_registered_controllers(discovery, responses, description.leader_id)
-        self._described_ids = None if registered is None else frozenset(registered)
-        # Credentials must not go to a stale controller's address, and only the brokers show if one has taken its id.
-        if registered and (self._bootstrap_role == BROKER or not discovery.pool.is_secured):
-            other_ids = filter(description.is_fetching, registered.keys() - addresses.keys() - facts.brokers.keys())
-            others = await self._prober.ask(
-                discovery, CONTROLLER, {node_id: [registered[node_id]] for node_id in other_ids}
-            )
-            responses = replace(responses, probes={**responses.probes, **others.probes})
+        self._described_ids = await list_registered_controllers(discovery, responses, description.leader_id)
         if self._bootstrap_role == CONTROLLER:
             return responses
         # Gates pass through brokers alone, so some access to the controllers must not be worse than none.

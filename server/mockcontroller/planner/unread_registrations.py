@@ -7,7 +7,6 @@ from dataclasses import replace
 from kafkaproto.client.cluster_description import try_description
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError
-from kafkaproto.protocol.addresses import Address
 from mockcontroller.planner.observations import Responses
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.roles import Broker
@@ -19,8 +18,8 @@ _NO_BROKER_ADDRESS = Unknown("controllers do not list the brokers; use --bootstr
 
 async def list_registered_controllers(
     discovery: Discovery, responses: Responses, leader_id: int
-) -> dict[int, Address] | None:
-    """Return the address of each controller that the leader lists in DescribeCluster, or ``None`` if it lists none.
+) -> frozenset[int] | None:
+    """Return the controllers that the leader lists in DescribeCluster, or ``None`` if it does not list any.
 
     That needs ALTER permission and metadata.version 3.7-IV0. A controller without the client's listener is left out.
     """
@@ -34,7 +33,7 @@ async def list_registered_controllers(
     except ClientError:
         # The report lists the registrations as not checked in any case.
         return None
-    return None if cluster is None else {node.id: node.address for node in cluster.nodes}
+    return None if cluster is None else frozenset(node.id for node in cluster.nodes)
 
 
 def mark_described_controllers(facts: ClusterFacts, described_ids: frozenset[int]) -> ClusterFacts:

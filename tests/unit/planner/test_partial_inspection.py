@@ -188,12 +188,3 @@ async def test_voters_that_fail_a_probe_count_as_not_asked_with_bootstrap_server
     facts = await cluster.inspect(BROKER_ADDRESS)
     assert facts.static_configs[FOLLOWER_ID].current.inherent
     assert facts.static_configs[THIRD_ID].current.inherent
-
-
-@pytest.mark.parametrize("bootstrap", [LEADER, BROKER_ADDRESS], ids=str)
-async def test_running_controller_that_does_not_vote_is_probed(cluster, bootstrap):
-    cluster.observers += [voter for voter in cluster.voters if voter.replica_id == THIRD_ID]
-    cluster.voters = [voter for voter in cluster.voters if voter.replica_id != THIRD_ID]
-    del cluster.voter_addresses[THIRD_ID]
-    facts = await cluster.inspect(bootstrap)
-    assert facts.controllers[THIRD_ID].responds is True

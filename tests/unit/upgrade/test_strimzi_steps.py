@@ -60,6 +60,12 @@ def test_differing_fixes_are_not_merged():
     assert_in_order(plan(facts), 'node 1, set: metric.reporters: "a"', 'node 4, set: metric.reporters: "b"')
 
 
+def test_fix_of_one_node_does_not_replace_the_valid_value_of_another():
+    facts = configure(build_strimzi_cluster(), 1, {"metric.reporters": "a"})
+    facts = configure(facts, 4, {"metric.reporters": "b,"})
+    assert_in_order(plan(facts), "only if it has the present value of node 4", 'metric.reporters: "b"')
+
+
 def test_no_step_edits_a_file():
     facts = configure(build_strimzi_cluster(), 4, {"sasl.oauthbearer.jwks.endpoint.url": "https://idp.test"})
     descriptions = " ".join(step.description for step in plan(facts, "4.4").steps)

@@ -8,12 +8,12 @@ documentation.
 from __future__ import annotations
 
 import json
-from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from kafkaproto.constants import STATIC_VOTERS, ConfigResourceType
 from kafkaproto.protocol.releases import METADATA_VERSION
+from mockcontroller.upgrade.facts.node_settings import read_setting
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.planning.restart_steps import ENDS_MIGRATION, NEEDS_SNAPSHOT
@@ -116,7 +116,7 @@ def _list_restart_details(situation: Situation, restarts: Sequence[Restart]) -> 
             "for each."
         )
         details.append(Detail(text))
-    edits = _list_static_edits(restarts)
+    edits = _list_static_edits(situation, restarts)
     details += edits
     if version is not None:
         timing = ", in the same edit" if edits else ""
@@ -129,21 +129,27 @@ def _list_restart_details(situation: Situation, restarts: Sequence[Restart]) -> 
     return tuple(details)
 
 
-def _list_static_edits(restarts: Sequence[Restart]) -> list[Detail]:
-    """Return the edits of the configs that all nodes share. If nodes need different values, only one can apply."""
+def _list_static_edits(situation: Situation, restarts: Sequence[Restart]) -> list[Detail]:
+    """Return the edits of the configs that all nodes share. If their values differ, the resource has only one."""
     ids_by_setting: dict[tuple[str, str | None], list[int]] = {}
     for restart in restarts:
         for name, value in restart.properties.items():
             # Strimzi derives the voter list from the node pools, and ignores it among the configs.
             if name != STATIC_VOTERS:
                 ids_by_setting.setdefault((name, value), []).append(restart.node_id)
-    value_counts = Counter(name for name, _ in ids_by_setting)
-    edits = _list_edits(_NODE_CONFIGS, {name: value for name, value in ids_by_setting if value_counts[name] == 1})
+    differing_names = {name for name, _ in ids_by_setting if _differs_between_nodes(situation, name)}
+    edits = _list_edits(_NODE_CONFIGS, {name: value for name, value in ids_by_setting if name not in differing_names})
     for (name, value), node_ids in ids_by_setting.items():
-        if value_counts[name] > 1:
+        if name in differing_names:
             place = f"{_NODE_CONFIGS}, only if it has the present value of {format_all_nodes(node_ids)}"
             edits += _list_edits(place, {name: value})
     return edits
+
+
+def _differs_between_nodes(situation: Situation, name: str) -> bool:
+    values = {read_setting(member.config.next, name) for member in situation.members.values()}
+    # Strimzi passes only some configs on to controllers, so a missing value is no difference.
+    return sum(isinstance(value, str) and value != "" for value in values) > 1
 
 
 def _list_edits(place: str, changes: Mapping[str, str | None]) -> list[Detail]:

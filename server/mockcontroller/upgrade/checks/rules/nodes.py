@@ -154,9 +154,9 @@ def _may_respond_later(situation: Situation, member: Member) -> bool:
     """Return whether waiting may reveal the release of a node that has not responded."""
     if situation.facts.quorum.has_leader is not True or any(role.running is not True for role in member.roles):
         return True
-    # A starting controller fetches before it responds, and without the log nothing shows its release meanwhile.
+    # A starting voter fetches before it responds, and without the log no registration shows its release meanwhile.
     reaches_controllers = any(controller.responds is True for controller in situation.facts.controllers.values())
-    return member.controller is not None and reaches_controllers and isinstance(situation.facts.log, Unknown)
+    return member.is_voter and reaches_controllers and isinstance(situation.facts.log, Unknown)
 
 
 def lacks_registration(situation: Situation, member: Member) -> bool:

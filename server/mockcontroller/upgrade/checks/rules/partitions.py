@@ -235,9 +235,7 @@ def replicas_are_on_remaining_brokers(situation: Situation) -> Iterator[Finding]
             advice = f"restore a leader for those that have none, then {advice}"
         undeclared_ids = sorted(departed_ids - situation.goal.gone)
         if undeclared_ids:
-            advice += (
-                f". Start {format_names('broker', undeclared_ids)} instead, unless it is permanently gone (--gone)"
-            )
+            advice = f"start {format_names('broker', undeclared_ids)} again, or else pass --gone and {advice}"
         yield Finding(Severity.WARNING, text, Advice.of(advice), is_choice=bool(undeclared_ids))
 
 

@@ -118,7 +118,11 @@ def no_reassignment_is_running(situation: Situation) -> Iterator[Finding]:
         text += f", throttled to {' or '.join(rates)} bytes/s"
     advice = Advice.of("let it complete first; kafka-reassign-partitions --verify then removes any throttle")
     yield Finding(
-        Severity.WARNING, f"{text}.", advice, topics=situation.partitions.list_topics(layouts), is_choice=True
+        Severity.WARNING,
+        f"{text}.",
+        advice,
+        topics=situation.partitions.list_topics(layouts),
+        is_choice=bool(situation.outdated),
     )
 
 

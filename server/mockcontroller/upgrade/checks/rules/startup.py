@@ -80,7 +80,7 @@ def log_has_no_legacy_level(situation: Situation) -> Iterator[Finding]:
         yield _report_rejection(situation, Cause.LEVEL_FLOOR, advice)
     elif situation.crosses(KRAFT_ONLY) and _may_have_unseen_history(situation):
         unknown = Unknown(
-            f"if metadata.version was ever below 3.3-IV3, each needs a later one to start with {KRAFT_ONLY}",
+            f"if metadata.version was ever below 3.3-IV3, {KRAFT_ONLY} needs a later snapshot on each node",
             inherent=True,
         )
         yield report_unknown("the other nodes' snapshots", unknown)
