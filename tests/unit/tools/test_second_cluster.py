@@ -12,6 +12,7 @@ from kafkaproto.client import ClientError, ClusterIdError
 from kafkaproto.tools.inspect import kafkaproto_command
 from mockcontroller import running, running_cluster
 from mockcontroller.command import mock_broker, real_kafka
+from tests.plan_texts import unwrap
 from tests.unit.tools.command_lines import run_line
 from tests.unit.tools.in_process import run
 
@@ -100,7 +101,7 @@ def list_command_lines(entry_point, options):
 
 def check_command_ignores(other_cluster, command):
     """Check that the command prints nothing from the other cluster, except its id in a rejection."""
-    out = run_line(command).out
+    out = unwrap(run_line(command).out)
     assert_only_asked_for_its_id(other_cluster, command)
     assert str(MARKER_EPOCH) not in out
     rejection = f"belongs to cluster {other_cluster.cluster_id}"
