@@ -117,7 +117,7 @@ def plan_restart_before_conversion(voters):
 def test_restart_pauses_for_the_followers_reports():
     step = plan_restart_before_conversion(voters=(1, 2))
     assert step.pause_s == VOTER_REPORT_S
-    assert "to report to the leader" in step.description
+    assert "to report to the leader" in step.about
 
 
 def test_restart_of_a_single_voter_has_no_pause():

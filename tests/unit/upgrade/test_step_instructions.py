@@ -75,7 +75,7 @@ def test_differing_changes_are_listed_by_node():
 
 def test_restart_names_the_voters_to_drop():
     step = plan_restart(stop(build_cluster(dynamic=False), 3), target="4.1", gone={3})
-    assert step.description.endswith(f"remove id 3 from {VOTERS}.")
+    assert step.about.endswith(f"remove id 3 from {VOTERS}.")
 
 
 def test_listed_id_without_a_known_controller_is_not_dropped():
@@ -109,7 +109,7 @@ def test_lagging_broker_restarts_before_brokers_that_are_in_sync():
     ],
 )
 def test_new_binaries_come_with_cautions(facts, caution):
-    assert caution in plan_restart(facts, target="4.2").description
+    assert caution in plan_restart(facts, target="4.2").about
 
 
 def test_enabling_a_reversible_feature_states_its_effect():

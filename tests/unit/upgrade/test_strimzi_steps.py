@@ -68,7 +68,7 @@ def test_fix_of_one_node_does_not_replace_the_valid_value_of_another():
 
 def test_no_step_edits_a_file():
     facts = configure(build_strimzi_cluster(), 4, {"sasl.oauthbearer.jwks.endpoint.url": "https://idp.test"})
-    descriptions = " ".join(step.description for step in plan(facts, "4.4").steps)
+    descriptions = " ".join(step.about for step in plan(facts, "4.4").steps)
     assert "expected.audience" in descriptions
     assert "server.properties" not in descriptions
 

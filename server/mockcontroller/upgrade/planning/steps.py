@@ -113,7 +113,7 @@ class Step:
     command: str
     """The command line, which is empty for manual work."""
     about: str
-    """The first paragraph of the `description`."""
+    """The whole text for the operator, with a line for each paragraph and for each setting."""
     update: Update | None = None
     """The first of ``updates``."""
     before: int | None = None
@@ -153,12 +153,15 @@ class Step:
     """What the operator must settle before the step, although the plan can continue past it."""
     is_managed: bool = False
     """Whether Strimzi carries the step out. Its details then have those of its commands that a reader needs."""
+    headline: str = ""
+    """The first paragraph, if ``about`` has more than that."""
 
-    @property
-    def description(self) -> str:
-        """The whole text for the operator, with a line for each paragraph and for each setting."""
-        paragraphs = [self.about, self.open_question, *map(str, self.details)]
-        return "\n".join(filter(None, paragraphs))
+    def __post_init__(self) -> None:
+        # Programs show only ``about``, so it must also have the edits and cautions that a report lays out separately.
+        if self.headline or self.open_question or self.details:
+            object.__setattr__(self, "headline", self.headline or self.about)
+            paragraphs = [self.headline, self.open_question, *map(str, self.details)]
+            object.__setattr__(self, "about", "\n".join(filter(None, paragraphs)))
 
     @property
     def kind(self) -> str:
@@ -200,7 +203,7 @@ class Step:
             **_describe_command("command", self.command or None),
             **_describe_command("health", self.health),
             **_describe_command("dryRun", self.dry_run),
-            "about": self.description or None,
+            "about": self.about or None,
             "feature": feature,
             "from": self.before,
             "to": target_level,

@@ -53,9 +53,9 @@ def _describe_step(situation: Situation, step: Step) -> Step:
         return step
     if not step.has_way_back:
         annotation = Detail("Annotate the Kafka resource:", [_format_field("strimzi.io/kraft", "enabled")])
-        return replace(step, is_managed=True, about=ENDS_MIGRATION, details=(*_list_checks(step), annotation))
+        return replace(step, is_managed=True, headline=ENDS_MIGRATION, details=(*_list_checks(step), annotation))
     details = _list_restart_details(situation, step.restarts)
-    return replace(step, is_managed=True, about=_describe_restarts(step.restarts), details=details)
+    return replace(step, is_managed=True, headline=_describe_restarts(step.restarts), details=details)
 
 
 def _list_config_details(step: Step, change: ConfigChange) -> tuple[Detail, ...]:

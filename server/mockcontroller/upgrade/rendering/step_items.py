@@ -32,9 +32,10 @@ def format_steps(steps: Sequence[Step]) -> Section:
 
 
 def _build_step_item(step: Step) -> Item:
+    headline = step.headline or step.about
     if step.needs_decision:
-        return Item(f"FIRST: {step.about}", step.instructions, step.details)
-    sentences = [step.about if step.has_way_back else f"IRREVERSIBLE: {step.about}", step.open_question]
+        return Item(f"FIRST: {headline}", step.instructions, step.details)
+    sentences = [headline if step.has_way_back else f"IRREVERSIBLE: {headline}", step.open_question]
     if step.health is not None and step.phase is Phase.FINALIZE:
         sentences.append("Run on the new binaries for a while first, while you can still roll back.")
     commands = []

@@ -112,14 +112,14 @@ def _build_steps(assessment: Assessment) -> Section:
 
 def _shorten_decisions(steps: Sequence[Step]) -> list[Step]:
     """Replace each run of decisions by a reference, since the sections above state them."""
-    about = "Resolve what is listed above, and make a new plan."
+    headline = "Resolve what is listed above, and make a new plan."
     shortened: list[Step] = []
     for step in steps:
         is_listed_above = step.needs_decision and step.findings[0].needs_operator
         if not is_listed_above:
             shortened.append(replace(step, open_question=""))
-        elif not shortened or shortened[-1].about != about:
-            shortened.append(replace(step, about=about, instructions=()))
+        elif not shortened or shortened[-1].headline != headline:
+            shortened.append(replace(step, headline=headline, instructions=()))
     return shortened
 
 
