@@ -1,12 +1,14 @@
 """Under Strimzi, each step is a change of a resource, and none finalizes early."""
 
+import pytest
+
 from mockcontroller.metadata.configs import ALL_BROKERS
 from mockcontroller.planner import render_json, render_text
 from mockcontroller.upgrade.facts.situation import STRIMZI_LISTENER
 from mockcontroller.upgrade.planning.transitions import alter_configs
 from tests.plan_texts import unwrap
 from tests.unit.upgrade.clusters import build_cluster, configure, plan, with_topic_configs
-from tests.unit.upgrade.situations import add_stale_controller
+from tests.unit.upgrade.situations import UNREADABLE, add_stale_controller
 
 HOLD = 'metadataVersion: "3.9-IV0"'
 
@@ -60,8 +62,9 @@ def test_differing_fixes_are_not_merged():
     assert_in_order(plan(facts), 'node 1, set: metric.reporters: "a"', 'node 4, set: metric.reporters: "b"')
 
 
-def test_fix_of_one_node_does_not_replace_the_valid_value_of_another():
-    facts = configure(build_strimzi_cluster(), 1, {"metric.reporters": "a"})
+@pytest.mark.parametrize("other_value", ["a", UNREADABLE])
+def test_fix_of_one_node_does_not_replace_the_value_of_another(other_value):
+    facts = configure(build_strimzi_cluster(), 1, {"metric.reporters": other_value})
     facts = configure(facts, 4, {"metric.reporters": "b,"})
     assert_in_order(plan(facts), "only if it has the present value of node 4", 'metric.reporters: "b"')
 

@@ -14,6 +14,7 @@ from mockcontroller.planner.node_files import read_node_files
 from mockcontroller.upgrade.facts.cluster import StaticConfig
 from mockcontroller.upgrade.facts.config_files import ConfigFile
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
+from mockcontroller.upgrade.facts.roles import DIRECTORIES_DENIED
 from tests.plan_texts import MAX_WORDS, count_words, is_command, unwrap
 from tests.unit.upgrade.clusters import (
     BLOCKED,
@@ -46,6 +47,7 @@ VERDICTS = {
     "config that a step fixes": (SMALL_SEGMENTS, "ready"),
     "stale registration": (add_stale_controller(CLUSTER), "ready"),
     "unseen snapshots": (replace(CLUSTER, log=replace(CLUSTER.log, begins_with_snapshot=True)), "ready"),
+    "denied directories": (change_broker(CLUSTER, 4, failed_directories=DIRECTORIES_DENIED), "needs a decision"),
     "unreadable log": (replace(CLUSTER, log=UNREADABLE), "needs a decision"),
     "single node": (SINGLE_NODE, "ready with announced outages"),
     "uncontrolled shutdown": (

@@ -137,7 +137,7 @@ def _list_static_edits(situation: Situation, restarts: Sequence[Restart]) -> lis
             # Strimzi derives the voter list from the node pools, and ignores it among the configs.
             if name != STATIC_VOTERS:
                 ids_by_setting.setdefault((name, value), []).append(restart.node_id)
-    differing_names = {name for name, _ in ids_by_setting if _differs_between_nodes(situation, name)}
+    differing_names = {name for name, _ in ids_by_setting if _may_differ_between_nodes(situation, name)}
     edits = _list_edits(_NODE_CONFIGS, {name: value for name, value in ids_by_setting if name not in differing_names})
     for (name, value), node_ids in ids_by_setting.items():
         if name in differing_names:
@@ -146,10 +146,10 @@ def _list_static_edits(situation: Situation, restarts: Sequence[Restart]) -> lis
     return edits
 
 
-def _differs_between_nodes(situation: Situation, name: str) -> bool:
+def _may_differ_between_nodes(situation: Situation, name: str) -> bool:
     values = {read_setting(member.config.next, name) for member in situation.members.values()}
-    # Strimzi passes only some configs on to controllers, so a missing value is no difference.
-    return sum(isinstance(value, str) and value != "" for value in values) > 1
+    # Strimzi passes only some configs on to controllers, so a missing value is no difference. An unknown one may be.
+    return len(values - {""}) > 1
 
 
 def _list_edits(place: str, changes: Mapping[str, str | None]) -> list[Detail]:

@@ -8,6 +8,7 @@ The docstring of a rule is output: reports quote it as the reason for the rule.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import chain
 
 from mockcontroller.upgrade.checks.availability import Availability
@@ -46,7 +47,8 @@ def log_directories_are_online(situation: Situation) -> Iterator[Finding]:
             yield Finding(Severity.HAZARD, text, advice, node_ids=(member.node_id,), needs_operator=True)
 
     if situation.health is None:
-        yield from warn_of_unknown("the log directories", unreadable)
+        for warning in warn_of_unknown("the log directories", unreadable):
+            yield replace(warning, is_choice=True)
         return
     for node_id, unknown in unreadable.items():
         yield report_unknown("the log directories", unknown, node_id)
