@@ -12,14 +12,14 @@ import trustme
 
 from kafkaproto.client import ClientConfig
 from tests.certificates import Certificates
-from tests.interop.secured import build_password_settings, format_jaas_config
+from tests.interop.secured import format_jaas_config
 from tests.plan_texts import MAX_WORDS, count_words
 
 from .network import format_host_name
 from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, SNAPSHOT_BYTES
 from .planner import BLOCKED, PASSED, request_plan, run_planner
 from .polling import eventually
-from .security import AUTHORIZER, allow
+from .security import AUTHORIZER, allow, authenticate_traffic, build_sasl_ssl_client, build_sasl_ssl_settings
 
 _TEXTS = Path(__file__).with_name("plan_texts")
 
@@ -42,23 +42,19 @@ def check_secured(cluster):
     certificates = Certificates(cluster.directory, trustme.CA())
     trust_store = certificates.write_trust_store()
     secrets = cluster.directory / "secrets.properties"
-    secrets.write_text("password=secret\n")
+    secrets.write_text("password=node\n")
     password = f"${{file:{secrets}:password}}"
-    jaas_config = format_jaas_config("plain.Plain", f'username="admin" password="{password}" user_admin="{password}"')
+    jaas_config = format_jaas_config("plain.Plain", f'username="node" password="{password}" user_node="{password}"')
     cluster.settings |= {
         **AUTHORIZER,
+        **build_sasl_ssl_settings(),
         **trust_store,
         SNAPSHOT_BYTES: "1024",
         # The log is read from a snapshot only once its first segment is gone.
         "metadata.log.segment.ms": "2000",
         "metadata.max.retention.ms": "1",
-        "super.users": "User:admin",
         "config.providers": "file",
         "config.providers.file.class": "org.apache.kafka.common.config.provider.FileConfigProvider",
-        "listener.security.protocol.map": "CONTROLLER:SASL_SSL,CLIENT:SASL_SSL",
-        "sasl.enabled.mechanisms": "PLAIN",
-        "sasl.mechanism.inter.broker.protocol": "PLAIN",
-        "sasl.mechanism.controller.protocol": "PLAIN",
         "listener.name.client.plain.sasl.jaas.config": jaas_config,
         "listener.name.controller.plain.sasl.jaas.config": jaas_config,
     }
@@ -67,18 +63,11 @@ def check_secured(cluster):
     for node in cluster.define("3.9", dict.fromkeys((1, 2, 3), CONTROLLER) | brokers, settings=broker_settings):
         node.settings |= certificates.write_key_store(node.host, format_host_name(node.node_id))
 
-    client = {"security.protocol": "SASL_SSL", **trust_store, **build_password_settings("PLAIN", "admin", "secret")}
+    client = build_sasl_ssl_client("node", trust_store)
     cluster.controller_config = ClientConfig.from_properties(client)
     cluster.broker_credentials = ["--command-config", cluster.write_client_properties("admin", client)]
     cluster.planner_credentials = cluster.broker_credentials
-    cluster.topics.security = {
-        "security.protocol": "SASL_SSL",
-        "ssl.ca.location": trust_store["ssl.truststore.location"],
-        "ssl.endpoint.identification.algorithm": "none",
-        "sasl.mechanism": "PLAIN",
-        "sasl.username": "admin",
-        "sasl.password": "secret",
-    }
+    authenticate_traffic(cluster, trust_store)
     cluster.start_all()
     cluster.topics.create("orders")
     allow(cluster, "shop", "--topic", "orders", "--operation", "Write")

@@ -97,7 +97,7 @@ def test_audience_may_be_inherited_or_waived(setting, hazard_count):
 
 def test_plan_asks_for_the_audience_before_the_restart():
     choice, restart, _ = plan(configure(CLUSTER, node_id=2, values=OAUTH_WITHOUT_AUDIENCE), version="4.4").steps
-    assert choice.about == f"Set {LISTENER_PREFIX}{AUDIENCE} in server.properties of node 2."
+    assert choice.headline == f"Set {LISTENER_PREFIX}{AUDIENCE} in server.properties of node 2."
     assert restart.is_safe
 
 

@@ -15,7 +15,6 @@ import pytest
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, METADATA_VERSION
 from mockcontroller.decisions.features.validation import Update
 from mockcontroller.upgrade.facts.goal import Goal
-from mockcontroller.upgrade.facts.situation import STRIMZI_LISTENER
 from mockcontroller.upgrade.planning import feature_steps, restart_steps
 from mockcontroller.upgrade.planning.steps import Restart
 from mockcontroller.upgrade.text import remedies
@@ -40,7 +39,6 @@ from tests.unit.upgrade.situations import (
 )
 
 CLUSTER = build_cluster()
-STRIMZI = build_cluster(dynamic=False, listener=STRIMZI_LISTENER)
 LEVEL_4_2 = Update(METADATA_VERSION, Goal(release_version="4.2").level)
 
 

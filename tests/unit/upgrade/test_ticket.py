@@ -29,17 +29,13 @@ from tests.unit.upgrade.clusters import (
     with_topic_configs,
     with_topics,
 )
-from tests.unit.upgrade.situations import UNREADABLE, add_stale_controller, change_broker, with_layout
+from tests.unit.upgrade.situations import UNREADABLE, add_stale_controller, change_broker, hide_configs, with_layout
 
 CLUSTER = with_topics(build_cluster("3.9", brokers=(4, 5, 6), dynamic=False), orders=Topic((4, 5, 6), min_isr=2))
 SINGLE_NODE = with_topics(build_cluster("3.9", voters=(1,), brokers=(1,), dynamic=False), orders=Topic((1,), min_isr=1))
 SMALL_SEGMENTS = with_topic_configs(CLUSTER, orders={"segment.bytes": "500000"})
 FAILED_DIRECTORY = change_broker(CLUSTER, 4, failed_directories=("/disk2",))
 REASSIGNING = with_layout(CLUSTER, replicas={4, 5, 6}, isr={4, 5}, adding=frozenset({6}))
-
-
-def hide_configs(facts, node_id):
-    return facts.with_static_configs({node_id: StaticConfig(UNREADABLE, UNREADABLE)})
 
 
 VERDICTS = {
@@ -137,7 +133,7 @@ def test_only_verbose_has_the_assumptions_and_sources(phrase):
 
 
 def test_unreadable_file_marks_only_the_restart():
-    assessment = plan(hide_configs(SMALL_SEGMENTS, 4))
+    assessment = plan(SMALL_SEGMENTS.with_static_configs({4: StaticConfig(UNREADABLE, UNREADABLE)}))
     _, *steps = re.split(r"^  \d\. ", render_text(assessment).partition("\nSteps")[2], flags=re.MULTILINE)
     assert ["NOT VERIFIED" in step for step in steps] == [False, True, False]
     assert [step.is_safe for step in assessment.steps] == [None, None, None]

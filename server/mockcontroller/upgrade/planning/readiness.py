@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
+from functools import cached_property
 
 from mockcontroller.upgrade.checks.findings import Finding, Severity
 from mockcontroller.upgrade.checks.rule_sets import DEFECT_RULES
@@ -67,6 +68,11 @@ class Triage:
     """Kafka's upgrade notes that apply."""
     steps: Sequence[Step] = ()
 
+    @cached_property
+    def failing_steps(self) -> list[Step]:
+        """The steps that are not safe or still blocked, apart from those that only state a decision."""
+        return [step for step in self.steps if step.is_safe is False and not step.needs_decision]
+
     @property
     def lacks_facts(self) -> bool:
         """Whether something was not checked, apart from the other nodes' snapshots.
@@ -79,7 +85,7 @@ class Triage:
     @property
     def readiness(self) -> Readiness:
         """The verdict. Whether to go on despite an unknown fact is the operator's decision."""
-        if self.problems or any(step.is_safe is False and not step.needs_decision for step in self.steps):
+        if self.problems or self.failing_steps:
             return Readiness.NOT_READY
         has_open_step = any(step.needs_decision or step.open_question for step in self.steps)
         if self.decisions or self.lacks_facts or has_open_step:
@@ -90,14 +96,13 @@ class Triage:
 def sort_findings(findings: Iterable[Finding], steps: Sequence[Step]) -> Triage:
     """Sort the findings about the present cluster and about these steps."""
     triage = Triage(steps=steps)
-    failing_steps = [step for step in steps if step.is_safe is False and not step.needs_decision]
     for finding in findings:
         if finding.severity is not Severity.ASSUMPTION:
-            _select_list(triage, finding, failing_steps).append(finding)
+            _select_list(triage, finding).append(finding)
     return triage
 
 
-def _select_list(triage: Triage, finding: Finding, failing_steps: Sequence[Step]) -> list[Finding]:
+def _select_list(triage: Triage, finding: Finding) -> list[Finding]:
     if finding.severity is Severity.NOT_CHECKED:
         return triage.unchecked
     if finding.needs_operator:
@@ -106,7 +111,7 @@ def _select_list(triage: Triage, finding: Finding, failing_steps: Sequence[Step]
         return triage.problems if is_problem else triage.decisions
     if finding.is_violation:
         is_planned = bool(triage.steps) and finding.is_from(*_PLANNED_RULES)
-        is_resolved = is_planned and not any(_recurs(finding, step) for step in failing_steps)
+        is_resolved = is_planned and not any(_recurs(finding, step) for step in triage.failing_steps)
         return triage.work if is_resolved else triage.problems
     if finding.is_from(*_HEALTH_RULES):
         return triage.problems
