@@ -67,19 +67,13 @@ def build_parser() -> argparse.ArgumentParser:
 
 def _add_check_options(parser: argparse.ArgumentParser) -> None:
     upgrade_options.add_source_options(parser)
-    upgrade_options.add_goal_options(parser, needs_target=False)
-    parser.add_argument(
-        "--kafka-home",
-        metavar="DIR",
-        help="let the target's own binaries validate the configs and the metadata log, which needs a JDK: a Kafka "
-        "installation, a directory of its jars, or auto to download them",
-    )
-    parser.add_argument("--verbose", action="store_true", help="also list the assumptions and the sources")
+    upgrade_options.add_report_options(parser)
     parser.epilog = "The first line says whether you can begin. The exit code is 1 until the target can be finalized."
 
 
 def _add_plan_options(parser: argparse.ArgumentParser) -> None:
     _add_check_options(parser)
+    upgrade_options.add_restart_all_option(parser)
     parser.add_argument(
         "--downgrade", action="store_true", help="for a lower --release-version, plan the downgrade if Kafka allows it"
     )

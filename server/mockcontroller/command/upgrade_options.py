@@ -107,6 +107,27 @@ def add_goal_options(parser: argparse.ArgumentParser, *, needs_target: bool) -> 
     add_options(parser, [OPTIONS["config_validation"], OPTIONS["config_constraints"]])
 
 
+def add_report_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options of the report that ``check``, ``plan`` and ``apply`` print."""
+    add_goal_options(parser, needs_target=False)
+    parser.add_argument(
+        "--kafka-home",
+        metavar="DIR",
+        help="let the target's own binaries validate the configs and the metadata log, which needs a JDK: a Kafka "
+        "installation, a directory of its jars, or auto to download them",
+    )
+    parser.add_argument("--verbose", action="store_true", help="also list the assumptions and the sources")
+
+
+def add_restart_all_option(parser: argparse.ArgumentParser) -> None:
+    """Add ``--restart-all``."""
+    parser.add_argument(
+        "--restart-all",
+        action="store_true",
+        help="restart every node, also without an upgrade: for a patch release, a certificate or a config",
+    )
+
+
 def add_gone_option(parser: argparse._ActionsContainer) -> None:
     """Add ``--gone``, which `read_gone_ids` reads."""
     parser.add_argument(
@@ -154,8 +175,9 @@ def build_goal(options: argparse.Namespace, *, predicts_kafka: bool = False) -> 
         release_version=options.release_version,
         gone=read_gone_ids(options),
         dynamic_quorum=options.dynamic_quorum,
-        # Only ``kafka-upgrade plan`` has this option.
+        # Only some commands have these options.
         downgrade=getattr(options, "downgrade", False),
+        restart_all=getattr(options, "restart_all", False),
         config_rules=rules,
         predicts_kafka=predicts_kafka,
     )

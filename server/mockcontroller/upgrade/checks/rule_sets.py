@@ -176,6 +176,8 @@ def _validate_downgrade(situation: Situation) -> None:
         raise GoalError("--downgrade needs --release-version")
     if goal.dynamic_quorum:
         raise GoalError("--downgrade cannot be combined with --dynamic-quorum")
+    if goal.restart_all:
+        raise GoalError("--downgrade cannot be combined with --restart-all")
     if not isinstance(situation.facts.levels, Unknown) and goal.level > situation.level:
         raise GoalError(f"--downgrade: {goal.release_version} is above the cluster's metadata.version")
 

@@ -39,6 +39,10 @@ class Goal:
     """The levels to finalize instead of the levels of ``release_version``."""
     predicts_kafka: bool = False
     """Whether the verdict only predicts that ``upgrade --release-version`` succeeds now and every node survives it."""
+    restart_all: bool = False
+    """Whether each node restarts even if the target does not need that, as for a patch release or a certificate."""
+    restarted: AbstractSet[int] = frozenset()
+    """The nodes for which ``restart_all`` has been carried out."""
 
     def __post_init__(self) -> None:
         # The set is copied, so that a later change to the caller's set does not change the goal.
@@ -52,6 +56,10 @@ class Goal:
             raise GoalError(f"--release-version: {error}") from None
         if not version.production:
             raise GoalError(f"--release-version {self.release_version}: this metadata.version is not production-ready")
+
+    def demands_restart(self, node_id: int) -> bool:
+        """Return whether ``restart_all`` still applies to the node."""
+        return self.restart_all and node_id not in self.restarted
 
     @cached_property
     def updates(self) -> tuple[Update, ...]:

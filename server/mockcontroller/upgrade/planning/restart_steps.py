@@ -131,7 +131,7 @@ def plan_rolling_restart(situation: Situation, edits: Edits, *, only_down: bool 
     for member in situation.members.values():
         restart = _plan_restart(situation, member, edits.get(member.node_id, {}))
         is_needed = restart.changes_node or situation.is_outdated(member) or member.node_id in edits
-        is_needed = is_needed or lacks_registration(situation, member)
+        is_needed = is_needed or lacks_registration(situation, member) or situation.goal.demands_restart(member.node_id)
         if member.has_down_role or (is_needed and not only_down):
             restarts.append(restart)
     return _build_step(situation, restarts, Phase.RESTART)

@@ -108,5 +108,8 @@ class Simulation:
         """Start a node, and return the findings about its start other than warnings."""
         member_before_start = self.situation.members[restart.node_id]
         self._advance(transitions.start_node(self.situation, restart))
+        goal = self.situation.goal
+        if goal.demands_restart(restart.node_id):
+            self.situation = replace(self.situation, goal=replace(goal, restarted={*goal.restarted, restart.node_id}))
         findings = collect_findings(START_INVARIANTS, self.situation.focus_on(started=member_before_start))
         return [finding for finding in findings if finding.severity is not Severity.WARNING]

@@ -81,5 +81,5 @@ def _describe_subject(assessment: Assessment, format_level: Callable[[int], str]
         direction = "Downgrade" if situation.is_downgrade else "Upgrade"
 
     if situation.goal.level is None:
-        return f"Cluster at {present_version}"
+        return f"{'Rolling restart' if situation.goal.restart_all else 'Cluster'} at {present_version}"
     return f"{direction} from {present_version} to {format_level(situation.goal.level)}"

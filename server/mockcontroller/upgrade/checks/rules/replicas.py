@@ -124,7 +124,7 @@ def no_reassignment_is_running(situation: Situation) -> Iterator[Finding]:
         f"{text}.",
         advice,
         topics=situation.partitions.list_topics(layouts),
-        is_choice=bool(situation.outdated),
+        is_choice=bool(situation.outdated) or situation.goal.restart_all,
     )
 
 
