@@ -70,7 +70,7 @@ def add_connection(
     controller_list = inputs.bootstrap_controllers or _format_addresses(controllers)
     broker_list = inputs.bootstrap_servers
     assumptions = facts.assumptions
-    if broker_list is None and _tools_need_brokers(facts):
+    if broker_list is None and tools_need_brokers(facts):
         broker_list = _format_addresses(brokers)
         assumptions += ("The commands can reach the brokers. Below 3.7-IV0, tools cannot use controllers.",)
 
@@ -100,7 +100,7 @@ def add_connection(
     return replace(facts, connection=connection, assumptions=assumptions)
 
 
-def _tools_need_brokers(facts: ClusterFacts) -> bool:
+def tools_need_brokers(facts: ClusterFacts) -> bool:
     """Return whether metadata.version is known to be too low for Kafka's tools to bootstrap from controllers."""
     return not isinstance(facts.levels, Unknown) and facts.levels[METADATA_VERSION] < CONTROLLER_REGISTRATION_LEVEL
 

@@ -135,6 +135,9 @@ def _observe_controller(
     elif node_id in responses.failures and isinstance(controller.ranges, Unknown):
         controller = replace(controller, ranges=responses.failures[node_id])
 
+    if probe is not None:
+        controller = replace(controller, address=probe.address)
+
     has_responded = probe is not None
     controller = replace(controller, responds=True if has_responded else responses.failures.get(node_id))
     if node_id == facts.quorum.leader_id:
@@ -200,7 +203,9 @@ def _observe_broker(broker: Broker, activity: FetchActivity | Unknown, responses
             last_fetch_age_ms=activity.find_silence_ms(node_id),
         )
 
-    if broker.running is False or node_id in responses.probes:
+    if node_id in responses.probes:
+        return replace(broker, address=responses.probes[node_id].address)
+    if broker.running is False:
         return broker
     has_stopped_fetching = broker.last_fetch_age_ms is not None
     if has_stopped_fetching:

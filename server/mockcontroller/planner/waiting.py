@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import aclosing
 from dataclasses import replace
 from functools import partial
@@ -41,47 +41,59 @@ async def wait_until_passed_async(
     of `inspect_cluster`.
     """
     async with aclosing(ClusterInspector(Inputs(**{**options, "for_gate": True}))) as inspector:
-        deadline = trio.current_time() + wait_s
-        passing_since: float | None = None
-        previous_facts: ClusterFacts | None = None
-        was_lasting = False
-        while True:
-            round_start = trio.current_time()
-            try:
-                facts = await inspector.inspect()
-            except ClientError as error:
-                # The bootstrap node may be the one that was restarted last.
-                if not is_transient(error) or trio.current_time() >= deadline:
-                    raise
-                passing_since = None
-                on_wait(str(error))
-                await trio.sleep(ROUND_PAUSE_S)
-                continue
+        return await repeat_check(inspector.inspect, check, wait_s=wait_s, stable_for_s=stable_for_s, on_wait=on_wait)
 
-            if passing_since is not None and previous_facts is not None:
-                facts = replace(facts, restarted_ids=_find_restarted_nodes(previous_facts, facts))
-            previous_facts = facts
-            assessment = check(facts)
 
-            is_lasting = any(finding.is_lasting for finding in assessment.findings)
-            if assessment.outcome is Outcome.PASSED:
-                # The first round vouches only for its end, and the last only for its start.
-                if passing_since is None:
-                    passing_since = trio.current_time()
-                if not stable_for_s or round_start - passing_since >= stable_for_s:
-                    return assessment
-                on_wait(f"the check passes, and must keep passing for {stable_for_s:g} s")
-            else:
-                passing_since = None
-                if trio.current_time() >= deadline or (is_lasting and was_lasting):
-                    return assessment
-                if not is_lasting:
-                    on_wait(_describe_failure(assessment))
+async def repeat_check(
+    inspect: Callable[[], Awaitable[ClusterFacts]],
+    check: Callable[[ClusterFacts], Assessment],
+    *,
+    wait_s: float,
+    stable_for_s: float,
+    on_wait: Callable[[str], object],
+) -> Assessment:
+    """Run the rounds of `wait_until_passed_async`, for a caller that keeps its inspector between gates."""
+    deadline = trio.current_time() + wait_s
+    passing_since: float | None = None
+    previous_facts: ClusterFacts | None = None
+    was_lasting = False
+    while True:
+        round_start = trio.current_time()
+        try:
+            facts = await inspect()
+        except ClientError as error:
+            # The bootstrap node may be the one that was restarted last.
+            if not is_transient(error) or trio.current_time() >= deadline:
+                raise
+            passing_since = None
+            on_wait(str(error))
+            await trio.sleep(ROUND_PAUSE_S)
+            continue
 
-            # One lost connection can look like a lack of access, so a lasting failure is confirmed, without a pause.
-            was_lasting = is_lasting
+        if passing_since is not None and previous_facts is not None:
+            facts = replace(facts, restarted_ids=_find_restarted_nodes(previous_facts, facts))
+        previous_facts = facts
+        assessment = check(facts)
+
+        is_lasting = any(finding.is_lasting for finding in assessment.findings)
+        if assessment.outcome is Outcome.PASSED:
+            # The first round vouches only for its end, and the last only for its start.
+            if passing_since is None:
+                passing_since = trio.current_time()
+            if not stable_for_s or round_start - passing_since >= stable_for_s:
+                return assessment
+            on_wait(f"the check passes, and must keep passing for {stable_for_s:g} s")
+        else:
+            passing_since = None
+            if trio.current_time() >= deadline or (is_lasting and was_lasting):
+                return assessment
             if not is_lasting:
-                await trio.sleep(ROUND_PAUSE_S)
+                on_wait(list_failures(assessment)[0])
+
+        # One lost connection can look like a lack of access, so a lasting failure is confirmed, without a pause.
+        was_lasting = is_lasting
+        if not is_lasting:
+            await trio.sleep(ROUND_PAUSE_S)
 
 
 def _find_restarted_nodes(before: ClusterFacts, after: ClusterFacts) -> frozenset[int]:
@@ -100,7 +112,7 @@ def _is_known_to_differ(first: object, second: object) -> bool:
     return first is not None and second is not None and first != second
 
 
-def _describe_failure(assessment: Assessment) -> str:
-    if assessment.blockers:
-        return assessment.blockers[0].text
-    return f"not checked: {list_not_checked(assessment)[0]}"
+def list_failures(assessment: Assessment) -> list[str]:
+    """Return the reasons why a gate has not passed, beginning with its blockers."""
+    unchecked = [f"not checked: {line}" for line in list_not_checked(assessment)]
+    return [*(finding.text for finding in assessment.blockers), *unchecked]

@@ -7,7 +7,7 @@ The rules find the defects. A gate only decides which of them block.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
 from functools import partial
 
@@ -22,6 +22,7 @@ from mockcontroller.upgrade.checks.rules.replicas import no_recovery_is_interrup
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.gate_terms import HealthTerms, Tolerances
 from mockcontroller.upgrade.facts.goal import Goal, GoalError
+from mockcontroller.upgrade.facts.processes import ProcessIdentity
 from mockcontroller.upgrade.facts.roles import DIRECTORIES_DENIED
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
@@ -40,12 +41,14 @@ def check_health(
     node_ids: Collection[int] = (),
     expected_ids: Collection[int] = (),
     tolerances: Tolerances = _NO_TOLERANCES,
+    old_processes: Mapping[int, ProcessIdentity] | None = None,
 ) -> Assessment:
     """Check that each voter and broker runs and is caught up, with all its log directories and replicas.
 
     The nodes ``node_ids``, or by default all, must run the minor release of ``release_version`` or a later one. They
-    and ``expected_ids`` must run even if they are neither voters nor known as brokers. Raises ``GoalError`` for an
-    invalid version, or if the metadata log shows that the cluster lacks one of ``node_ids`` that is not expected.
+    and ``expected_ids`` must run even if they are neither voters nor known as brokers. The nodes of
+    ``old_processes`` must have restarted since those were identified. Raises ``GoalError`` for an invalid version, or
+    if the metadata log shows that the cluster lacks one of ``node_ids`` that is not expected.
     """
     if not isinstance(facts.log, Unknown):
         _require_nodes(facts, set(node_ids).difference(expected_ids))
@@ -54,6 +57,7 @@ def check_health(
         expected_ids=frozenset([*node_ids, *expected_ids]),
         release=Goal(release_version=release_version).release,
         release_ids=frozenset(node_ids),
+        old_processes=old_processes or {},
     )
     situation = _build_health_situation(facts, terms, tolerances)
     results = _apply(rule_sets.HEALTH_CONDITIONS, situation, partial(_enforce_condition, tolerances))

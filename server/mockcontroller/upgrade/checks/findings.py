@@ -106,6 +106,8 @@ class Finding:
     """Whether the operator must choose between heeding and accepting this warning. The plan assumes the latter."""
     source: str = ""
     """Where to read more than the rule's own source says, such as a KIP. ``--verbose`` shows it."""
+    notice: str = ""
+    """The name of the upgrade note that it reports, since all notes share one rule."""
 
     @property
     def is_violation(self) -> bool:

@@ -62,6 +62,7 @@ HEALTH_CONDITIONS = (
     completeness.cluster_was_observed,
     *DEFECT_RULES,
     nodes.nodes_were_seen,
+    nodes.nodes_have_restarted,
     nodes.nodes_run_release,
     replicas.replicas_are_served,
     partitions.topics_are_visible,

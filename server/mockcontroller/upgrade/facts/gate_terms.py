@@ -2,8 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from collections.abc import Set as AbstractSet
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from mockcontroller.upgrade.facts.processes import ProcessIdentity
+
+DEFAULT_WAIT_S = 600
+"""How long the gates of a plan wait."""
 
 # The entries of ``--accept-unseen`` besides node ids.
 UNSEEN_TOPICS = "topics"
@@ -37,3 +45,5 @@ class HealthTerms:
     release: str | None = None
     """The lowest minor release that the nodes ``release_ids`` must run, or all nodes if those are empty."""
     release_ids: frozenset[int] = frozenset()
+    old_processes: Mapping[int, ProcessIdentity] = field(default_factory=dict)
+    """The processes that must have been replaced by new ones, by node id."""

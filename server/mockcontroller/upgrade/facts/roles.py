@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal
 
+from kafkaproto.protocol.addresses import Address
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.upgrade.facts.unknown import Unknown
 
@@ -50,6 +51,8 @@ class Controller:
     """Whether only DescribeCluster names it, which lists a decommissioned registration like any other."""
     proven_level: int = 0
     """A metadata.version that it has been shown to support, which matters if its ranges are unknown."""
+    address: Address | None = None
+    """The address at which it responded."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -86,3 +89,5 @@ class Broker:
     """Whether only its fetches were seen, so that its role and ``fenced`` are assumed."""
     proven_level: int = 0
     """A metadata.version that it has been shown to support, which matters if its ranges are unknown."""
+    address: Address | None = None
+    """The address at which it responded."""

@@ -12,7 +12,7 @@ from mockcontroller.upgrade.facts.partitions import Layout
 from mockcontroller.upgrade.facts.roles import Controller
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
-from mockcontroller.upgrade.planning.steps import Phase, Reassignment, Step, VoterRepair
+from mockcontroller.upgrade.planning.steps import Phase, Reassignment, Removal, RemovalKind, Step, VoterRepair
 from mockcontroller.upgrade.text import remedies
 from mockcontroller.upgrade.text.document import Detail
 from mockcontroller.upgrade.text.wording import format_names
@@ -27,7 +27,7 @@ def plan_voter_removal(situation: Situation, voter: Voter) -> Step:
     about = f"Remove voter {voter.voter_id} from the quorum."
     if len(situation.voting_members) < _SMALLEST_REDUNDANT_QUORUM:
         about += " Too few voters remain to survive a restart: to avoid that, add a controller before going on."
-    return Step(command, about, phase=Phase.STALE_NODES)
+    return Step(command, about, phase=Phase.STALE_NODES, removal=Removal(RemovalKind.REMOVE_VOTER, voter.voter_id))
 
 
 def plan_voter_repair(situation: Situation, voter: Voter) -> Step:
@@ -93,7 +93,22 @@ def plan_decommissioning(situation: Situation, node_id: int) -> Step:
     about = f"Decommission controller {node_id}. The command first checks for signs that it is running."
     if isinstance(situation.facts.log, Unknown):
         about += f" Run it {WITH_CLUSTER_ACTION}."
-    step = Step(remedies.decommission(node_id, situation.connection), about, phase=Phase.STALE_NODES)
+    removal = Removal(RemovalKind.DECOMMISSION_CONTROLLER, node_id)
+    step = Step(remedies.decommission(node_id, situation.connection), about, phase=Phase.STALE_NODES, removal=removal)
     if node_id in situation.goal.gone:
         return step
     return replace(step, details=(Detail("Its registration looks stale. If it is to run again, upgrade it instead."),))
+
+
+def plan_broker_unregistration(situation: Situation, node_id: int) -> Step:
+    """Plan the command that deletes a gone broker's registration."""
+    command = remedies.unregister_broker(node_id, situation.connection)
+    removal = Removal(RemovalKind.UNREGISTER_BROKER, node_id)
+    return Step(command, f"Unregister broker {node_id}.", phase=Phase.STALE_NODES, removal=removal)
+
+
+def plan_controller_unregistration(situation: Situation, node_id: int) -> Step:
+    """Plan the command that deletes a decommissioned registration."""
+    command = remedies.unregister_controller(node_id, situation.connection)
+    removal = Removal(RemovalKind.UNREGISTER_CONTROLLER, node_id)
+    return Step(command, f"Delete the registration of controller {node_id}.", phase=Phase.CLEANUP, removal=removal)

@@ -6,56 +6,53 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from collections.abc import Set as AbstractSet
 
-from mockcontroller.upgrade.checks.findings import Finding
 from mockcontroller.upgrade.checks.rules.partitions import find_departed_brokers
-from mockcontroller.upgrade.facts.gate_terms import UNSEEN_DIRECTORIES, UNSEEN_TOPICS
+from mockcontroller.upgrade.facts.gate_terms import DEFAULT_WAIT_S, UNSEEN_DIRECTORIES, UNSEEN_TOPICS, Tolerances
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
-from mockcontroller.upgrade.planning.announcements import format_announcement
 from mockcontroller.upgrade.planning.gate_access import are_directories_denied, has_hidden_topics, list_unseen_nodes
-from mockcontroller.upgrade.planning.steps import Restart
 from mockcontroller.upgrade.text import remedies
 
-_WAIT_S = 600
 _STABLE_S = 10
 """Catches a node that exits right after it has registered. It is no substitute for running on the new binaries."""
 
 
 class PlanGates:
-    """Formats the gates of the plan for the ``inspected`` cluster. Each method takes the situation at its gate."""
+    """Formats the gates of one plan. Each method takes the nodes that still await their repair at its gate."""
 
-    def __init__(self, inspected: Situation) -> None:
-        self._connection = inspected.connection
+    def __init__(self, connection: remedies.Connection, expected_ids: Iterable[int], tolerances: Tolerances) -> None:
+        self._connection = connection
         self._common_options = [
-            *_format_list("--gone", sorted(inspected.goal.gone)),
-            *_format_list("--expect-nodes", _list_expected_nodes(inspected)),
-            *_format_list("--accept-unseen", _list_unseen(inspected)),
+            *_format_list("--gone", sorted(tolerances.gone)),
+            *_format_list("--expect-nodes", sorted(expected_ids)),
+            *_format_list("--accept-unseen", _list_unseen(tolerances)),
         ]
 
-    def format_before_stop(self, situation: Situation, node_id: int, findings: Sequence[Finding]) -> str:
-        """Return the ``ok-to-stop`` command, which accepts only the unavoidable outages among the findings."""
-        options = ["--node-id", str(node_id), "--wait", str(_WAIT_S), "--require-healthy"]
-        options += self._list_tolerances(_list_awaiting_repair(situation) - {node_id})
-        outages = [finding.outage for finding in findings if finding.outage is not None and finding.outage.unavoidable]
-        for outage in outages:
-            options += ["--announced", format_announcement(outage)]
-        if outages:
+    def format_before_stop(self, node_id: int, announced: Sequence[str], awaiting_repair: AbstractSet[int]) -> str:
+        """Return the ``ok-to-stop`` command, which accepts only the announced outages."""
+        options = ["--node-id", str(node_id), "--wait", str(DEFAULT_WAIT_S), "--require-healthy"]
+        options += self._list_tolerances(awaiting_repair - {node_id})
+        for announcement in announced:
+            options += ["--announced", announcement]
+        if announced:
             options.append("--accept-unavoidable")
         return remedies.run_gate("ok-to-stop", options, self._connection)
 
-    def format_after_start(self, situation: Situation, restart: Restart) -> str:
+    def format_after_start(self, node_id: int, release: str | None, awaiting_repair: AbstractSet[int]) -> str:
         """Return the ``health`` command that verifies a node's start."""
-        options = ["--node-id", str(restart.node_id)]
-        if restart.release is not None:
-            options += ["--release-version", restart.release]
-        options += ["--wait", str(_WAIT_S), *self._list_tolerances(_list_awaiting_repair(situation))]
+        options = ["--node-id", str(node_id)]
+        if release is not None:
+            options += ["--release-version", release]
+        options += ["--wait", str(DEFAULT_WAIT_S), *self._list_tolerances(awaiting_repair)]
         return remedies.run_gate("health", options, self._connection)
 
     def format_before_irreversible_step(self, release: str | None) -> str:
         """Return the ``health`` command before a step that ends the chance to roll back. It tolerates no defect."""
         options = [] if release is None else ["--release-version", release]
-        options += ["--wait", str(_WAIT_S), "--stable-for", str(_STABLE_S), *self._list_tolerances(awaiting_repair=())]
+        options += ["--wait", str(DEFAULT_WAIT_S), "--stable-for", str(_STABLE_S)]
+        options += self._list_tolerances(awaiting_repair=())
         return remedies.run_gate("health", options, self._connection)
 
     def _list_tolerances(self, awaiting_repair: Iterable[int]) -> list[str]:
@@ -66,7 +63,7 @@ def _format_list(option: str, entries: Sequence[object]) -> list[str]:
     return [option, ",".join(map(str, entries))] if entries else []
 
 
-def _list_awaiting_repair(situation: Situation) -> set[int]:
+def list_awaiting_repair(situation: Situation) -> set[int]:
     """Return the nodes that a later step starts, or whose replicas it moves. The gates wait for mere lag."""
     node_ids = {member.node_id for member in situation.members.values() if member.has_down_role}
     if not isinstance(situation.facts.partitions, Unknown):
@@ -74,7 +71,7 @@ def _list_awaiting_repair(situation: Situation) -> set[int]:
     return node_ids
 
 
-def _list_expected_nodes(situation: Situation) -> list[int]:
+def list_expected_nodes(situation: Situation) -> list[int]:
     """Return the members whose death a gate would not notice by itself.
 
     A stopped controller that is not a voter looks like a stale registration. Without the log, a fenced broker is not
@@ -85,11 +82,22 @@ def _list_expected_nodes(situation: Situation) -> list[int]:
     return [member.node_id for member in observers if member.broker is None or lacks_log]
 
 
-def _list_unseen(situation: Situation) -> list[int | str]:
-    """Return the entries of ``--accept-unseen``. They never excuse seeing no broker at all, since all may be dead."""
-    entries: list[int | str] = [*list_unseen_nodes(situation)]
-    if has_hidden_topics(situation):
+def choose_tolerances(inspected: Situation) -> Tolerances:
+    """Return what the first gate tolerates. That is never to see no broker at all, since all may be dead."""
+    return Tolerances(
+        gone=inspected.goal.gone,
+        awaiting_repair=frozenset(list_awaiting_repair(inspected)),
+        unseen_nodes=frozenset(list_unseen_nodes(inspected)),
+        unseen_topics=has_hidden_topics(inspected),
+        unseen_directories=are_directories_denied(inspected),
+    )
+
+
+def _list_unseen(tolerances: Tolerances) -> list[int | str]:
+    """Return the entries of ``--accept-unseen``."""
+    entries: list[int | str] = [*sorted(tolerances.unseen_nodes)]
+    if tolerances.unseen_topics:
         entries.append(UNSEEN_TOPICS)
-    if are_directories_denied(situation):
+    if tolerances.unseen_directories:
         entries.append(UNSEEN_DIRECTORIES)
     return entries

@@ -310,10 +310,7 @@ class _Planner:
             raise UnknownFactError(gap.subject, gap.unknown)
         removable_ids = [node_id for node_id in gone_ids if node_id not in self._situation.indispensable_broker_ids]
 
-        steps = []
-        for node_id in removable_ids:
-            command = remedies.unregister_broker(node_id, self._connection)
-            steps.append(Step(command, f"Unregister broker {node_id}.", phase=Phase.STALE_NODES))
+        steps = [membership_steps.plan_broker_unregistration(self._situation, node_id) for node_id in removable_ids]
         yield from self._simulation.apply_steps(steps, transitions.remove_brokers(facts, removable_ids))
 
         kept_ids = set(gone_ids).difference(removable_ids)
@@ -383,9 +380,9 @@ class _Planner:
         """Delete the decommissioned registrations, if the finalized metadata.version allows that."""
         if self._situation.level < CONTROLLER_UNREGISTRATION_LEVEL:
             return
-        steps = []
-        for node_id in self._decommissioned_ids:
-            command = remedies.unregister_controller(node_id, self._connection)
-            steps.append(Step(command, f"Delete the registration of controller {node_id}.", phase=Phase.CLEANUP))
+        steps = [
+            membership_steps.plan_controller_unregistration(self._situation, node_id)
+            for node_id in self._decommissioned_ids
+        ]
         outcome = transitions.remove_controllers(self._situation.facts, self._decommissioned_ids)
         yield from self._simulation.apply_steps(steps, outcome)

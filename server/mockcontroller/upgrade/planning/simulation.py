@@ -10,7 +10,13 @@ from mockcontroller.upgrade.checks.rule_sets import INVARIANTS, START_INVARIANTS
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.planning import transitions
-from mockcontroller.upgrade.planning.plan_gates import PlanGates
+from mockcontroller.upgrade.planning.announcements import format_announcement
+from mockcontroller.upgrade.planning.plan_gates import (
+    PlanGates,
+    choose_tolerances,
+    list_awaiting_repair,
+    list_expected_nodes,
+)
 from mockcontroller.upgrade.planning.steps import Restart, Step
 
 
@@ -23,7 +29,7 @@ class Simulation:
 
     def __init__(self, situation: Situation) -> None:
         self.situation = situation
-        self.gates = PlanGates(situation)
+        self.gates = PlanGates(situation.connection, list_expected_nodes(situation), choose_tolerances(situation))
         self._cached_findings: list[Finding] | None = None
 
     def _advance(self, facts: ClusterFacts) -> None:
@@ -77,7 +83,7 @@ class Simulation:
         for start in starts:
             stop_command = None
             if self._may_be_running(start.node_id):
-                stop_command = self.gates.format_before_stop(self.situation, start.node_id, findings=())
+                stop_command = self._format_stop_gate(start.node_id, findings=())
             findings += self._start(start)
             gated_restarts.append(self._add_gates(start, stop_command))
         self._advance(transitions.catch_up(self.situation, [start.node_id for start in starts]))
@@ -86,7 +92,7 @@ class Simulation:
             node_id = restart.node_id
             had_down_role = self.situation.members[node_id].has_down_role
             stop_findings = collect_findings(STOP_INVARIANTS, self.situation.focus_on(stopped_id=node_id))
-            stop_command = self.gates.format_before_stop(self.situation, node_id, stop_findings)
+            stop_command = self._format_stop_gate(node_id, stop_findings)
             findings += stop_findings
             findings += self._start(restart)
             if had_down_role:
@@ -100,9 +106,16 @@ class Simulation:
         member = self.situation.members[node_id]
         return member.broker is not None and (not member.broker.fenced or member.is_starting_broker)
 
+    def _format_stop_gate(self, node_id: int, findings: Sequence[Finding]) -> str:
+        """Return the command that accepts only the unavoidable outages among the findings."""
+        outages = [finding.outage for finding in findings if finding.outage is not None]
+        announced = [format_announcement(outage) for outage in outages if outage.unavoidable]
+        return self.gates.format_before_stop(node_id, announced, list_awaiting_repair(self.situation))
+
     def _add_gates(self, restart: Restart, stop_command: str | None) -> Restart:
         """Add the commands to the restart of a node that has just started."""
-        return replace(restart, ok_to_stop=stop_command, health=self.gates.format_after_start(self.situation, restart))
+        health = self.gates.format_after_start(restart.node_id, restart.release, list_awaiting_repair(self.situation))
+        return replace(restart, ok_to_stop=stop_command, health=health)
 
     def _start(self, restart: Restart) -> list[Finding]:
         """Start a node, and return the findings about its start other than warnings."""

@@ -106,6 +106,22 @@ class ConfigChange(NamedTuple):
     values: Mapping[str, str | None]
 
 
+class RemovalKind(StrEnum):
+    """The ways in which a step removes a node."""
+
+    REMOVE_VOTER = "remove-voter"
+    UNREGISTER_BROKER = "unregister-broker"
+    DECOMMISSION_CONTROLLER = "decommission-controller"
+    UNREGISTER_CONTROLLER = "unregister-controller"
+
+
+class Removal(NamedTuple):
+    """The removal of a node from the voter set or from the registrations."""
+
+    kind: RemovalKind
+    node_id: int
+
+
 @dataclass(frozen=True, slots=True)
 class Step:
     """One step of a plan: a command to run, or manual work."""
@@ -155,6 +171,8 @@ class Step:
     """Whether Strimzi carries the step out. Its details then have those of its commands that a reader needs."""
     headline: str = ""
     """The first paragraph, if ``about`` has more than that."""
+    removal: Removal | None = None
+    """The node that the command removes."""
 
     def __post_init__(self) -> None:
         # Programs show only ``about``, so it must also have the edits and cautions that a report lays out separately.

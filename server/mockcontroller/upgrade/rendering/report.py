@@ -20,7 +20,6 @@ from mockcontroller.upgrade.text.document import Item, Section
 
 _STOP_CAUTION = "This check takes no lock: stop one node at a time, and ask again before the next."
 _GROUP_STOP_CAUTION = "This check takes no lock: stop no other node, and ask again before the next stop."
-_WIDTH = 100
 
 
 def render_text(assessment: Assessment, *, verbose: bool = False) -> str:
@@ -36,7 +35,7 @@ def render_markdown(assessment: Assessment, *, verbose: bool = False) -> str:
 def iter_text_lines(assessment: Assessment, *, verbose: bool = False) -> Iterator[str]:
     """Yield the lines of the plain text report."""
     # The control port returns these lines for a prediction, and its clients get one finding per line.
-    width = None if assessment.situation.goal.predicts_kafka else _WIDTH
+    width = None if assessment.situation.goal.predicts_kafka else document.WIDTH
     headline, *remarks = _list_header_lines(assessment, verbose=verbose)
     yield headline
     for remark in remarks:

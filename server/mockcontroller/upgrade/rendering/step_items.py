@@ -28,10 +28,11 @@ def format_steps(steps: Sequence[Step]) -> Section:
     """Build the section of a report that lists the steps."""
     if not steps:
         return Section("Steps", [Item("There is no step to take.")])
-    return Section("Steps", [_build_step_item(step) for step in steps], numbered=True)
+    return Section("Steps", [build_step_item(step) for step in steps], numbered=True)
 
 
-def _build_step_item(step: Step) -> Item:
+def build_step_item(step: Step) -> Item:
+    """Word one step."""
     headline = step.headline or step.about
     if step.needs_decision:
         return Item(f"FIRST: {headline}", step.instructions, step.details)

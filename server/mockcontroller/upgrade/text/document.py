@@ -7,6 +7,9 @@ import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+WIDTH = 100
+"""The column at which prose wraps."""
+
 _MARKDOWN_SPECIAL = (
     r"[\\`*_<>|\[\]&~$@]"  # formatting, links, images, entities and mentions
     r"|:(?=//)"  # the colon of a bare URL, which would become a link

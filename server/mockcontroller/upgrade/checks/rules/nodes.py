@@ -15,6 +15,7 @@ from mockcontroller.upgrade.checks.findings import Finding, Severity, report_unk
 from mockcontroller.upgrade.checks.retired_roles import has_retired_broker
 from mockcontroller.upgrade.checks.rules.quorum import may_be_declared_gone
 from mockcontroller.upgrade.facts.members import Member, find_release
+from mockcontroller.upgrade.facts.processes import identify_process
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown, require
 from mockcontroller.upgrade.text.advice import Advice
@@ -124,6 +125,19 @@ def nodes_were_seen(situation: Situation) -> Iterator[Finding]:
     if isinstance(facts.log, Unknown) and has_old_broker:
         unknown = Unknown(f"before Kafka {_LISTS_FENCED_BROKERS}, only the metadata log lists them", inherent=True)
         yield report_unknown("fenced brokers without replicas", unknown, hazard_depends=False)
+
+
+@rule(source="KIP-631, KIP-919")
+def nodes_have_restarted(situation: Situation) -> Iterator[Finding]:
+    """The command that `apply` runs for a node may return early or do nothing, and the old process is healthy."""
+    assert situation.health is not None
+    for node_id, old_process in situation.health.old_processes.items():
+        member = situation.members.get(node_id)
+        # Other rules report a node that is down.
+        if member is None or member.has_down_role:
+            continue
+        if not identify_process(situation.facts, member).differs_from(old_process):
+            yield Finding(Severity.WARNING, f"No new process was seen: node {node_id}.", node_ids=(node_id,))
 
 
 @rule(source="KIP-584, KIP-778")

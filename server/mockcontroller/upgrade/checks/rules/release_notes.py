@@ -6,6 +6,7 @@ The docstring of a rule is output: reports quote it as the reason for the rule.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from mockcontroller.upgrade.checks.findings import Finding, rule
 from mockcontroller.upgrade.checks.notes.table import NOTICES
@@ -15,7 +16,7 @@ from mockcontroller.upgrade.facts.situation import Situation
 @rule(source="Kafka's upgrade notes")
 def release_notes_are_heeded(situation: Situation) -> Iterator[Finding]:
     """Some changes concern Java, plugins and clients, which cannot be checked from outside a node."""
-    for notice in NOTICES.values():
+    for name, notice in NOTICES.items():
         finding = notice.evaluate(situation)
         if finding is not None:
-            yield finding
+            yield replace(finding, notice=name)

@@ -1,0 +1,48 @@
+"""Tells one process of a node from the next. Kafka has no API for a node's start time."""
+
+from __future__ import annotations
+
+from dataclasses import astuple, dataclass
+
+from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
+from kafkaproto.protocol.releases import METADATA_VERSION
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.members import Member
+from mockcontroller.upgrade.facts.unknown import Unknown
+
+_UNREGISTERED = ""
+"""The incarnation id of a controller that should have a registration, and will get one at its next start."""
+
+
+@dataclass(frozen=True)
+class ProcessIdentity:
+    """The facts about a node that only a start changes. Each is ``None`` if it was not seen."""
+
+    broker_epoch: int | None = None
+    incarnation_id: str | None = None
+    release: str | None = None
+
+    @property
+    def changes_at_each_start(self) -> bool:
+        """Whether even a start with the same release can be seen."""
+        return self.broker_epoch is not None or self.incarnation_id is not None
+
+    def differs_from(self, other: ProcessIdentity) -> bool:
+        """Return whether the two are known to be different processes."""
+        pairs = zip(astuple(self), astuple(other), strict=True)
+        return any(None not in pair and pair[0] != pair[1] for pair in pairs)
+
+
+def identify_process(facts: ClusterFacts, member: Member) -> ProcessIdentity:
+    """Return the identity of the node's present process, or of its last one if it is down."""
+    release = None if isinstance(member.release, Unknown) else member.release
+    if member.broker is not None:
+        # On a combined node, the broker registers last. Until then, its old registration may still be unfenced.
+        return ProcessIdentity(broker_epoch=member.broker.epoch, release=release)
+    assert member.controller is not None
+    if member.controller.incarnation_id is not None:
+        return ProcessIdentity(incarnation_id=str(member.controller.incarnation_id), release=release)
+    level = 0 if isinstance(facts.levels, Unknown) else facts.levels.get(METADATA_VERSION, 0)
+    if member.controller.registered is None and level >= CONTROLLER_REGISTRATION_LEVEL:
+        return ProcessIdentity(incarnation_id=_UNREGISTERED, release=release)
+    return ProcessIdentity(release=release)
