@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from kafkaproto.tools.arguments import int32
 from kafkaproto.tools.runner import ToolError
 from mockcontroller.command import upgrade_options
+from mockcontroller.upgrade.facts import gate_terms
 from mockcontroller.upgrade.facts.gate_terms import UNSEEN_DIRECTORIES, UNSEEN_TOPICS, Tolerances
 
 if TYPE_CHECKING:
@@ -54,7 +55,7 @@ def add_health_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--stable-for",
         metavar="SECONDS",
-        type=_parse_seconds,
+        type=parse_seconds,
         default=0.0,
         help="pass only after being healthy for this long; a failure within --wait starts that time again",
     )
@@ -63,7 +64,7 @@ def add_health_options(parser: argparse.ArgumentParser) -> None:
 
 def _add_common_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
-        "--wait", metavar="SECONDS", type=_parse_seconds, default=0.0, help="ask again until it passes; default: once"
+        "--wait", metavar="SECONDS", type=parse_seconds, default=0.0, help="ask again until it passes; default: once"
     )
     upgrade_options.add_source_options(parser, directory=False)
 
@@ -100,7 +101,8 @@ def _parse_unseen(text: str) -> list[int | str]:
         raise argparse.ArgumentTypeError(f"expected node ids, {' or '.join(_UNSEEN_KINDS)}, not {text!r}") from None
 
 
-def _parse_seconds(text: str) -> float:
+def parse_seconds(text: str) -> float:
+    """Parse the value of an option that takes a duration."""
     try:
         seconds = float(text)
     except ValueError:
@@ -116,7 +118,7 @@ async def run_gate(options: argparse.Namespace) -> Assessment:
     from mockcontroller.planner import wait_until_passed_async
 
     check = build_check(options)
-    inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=upgrade_options.LEADER_WAIT_S)
+    inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=gate_terms.LEADER_WAIT_S)
     with upgrade_options.show_inspection(None, inputs, PROGRAM) as callbacks:
         notify = callbacks["on_notice"]
         if options.wait or options.stable_for:

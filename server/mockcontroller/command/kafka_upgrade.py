@@ -1,4 +1,4 @@
-"""``kafka-upgrade``: checks a cluster, plans its upgrade, and verifies each step. It changes nothing."""
+"""``kafka-upgrade``: checks a cluster, plans its upgrade, and verifies or carries out each step."""
 
 from __future__ import annotations
 
@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import OneLineParser
 from kafkaproto.tools.runner import run_printing
-from mockcontroller.command import gate_commands, upgrade_options
+from mockcontroller.command import apply_command, gate_commands, upgrade_options
+from mockcontroller.upgrade.facts import gate_terms
 
 if TYPE_CHECKING:
     from mockcontroller.upgrade.assessment import Assessment
@@ -18,9 +19,10 @@ PROGRAM = gate_commands.PROGRAM
 
 _EXIT_CODES = "Exit codes: 0 passed; 1 blocked; 2 invalid options or an unreadable cluster; 3 incomplete."
 _DESCRIPTION = f"""\
-Checks a KRaft cluster (Kafka 3.3 or later) and plans its upgrade. It never changes the cluster.
+Checks a KRaft cluster (Kafka 3.3 or later) and plans its upgrade. Only apply changes the cluster.
 
   kafka-upgrade plan --bootstrap-controller HOST:9093 --release-version 4.4
+  kafka-upgrade apply --bootstrap-controller HOST:9093 --release-version 4.4 -- ./restart-node {{host}} {{release}}
   kafka-upgrade ok-to-stop --bootstrap-server HOST:9092 --node-id 1 --wait 600
   kafka-upgrade health --bootstrap-server HOST:9092 --wait 600
 
@@ -32,6 +34,7 @@ permission. With less access, it reports what it can read, and lists the rest.
 _COMMAND_SUMMARIES = {
     "check": "report what endangers the cluster, or blocks its upgrade",
     "plan": "the report, and the steps in a safe order",
+    "apply": "carry out the plan, with your command to restart a node",
     "ok-to-stop": "say whether a node can be stopped now without losing the majority or a partition",
     "health": "say whether every voter, broker, log directory and replica is up and caught up",
 }
@@ -42,8 +45,15 @@ def main(argv: Sequence[str] | None = None) -> int:
 
     Raises ``SystemExit`` for ``--help`` and errors.
     """
-    arguments = sys.argv[1:] if argv is None else argv
+    arguments = list(sys.argv[1:] if argv is None else argv)
+    restart_command: list[str] = []
+    # argparse would drop a further "--" from COMMAND, and could take a stray word for its program.
+    if arguments[:1] == ["apply"] and "--" in arguments:
+        separator = arguments.index("--")
+        arguments, restart_command = arguments[:separator], arguments[separator + 1 :]
     options = build_parser().parse_args(arguments)
+    if options.command == "apply":
+        return run_printing(lambda: apply_command.run(options, restart_command))
     return run_printing(lambda: _run(options))
 
 
@@ -60,6 +70,7 @@ def build_parser() -> argparse.ArgumentParser:
 
     _add_check_options(commands["check"])
     _add_plan_options(commands["plan"])
+    apply_command.add_options(commands["apply"])
     gate_commands.add_stop_options(commands["ok-to-stop"])
     gate_commands.add_health_options(commands["health"])
     return parser
@@ -104,7 +115,7 @@ def _assess(options: argparse.Namespace) -> Assessment:
     from mockcontroller.planner import check_cluster, plan_upgrade
 
     goal = upgrade_options.build_goal(options)
-    inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=upgrade_options.LEADER_WAIT_S)
+    inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=gate_terms.LEADER_WAIT_S)
     inputs["kafka_home"] = options.kafka_home
     facts = upgrade_options.inspect_source(options.source, inputs, PROGRAM)
     if options.command == "plan":

@@ -22,23 +22,18 @@ if TYPE_CHECKING:
     from mockcontroller.upgrade.facts.cluster import ClusterFacts
     from mockcontroller.upgrade.facts.goal import Goal
 
-LEADER_WAIT_S = 10.0
-"""How long ``kafka-upgrade`` waits for a leader. An election takes a few seconds, so then a report is more useful."""
 
-
-def add_source_options(parser: argparse.ArgumentParser, *, directory: bool = True) -> None:
+def add_source_options(parser: argparse.ArgumentParser, *, directory: bool = True, has_events: bool = False) -> None:
     """Add the options that select the cluster, its client settings, and the report's format.
 
-    With ``directory``, ``--from`` can replace the bootstrap options.
+    With ``directory``, ``--from`` can replace the bootstrap options. ``has_events`` is for a command that reports
+    its progress instead of one result.
     """
     _add_cluster_options(parser, directory=directory)
     _add_supplementary_options(parser)
-    parser.add_argument(
-        "--format",
-        choices=("text", "json", "markdown"),
-        default="text",
-        help="markdown is for a ticket; default: %(default)s",
-    )
+    formats = ("text", "json") if has_events else ("text", "json", "markdown")
+    summary = "json has one event per line" if has_events else "markdown is for a ticket"
+    parser.add_argument("--format", choices=formats, default="text", help=f"{summary}; default: %(default)s")
 
 
 def _add_cluster_options(parser: argparse.ArgumentParser, *, directory: bool) -> None:

@@ -36,7 +36,7 @@ def shorten_waits(monkeypatch):
     monkeypatch.setattr("mockcontroller.planner.liveness.WATCH_S", 0.05)
     monkeypatch.setattr("mockcontroller.planner.live._CONTROLLER_WAIT_S", 0)
     monkeypatch.setattr("mockcontroller.planner.waiting.ROUND_PAUSE_S", 0)
-    monkeypatch.setattr("mockcontroller.command.upgrade_options.LEADER_WAIT_S", 2)
+    monkeypatch.setattr("mockcontroller.upgrade.facts.gate_terms.LEADER_WAIT_S", 2)
 
 
 def act_before_rounds(monkeypatch, actions):

@@ -75,7 +75,7 @@ def test_stop_check_of_a_planned_restart_runs_as_printed(cluster):
 @pytest.mark.parametrize("quorum", ["static", "dynamic"])
 @pytest.mark.parametrize("survivor", [1, 3])
 def test_lost_majority_is_reported_with_the_voters_that_respond(quorum, survivor, monkeypatch):
-    monkeypatch.setattr("mockcontroller.command.upgrade_options.LEADER_WAIT_S", 0)
+    monkeypatch.setattr("mockcontroller.upgrade.facts.gate_terms.LEADER_WAIT_S", 0)
     with running_cluster(nodes=NODES, quorum=quorum) as cluster:
         for node_id in {1, 2, 3} - {survivor}:
             cluster.kill(node_id)
@@ -105,7 +105,7 @@ def test_dry_run_fails_while_a_node_has_its_old_registration():
     ],
 )
 def test_port_forward_to_one_follower_does_not_prove_a_lost_majority(options, monkeypatch):
-    monkeypatch.setattr("mockcontroller.command.upgrade_options.LEADER_WAIT_S", 0)
+    monkeypatch.setattr("mockcontroller.upgrade.facts.gate_terms.LEADER_WAIT_S", 0)
     with running_cluster(nodes=NODES, quorum="static") as cluster:
         follower = cluster.node(2).bootstrap
         with forwarding(follower) as forward:

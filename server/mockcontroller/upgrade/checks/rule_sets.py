@@ -27,6 +27,7 @@ from mockcontroller.upgrade.checks.rules import (
     startup,
     voter_lists,
 )
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.goal import GoalError
 from mockcontroller.upgrade.facts.roles import Broker, Controller
 from mockcontroller.upgrade.facts.situation import Situation
@@ -183,18 +184,21 @@ def _validate_downgrade(situation: Situation) -> None:
         raise GoalError(f"--downgrade: {goal.release_version} is above the cluster's metadata.version")
 
 
+def may_exist(facts: ClusterFacts, node_id: int) -> bool:
+    """Return whether the cluster has, or may have, a node or a replica with this id."""
+    has_replicas = not isinstance(facts.partitions, Unknown) and node_id in facts.partitions.broker_ids
+    # If the log is unknown, the node may have a registration that the facts do not show.
+    return node_id in facts.controllers or node_id in facts.brokers or has_replicas or isinstance(facts.log, Unknown)
+
+
 def _validate_gone_node(situation: Situation, node_id: int) -> None:
     """Raise ``GoalError`` if a node that was declared gone does not exist, or may be running."""
     facts = situation.facts
     controller = facts.controllers.get(node_id)
     broker = facts.brokers.get(node_id)
 
-    if controller is None and broker is None:
-        has_replicas = not isinstance(facts.partitions, Unknown) and node_id in facts.partitions.broker_ids
-        # If the log is unknown, the node may have a registration that the facts do not show.
-        if not has_replicas and not isinstance(facts.log, Unknown):
-            raise GoalError(f"--gone {node_id}: the cluster has no such node; omit it once it has been removed")
-        return
+    if not may_exist(facts, node_id):
+        raise GoalError(f"--gone {node_id}: the cluster has no such node; omit it once it has been removed")
 
     if controller is not None and controller.new_directory_id is not None:
         raise GoalError(

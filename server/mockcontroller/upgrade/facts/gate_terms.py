@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from mockcontroller.upgrade.facts.processes import ProcessIdentity
 
+LEADER_WAIT_S = 10.0
+"""How long ``kafka-upgrade`` waits for a leader. An election takes a few seconds, so then a report is more useful."""
 DEFAULT_WAIT_S = 600
 """How long the gates of a plan wait."""
 

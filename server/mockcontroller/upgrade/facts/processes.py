@@ -8,6 +8,7 @@ from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.members import Member
+from mockcontroller.upgrade.facts.roles import Controller
 from mockcontroller.upgrade.facts.unknown import Unknown
 
 _UNREGISTERED = ""
@@ -35,14 +36,15 @@ class ProcessIdentity:
 
 def identify_process(facts: ClusterFacts, member: Member) -> ProcessIdentity:
     """Return the identity of the node's present process, or of its last one if it is down."""
-    release = None if isinstance(member.release, Unknown) else member.release
-    if member.broker is not None:
-        # On a combined node, the broker registers last. Until then, its old registration may still be unfenced.
-        return ProcessIdentity(broker_epoch=member.broker.epoch, release=release)
-    assert member.controller is not None
-    if member.controller.incarnation_id is not None:
-        return ProcessIdentity(incarnation_id=str(member.controller.incarnation_id), release=release)
+    return ProcessIdentity(
+        broker_epoch=None if member.broker is None else member.broker.epoch,
+        incarnation_id=None if member.controller is None else _read_incarnation_id(facts, member.controller),
+        release=None if isinstance(member.release, Unknown) else member.release,
+    )
+
+
+def _read_incarnation_id(facts: ClusterFacts, controller: Controller) -> str | None:
+    if controller.incarnation_id is not None:
+        return str(controller.incarnation_id)
     level = 0 if isinstance(facts.levels, Unknown) else facts.levels.get(METADATA_VERSION, 0)
-    if member.controller.registered is None and level >= CONTROLLER_REGISTRATION_LEVEL:
-        return ProcessIdentity(incarnation_id=_UNREGISTERED, release=release)
-    return ProcessIdentity(release=release)
+    return _UNREGISTERED if controller.registered is None and level >= CONTROLLER_REGISTRATION_LEVEL else None

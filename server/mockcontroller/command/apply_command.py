@@ -1,0 +1,141 @@
+"""``kafka-upgrade apply``: its options, and the run that they describe."""
+
+from __future__ import annotations
+
+import argparse
+from collections.abc import Iterable
+from dataclasses import fields
+
+from kafkaproto.tools.arguments import int32
+from kafkaproto.tools.runner import ToolError
+from mockcontroller.command import upgrade_options
+from mockcontroller.command.gate_commands import PROGRAM, parse_seconds
+from mockcontroller.upgrade.facts import gate_terms
+from mockcontroller.upgrade.facts.run_options import ACCEPT_FORMS, RunOptions
+
+_DESCRIPTION = """\
+Carry out the plan: restart one node at a time with your COMMAND, verify each, and hold before an irreversible step.
+
+  kafka-upgrade apply --bootstrap-server HOST:9092 --release-version 4.4 -- ./restart-node {host} {release}
+  kafka-upgrade apply --bootstrap-server HOST:9092 --release-version 4.4 --finalize
+
+COMMAND stops, installs and starts one node. It runs without a shell, and gets the restart as JSON on stdin.
+Its arguments may have {node_id}, {host}, {roles} and {release}, which is a version or "keep".
+
+Exit codes: 0 completed or held; 1 refused or failed; 2 invalid options, or an unreadable cluster or state file;
+4 a manual step is next; 130 interrupted. The same command resumes.
+"""
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options of ``apply``. Each field of `RunOptions` is the destination of one."""
+    parser.usage = "%(prog)s [OPTIONS] [-- COMMAND...]"
+    parser.description = _DESCRIPTION
+    parser.epilog = "The lock covers only the state file, not the cluster: let nobody else restart a node."
+    upgrade_options.add_source_options(parser, directory=False, has_events=True)
+    upgrade_options.add_report_options(parser)
+    upgrade_options.add_restart_all_option(parser)
+    _add_approval_options(parser.add_argument_group("what the run may do"))
+    _add_restart_options(parser.add_argument_group("how it restarts nodes"))
+
+
+def _add_approval_options(group: argparse._ActionsContainer) -> None:
+    flags = {
+        "--yes": "approve the plan without asking",
+        "--dry-run": "print each COMMAND, change nothing, and exit with 0 only if a run could begin",
+        "--finalize": "take the irreversible steps that come before this run's first restart",
+        "--replan": "approve the present plan in place of the one in the state file",
+        "--confirm-snapshots": "each node has the metadata snapshot that an earlier run asked for",
+    }
+    for name, summary in flags.items():
+        group.add_argument(name, action="store_true", help=summary)
+    group.add_argument(
+        "--accept",
+        metavar="NAME",
+        action="append",
+        default=[],
+        help=f"{ACCEPT_FORMS}; a run that lacks one prints it",
+    )
+
+
+def _add_restart_options(group: argparse._ActionsContainer) -> None:
+    group.add_argument(
+        "--host",
+        dest="hosts",
+        metavar="ID=HOST,...",
+        type=_parse_hosts,
+        action="extend",
+        default=[],
+        help="the {host} of these nodes; default: the first that each advertises",
+    )
+    group.add_argument(
+        "--command-waits",
+        action="store_true",
+        help="COMMAND returns only after the new process has started; needed where Kafka cannot show a restart",
+    )
+    group.add_argument(
+        "--wait",
+        dest="wait_s",
+        metavar="SECONDS",
+        type=parse_seconds,
+        default=RunOptions.wait_s,
+        help="how long each gate may take to pass; default: %(default)s",
+    )
+    group.add_argument(
+        "--stable-for",
+        dest="stable_for_s",
+        metavar="SECONDS",
+        type=parse_seconds,
+        default=RunOptions.stable_for_s,
+        help="how long the cluster must stay healthy after a restart and before an irreversible step; "
+        "default: %(default)s",
+    )
+    group.add_argument(
+        "--state-file",
+        metavar="FILE",
+        default=RunOptions.state_file,
+        help="what the next run needs to resume; default: %(default)s",
+    )
+
+
+def _parse_hosts(text: str) -> list[tuple[int, str]]:
+    entries = [entry.partition("=") for entry in text.split(",")]
+    if not all(separator for _, separator, _ in entries):
+        raise argparse.ArgumentTypeError("expected a node id, an equals sign and a host")
+    return [(int32(node_id.strip()), host.strip()) for node_id, _, host in entries]
+
+
+def _map_hosts(entries: Iterable[tuple[int, str]]) -> dict[int, str]:
+    hosts: dict[int, str] = {}
+    for node_id, host in entries:
+        if hosts.setdefault(node_id, host) != host:
+            raise ToolError(f"--host {node_id}: this node has two hosts")
+    return hosts
+
+
+def run(options: argparse.Namespace, command: list[str]) -> int:
+    """Carry out the plan with this COMMAND, and return the exit code."""
+    from mockcontroller.command.apply_output import EventPrinter, ask_operator
+    from mockcontroller.rollout import RolloutError, apply_plan
+
+    with upgrade_options.exit_on_error(PROGRAM):
+        goal = upgrade_options.build_goal(options)
+        values = {field.name: getattr(options, field.name) for field in fields(RunOptions)}
+        values["hosts"] = _map_hosts(options.hosts)
+        inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=gate_terms.LEADER_WAIT_S)
+        with upgrade_options.show_inspection(None, inputs, PROGRAM) as callbacks:
+            try:
+                ending = apply_plan(
+                    goal,
+                    command,
+                    RunOptions(**values),
+                    on_event=EventPrinter(options.format, verbose=options.verbose),
+                    confirm=None if options.yes else ask_operator,
+                    kafka_home=options.kafka_home,
+                    on_notice=callbacks["on_notice"],
+                    **inputs,
+                )
+            except RolloutError as error:
+                raise ToolError(str(error)) from None
+    assert ending.exit_code is not None
+    return ending.exit_code

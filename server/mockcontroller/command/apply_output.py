@@ -1,0 +1,88 @@
+"""The terminal of ``kafka-upgrade apply``: its events as text or JSON lines, and its question."""
+
+from __future__ import annotations
+
+import json
+import os
+import shlex
+import sys
+from collections.abc import Iterator
+from contextlib import suppress
+from datetime import UTC, datetime
+
+from kafkaproto.tools.runner import visible
+from mockcontroller.planner import render_text
+from mockcontroller.rollout import Event, EventKind
+from mockcontroller.upgrade.text import document
+from mockcontroller.upgrade.text.wording import capitalize
+
+_STDIN = 0
+_MAX_ANSWER_BYTES = 1024
+_INDENT = " " * len("00:00:00 ")
+
+
+class EventPrinter:
+    """Prints each event at once. ``form`` is the value of ``--format``."""
+
+    def __init__(self, form: str, *, verbose: bool) -> None:
+        self._form = form
+        self._verbose = verbose
+        self._previous_kind: EventKind | None = None
+
+    def __call__(self, event: Event) -> None:
+        now = datetime.now(UTC)
+        if self._form == "json":
+            text = json.dumps({**event.as_json(), "time": now.isoformat(timespec="milliseconds")})
+        else:
+            text = "\n".join(self._iter_lines(event, now))
+        self._previous_kind = event.kind
+        try:
+            print(text, flush=True)
+        except OSError:
+            # Ctrl-C also ends the reader of a pipe, such as tee. The operator must still learn where the run stands.
+            _redirect_to_stderr(text)
+
+    def _iter_lines(self, event: Event, now: datetime) -> Iterator[str]:
+        if event.plan is not None:
+            yield render_text(event.plan, verbose=self._verbose)
+        elif event.kind is EventKind.WOULD_RESTART:
+            if self._previous_kind is not event.kind:
+                yield "\nCOMMAND"
+            yield f"  node {event.node_id}: {visible(shlex.join(event.fields['command']))}"
+        elif event.exit_code is not None:
+            yield ""
+            yield from document.wrap_paragraph(f"{capitalize(event.kind)}: {event.message}", document.WIDTH)
+            yield from document.render_text(event.sections, document.WIDTH)
+        else:
+            if self._previous_kind in (EventKind.PLAN, EventKind.WOULD_RESTART):
+                yield ""
+            yield from _iter_progress_lines(event, now)
+
+
+def _iter_progress_lines(event: Event, now: datetime) -> Iterator[str]:
+    prefix = f"{now.astimezone():%H:%M:%S} "
+    if event.node_id is not None:
+        prefix += f"[node {event.node_id}] "
+    label = "Waiting: " if event.kind is EventKind.WAITING else ""
+    yield from document.wrap_paragraph(label + event.message, document.WIDTH, prefix)
+    for section in event.sections:
+        for item in section.items:
+            yield from document.wrap_paragraph(item.text, document.WIDTH, f"{_INDENT}- ")
+
+
+def _redirect_to_stderr(text: str) -> None:
+    with suppress(OSError):
+        print(text, file=sys.stderr, flush=True)
+
+
+def ask_operator(_outlook: str) -> bool:
+    """Ask on stderr whether to go on. The end of the input means no."""
+    print("Carry out this plan? [yes/no] ", end="", file=sys.stderr, flush=True)
+    try:
+        # A thread that waits in sys.stdin would keep an interrupted process from exiting.
+        answer = os.read(_STDIN, _MAX_ANSWER_BYTES)
+    except OSError:
+        answer = b""
+    if not os.isatty(_STDIN):
+        print(file=sys.stderr)
+    return answer.partition(b"\n")[0].strip().lower() in (b"y", b"yes")

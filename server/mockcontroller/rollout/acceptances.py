@@ -1,0 +1,84 @@
+"""The values of ``--accept``, and which of them a plan needs."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from typing import NamedTuple
+
+from mockcontroller.rollout.actions import Action
+from mockcontroller.rollout.errors import RolloutError
+from mockcontroller.upgrade.assessment import Assessment
+from mockcontroller.upgrade.checks.findings import Finding, OutageKind
+from mockcontroller.upgrade.checks.rule_sets import DEFECT_RULES
+from mockcontroller.upgrade.facts.run_options import ACCEPT_FORMS
+from mockcontroller.upgrade.planning.announcements import Announcements, format_announcement
+from mockcontroller.upgrade.text.wording import format_names
+
+_INCOMPLETE = "incomplete"
+
+
+class MissingAcceptance(NamedTuple):
+    """A value of ``--accept`` that a plan needs, and a sentence on what it would accept."""
+
+    value: str
+    reason: str
+
+
+class Acceptances:
+    """What the operator accepts. Raises ``RolloutError`` for an invalid value."""
+
+    def __init__(self, values: Collection[str]) -> None:
+        values = [values] if isinstance(values, str) else values
+        self._accepts_incomplete = _INCOMPLETE in values
+        self._outages: list[str] = []
+        self._names: dict[str, set[str]] = {"edit": set(), "change": set(), "risk": set()}
+        for value in values:
+            kind, _, names = value.partition("=")
+            if kind in self._names and names:
+                self._names[kind].update(names.split(","))
+            elif value == OutageKind.QUORUM or (kind in (OutageKind.OFFLINE, OutageKind.UNDER_MIN_ISR) and names):
+                self._outages.append(value)
+            elif value != _INCOMPLETE:
+                raise RolloutError(f"--accept {value!r}: expected {ACCEPT_FORMS}")
+
+    @property
+    def changed_configs(self) -> set[str]:
+        """The configs that a node may lose in its restart."""
+        return self._names["change"]
+
+    def iter_missing(self, plan: Assessment, actions: Sequence[Action]) -> Iterator[MissingAcceptance]:
+        """Yield what the operator has yet to accept."""
+        if not plan.is_complete and not self._accepts_incomplete:
+            yield MissingAcceptance(_INCOMPLETE, 'The report is incomplete: see "Not checked".')
+
+        announcements = Announcements(self._outages)
+        for finding in plan.triage.outages:
+            if finding.outage is not None:
+                announcements.expand_digests([finding.outage])
+                if announcements.find_unannounced(finding.outage) is not None:
+                    yield MissingAcceptance(format_announcement(finding.outage), finding.text)
+
+        for finding in list_risks(plan):
+            if name_risk(finding) not in self._names["risk"]:
+                yield MissingAcceptance(f"risk={name_risk(finding)}", finding.text)
+
+        yield from self._iter_edits("COMMAND must edit the static", [action for action in actions if action.restart])
+        yield from self._iter_edits("The run alters the dynamic", [action for action in actions if not action.restart])
+
+    def _iter_edits(self, subject: str, actions: Sequence[Action]) -> Iterator[MissingAcceptance]:
+        names = sorted({name for action in actions for name in action.edited_configs} - self._names["edit"])
+        if names:
+            yield MissingAcceptance(f"edit={','.join(names)}", f"{subject} {format_names('config', names)}.")
+
+
+def list_risks(plan: Assessment) -> list[Finding]:
+    """Return the findings that ask for the operator's attention, and at which neither a gate nor a step would stop."""
+    triage = plan.triage
+    problems = [finding for finding in triage.problems if not finding.is_from(*DEFECT_RULES)]
+    findings = [*problems, *triage.decisions, *triage.outages]
+    return [finding for finding in findings if finding.outage is None and not finding.needs_operator]
+
+
+def name_risk(finding: Finding) -> str:
+    """Return the name by which the operator accepts a risk."""
+    return finding.notice or finding.rule

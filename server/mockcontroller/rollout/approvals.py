@@ -1,0 +1,123 @@
+"""Records what the operator approves with a plan, and finds where a later plan goes beyond that.
+
+``mockcontroller.rollout`` defines the terms *action*, *permit* and *approval*.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from collections.abc import Set as AbstractSet
+
+from mockcontroller.planner.inputs import Inputs
+from mockcontroller.rollout.acceptances import list_risks, name_risk
+from mockcontroller.rollout.actions import Action
+from mockcontroller.rollout.cluster_access import get_bootstrap, list_spare_addresses
+from mockcontroller.rollout.hosts import choose_hosts
+from mockcontroller.rollout.state import Approval, State
+from mockcontroller.upgrade.assessment import Assessment
+from mockcontroller.upgrade.checks.findings import Finding
+from mockcontroller.upgrade.checks.rules.features import kafka_accepts_dry_run
+from mockcontroller.upgrade.checks.rules.startup import log_has_no_legacy_level
+from mockcontroller.upgrade.facts.goal import Goal
+from mockcontroller.upgrade.facts.unknown import Unknown
+from mockcontroller.upgrade.planning.announcements import Announcements, format_announcement
+from mockcontroller.upgrade.planning.plan_gates import choose_tolerances, list_expected_nodes
+from mockcontroller.upgrade.text.wording import format_version_name
+
+
+def format_goal(goal: Goal) -> str:
+    """Return the options that state the goal, in a form that is equal for equal goals."""
+    options = [] if goal.level is None else [f"--release-version {format_version_name(goal.level)}"]
+    options += ["--restart-all"] if goal.restart_all else []
+    options += ["--dynamic-quorum"] if goal.dynamic_quorum else []
+    return " ".join(options)
+
+
+def build_approval(plan: Assessment, actions: Sequence[Action], inputs: Inputs) -> Approval:
+    """Return the approval of this plan."""
+    situation = plan.situation
+    permits = {permit for action in actions for permit in action.permits}
+    permits.update(map(_name_permit, [*list_risks(plan), *plan.triage.unchecked]))
+    # A snapshot may hide the log's history at any time. This plan has either seen that history, or says so.
+    permits.add(f"unchecked:{log_has_no_legacy_level.name}")
+
+    announced: dict[int, list[str]] = {}
+    for node_id, finding in _iter_stop_outages(actions):
+        assert finding.outage is not None
+        announced.setdefault(node_id, []).append(format_announcement(finding.outage))
+
+    return Approval(
+        goal_options=format_goal(situation.goal),
+        permits=permits,
+        announced=announced,
+        expected_ids=set(list_expected_nodes(situation)),
+        tolerances=choose_tolerances(situation),
+        hosts={node_id: host for node_id, host in choose_hosts(situation).items() if isinstance(host, str)},
+        bootstrap=get_bootstrap(inputs),
+        spare_addresses=list_spare_addresses(situation.facts, inputs),
+    )
+
+
+def _name_permit(finding: Finding) -> str:
+    return f"risk:{name_risk(finding)}" if finding.unknown is None else f"unchecked:{finding.rule}"
+
+
+def _iter_stop_outages(actions: Sequence[Action]) -> Iterator[tuple[int, Finding]]:
+    """Yield each unavoidable outage of a restart, with the id of its node."""
+    for action in actions:
+        if action.restart is None:
+            continue
+        for finding in action.step.findings:
+            outage = finding.outage
+            if outage is not None and outage.unavoidable and outage.node_id == action.restart.node_id:
+                yield action.restart.node_id, finding
+
+
+def iter_obstacles(plan: Assessment) -> Iterator[str]:
+    """Yield the reasons against carrying out a plan that no option overrides."""
+    if plan.situation.is_strimzi:
+        yield "Strimzi manages this cluster, and restarts its nodes itself. Follow the plan's changes of its resources."
+    cluster_id = plan.situation.facts.cluster_id
+    if isinstance(cluster_id, Unknown):
+        yield f"The cluster id is unverified, since {cluster_id.reason}. Pass --expect-cluster-id."
+    for step in plan.triage.failing_steps:
+        reasons = [finding.text for finding in step.findings if finding.is_violation]
+        reasons += [f"{blocker.found.reason}." for blocker in step.obstacles]
+        yield f'The step "{step.headline or step.about}" is not safe: {reasons[0]}'
+    for step in plan.checked_steps:
+        if step.open_question and (step.restarts or step.command):
+            yield step.open_question
+
+
+def iter_deviations(
+    plan: Assessment, actions: Sequence[Action], state: State, spent_permits: AbstractSet[str]
+) -> Iterator[str]:
+    """Yield a sentence on each need of the plan beyond the approval, or beyond this run's ``spent_permits``."""
+    approval = state.approval
+    assert approval is not None
+    for action in actions:
+        if not action.permits.isdisjoint(spent_permits):
+            yield f"Done, but needed again: {action.describe()}"
+        elif not action.permits <= approval.permits:
+            yield f"Not approved: {action.describe()}"
+
+    for node_id, finding in _iter_stop_outages(actions):
+        assert finding.outage is not None
+        announcements = Announcements(approval.announced.get(node_id, ()))
+        announcements.expand_digests([finding.outage])
+        if announcements.find_unannounced(finding.outage) is not None:
+            yield f"Not announced: {finding.text}"
+
+    for finding in [*list_risks(plan), *plan.triage.unchecked]:
+        if _name_permit(finding) in approval.permits or _asks_for_known_releases(finding, state):
+            continue
+        if finding.unknown is None:
+            yield f"Not accepted: {finding.text}"
+        else:
+            yield f"Can no longer check {finding.text}: {finding.unknown.reason}."
+
+
+def _asks_for_known_releases(finding: Finding, state: State) -> bool:
+    """Return whether the finding only asks to confirm releases that this rollout has installed."""
+    upgraded_ids = {node.node_id for node in state.progress.restarted if node.release is not None}
+    return finding.is_choice and finding.is_from(kafka_accepts_dry_run) and upgraded_ids.issuperset(finding.node_ids)

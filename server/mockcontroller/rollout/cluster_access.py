@@ -1,0 +1,113 @@
+"""A run's connections to its cluster, which last through the restart of any one node."""
+
+from __future__ import annotations
+
+from contextlib import aclosing
+from dataclasses import replace
+
+from kafkaproto.client import AdminClient, AdminError, ClientError, UnsupportedByServerError
+from kafkaproto.client.address_book import BROKER, CONTROLLER
+from kafkaproto.client.discovery import Discovery
+from kafkaproto.client.node_configs import read_own_configs
+from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.planner.command_options import tools_need_brokers
+from mockcontroller.planner.inputs import Inputs
+from mockcontroller.planner.live import ClusterInspector
+from mockcontroller.rollout.config_comparison import Setting, record_settings
+from mockcontroller.rollout.state import Approval
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.members import Member
+
+_MAX_SPARE_ADDRESSES = 2
+
+
+def get_bootstrap(inputs: Inputs) -> str:
+    """Return the operator's bootstrap list, of either role."""
+    return inputs.bootstrap_controllers or inputs.bootstrap_servers or ""
+
+
+def list_spare_addresses(facts: ClusterFacts, inputs: Inputs) -> list[str]:
+    """Return some further addresses at which nodes of the bootstrap list's role have responded."""
+    addresses = map(str, _list_addresses(facts, BROKER if inputs.bootstrap_controllers is None else CONTROLLER))
+    given = get_bootstrap(inputs).split(",")
+    return [address for address in addresses if address not in given][:_MAX_SPARE_ADDRESSES]
+
+
+def _list_addresses(facts: ClusterFacts, role: str) -> list[Address]:
+    nodes = facts.brokers if role == BROKER else facts.controllers
+    return [node.address for node in nodes.values() if node.address is not None]
+
+
+class ClusterAccess:
+    """Reaches only the cluster with this id. It reads the log once for the gates and once for the plans."""
+
+    def __init__(self, inputs: Inputs, cluster_id: str, approval: Approval) -> None:
+        self.has_approved_bootstrap = get_bootstrap(inputs) == approval.bootstrap
+        # Other addresses may be meant for another cluster, and the spare ones would hide that.
+        spare_addresses = approval.spare_addresses if self.has_approved_bootstrap else []
+        bootstrap = ",".join([get_bootstrap(inputs), *spare_addresses])
+        self._inputs = replace(
+            inputs,
+            bootstrap_controllers=inputs.bootstrap_controllers and bootstrap,
+            bootstrap_servers=inputs.bootstrap_servers and bootstrap,
+            config=replace(inputs.config, expect_cluster_id=cluster_id),
+            broker_config=inputs.broker_config and replace(inputs.broker_config, expect_cluster_id=cluster_id),
+            controller_config=inputs.controller_config
+            and replace(inputs.controller_config, expect_cluster_id=cluster_id),
+            # Each round of a gate would repeat these.
+            on_notice=lambda _: None,
+            on_progress=None,
+        )
+        self._gate_inspector = ClusterInspector(replace(self._inputs, for_gate=True))
+        self._plan_inspector = ClusterInspector(self._inputs)
+        self.last_facts: ClusterFacts | None = None
+
+    async def aclose(self) -> None:
+        """Close all connections."""
+        async with aclosing(self._gate_inspector):
+            await self._plan_inspector.aclose()
+
+    async def inspect_for_gate(self) -> ClusterFacts:
+        """Return the facts for a gate. Raises ``ClientError``."""
+        self.last_facts = await self._gate_inspector.inspect()
+        return self.last_facts
+
+    async def inspect_for_plan(self) -> ClusterFacts:
+        """Return the facts for a plan. Raises ``ClientError``."""
+        self.last_facts = await self._plan_inspector.inspect()
+        return self.last_facts
+
+    async def read_settings(self, facts: ClusterFacts, member: Member) -> dict[str, Setting] | None:
+        """Return a node's effective configs, or ``None`` if this access does not show them. Raises ``ClientError``."""
+        # The roles of a combined node apply dynamic configs separately, and the broker has the records.
+        address = member.roles[-1].address
+        if address is None:
+            return None
+        role = CONTROLLER if member.broker is None else BROKER
+        config = self._inputs.for_controllers if role == CONTROLLER else self._inputs.for_brokers
+        async with aclosing(Discovery([address], role, config, self._inputs.connect)) as discovery:
+            deadline = discovery.pool.make_node_deadline()
+            connection = await discovery.connect(address, deadline)
+            try:
+                configs = await read_own_configs(connection, [member.node_id], None, deadline, synonyms=True)
+            except UnsupportedByServerError:
+                return None
+            except AdminError as error:
+                if error.code != ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
+                    raise
+                return None
+        return record_settings(configs, facts, member.node_id)
+
+    def make_admin(self, facts: ClusterFacts, *, needs_controllers: bool = False) -> AdminClient:
+        """Create a client of the role that the plan's commands use. Raises ``ClientError`` if none has responded."""
+        inputs = self._inputs
+        uses_brokers = not needs_controllers and (inputs.bootstrap_servers is not None or tools_need_brokers(facts))
+        role = BROKER if uses_brokers else CONTROLLER
+        given = inputs.bootstrap_servers if uses_brokers else inputs.bootstrap_controllers
+        bootstrap = given or ",".join(map(str, _list_addresses(facts, role)))
+        if not bootstrap:
+            raise ClientError(f"this step needs a {role}, and none can be reached from here")
+        if uses_brokers:
+            return AdminClient(bootstrap_servers=bootstrap, config=inputs.for_brokers, connect=inputs.connect)
+        return AdminClient(bootstrap_controllers=bootstrap, config=inputs.for_controllers, connect=inputs.connect)

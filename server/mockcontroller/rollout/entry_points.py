@@ -1,0 +1,117 @@
+"""The library's functions, which validate their arguments and take the lock for a run."""
+
+from __future__ import annotations
+
+import math
+import os
+import signal
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, aclosing, contextmanager
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import trio
+
+from mockcontroller.planner.inputs import Inputs
+from mockcontroller.rollout.acceptances import Acceptances
+from mockcontroller.rollout.context import RunContext
+from mockcontroller.rollout.errors import RolloutError
+from mockcontroller.rollout.events import Event, Listener
+from mockcontroller.rollout.interruption import Interruption
+from mockcontroller.rollout.locks import StateLocks
+from mockcontroller.rollout.opening import Confirmation
+from mockcontroller.rollout.restarters import CommandRestarter, FunctionRestarter, NodeRestart, Restarter
+from mockcontroller.rollout.run import Run
+from mockcontroller.rollout.state_file import read_state
+from mockcontroller.upgrade.facts.gate_terms import LEADER_WAIT_S
+from mockcontroller.upgrade.facts.goal import Goal
+from mockcontroller.upgrade.facts.run_options import RunOptions
+
+RestartMethod = Callable[[NodeRestart], object] | Sequence[str | Path] | None
+_DEFAULT_OPTIONS = RunOptions()
+
+
+def apply_plan(goal: Goal, restart: RestartMethod, options: RunOptions = _DEFAULT_OPTIONS, **arguments: Any) -> Event:
+    """Run `apply_plan_async`. This blocks, and in the main thread takes SIGINT and SIGTERM as an interruption."""
+
+    async def run() -> Event:
+        interruption = Interruption()
+        with _forward_signals(interruption):
+            return await apply_plan_async(goal, restart, options, interruption=interruption, **arguments)
+
+    return trio.run(run)
+
+
+@contextmanager
+def _forward_signals(interruption: Interruption) -> Iterator[None]:
+    token = trio.lowlevel.current_trio_token()
+    with ExitStack() as stack:
+        if threading.current_thread() is threading.main_thread():
+            for number in (signal.SIGINT, signal.SIGTERM):
+                previous_handler = signal.signal(number, lambda *_: token.run_sync_soon(interruption.request))
+                stack.callback(signal.signal, number, previous_handler)
+        yield
+
+
+async def apply_plan_async(
+    goal: Goal,
+    restart: RestartMethod,
+    options: RunOptions = _DEFAULT_OPTIONS,
+    *,
+    on_event: Listener = lambda _: None,
+    confirm: Confirmation | None = None,
+    interruption: Interruption | None = None,
+    **connection: Any,
+) -> Event:
+    """Carry out the plan for the goal, and return the last event. A failed step is such an event, not an exception.
+
+    ``restart`` stops, installs and starts one node. It is a function, which may be async, or the arguments of COMMAND.
+    ``confirm`` is asked in a thread before the first change; without it, the plan counts as approved. ``connection``
+    has the options of `inspect_cluster`.
+
+    Before any change, this may raise ``RolloutError``, ``GoalError`` and the errors of `inspect_cluster`.
+    """
+    _validate(goal, options)
+    acceptances = Acceptances(options.accept)
+    # Each name of a file must lead to the same lock.
+    state_file = Path(os.path.realpath(options.state_file))  # noqa: ASYNC240, like all access to this small file
+    locks = StateLocks(state_file)
+    restarter = _make_restarter(restart, locks)
+    inputs = Inputs(**{"leader_wait_s": LEADER_WAIT_S, **connection, "release_version": goal.release_version})
+    with locks.hold_for_run():
+        context = RunContext(
+            goal=goal,
+            options=replace(options, wait_s=0) if options.dry_run else options,
+            acceptances=acceptances,
+            inputs=inputs,
+            restarter=restarter,
+            interruption=interruption or Interruption(),
+            on_event=on_event,
+            state_file=state_file,
+            state=read_state(state_file),
+        )
+        async with aclosing(context):
+            return await Run(context, confirm).execute()
+
+
+def _validate(goal: Goal, options: RunOptions) -> None:
+    if goal.release_version is None and not goal.restart_all:
+        raise RolloutError("apply needs --release-version or --restart-all")
+    if goal.downgrade or goal.predicts_kafka or goal.explicit_updates is not None:
+        raise RolloutError("apply takes no goal with downgrade, predicts_kafka or explicit_updates")
+    for name, seconds in (("wait_s", options.wait_s), ("stable_for_s", options.stable_for_s)):
+        if not 0 <= seconds < math.inf:
+            raise RolloutError(f"{name}: expected a number of seconds, not {seconds!r}")
+    for node_id, host in options.hosts.items():
+        if not host or host.startswith("-") or not host.isprintable():
+            raise RolloutError(f"--host {node_id}: {host!r} is not a host")
+
+
+def _make_restarter(restart: RestartMethod, locks: StateLocks) -> Restarter | None:
+    if callable(restart):
+        return FunctionRestarter(restart)
+    if isinstance(restart, str):
+        raise RolloutError("restart: expected a function or a list of arguments, since no shell splits a string")
+    return CommandRestarter(list(map(str, restart)), locks) if restart else None

@@ -1,0 +1,60 @@
+"""Chooses the host of each node. A wrong one would restart a node for which no gate has passed."""
+
+from __future__ import annotations
+
+import ipaddress
+import re
+import socket
+from collections import Counter
+from collections.abc import Mapping
+from contextlib import suppress
+
+from mockcontroller.upgrade.facts.situation import Situation
+from mockcontroller.upgrade.facts.unknown import Unknown
+from mockcontroller.upgrade.rendering.node_table import list_hosts
+
+_PLAIN_HOST = re.compile(r"[A-Za-z0-9_:][A-Za-z0-9_.:-]*")
+"""Neither a program nor the remote shell of ssh reads anything else into such a name."""
+_LOOPBACK_NAME = re.compile(r"localhost[46]?(\..*)?|.*\.localhost|ip6-(localhost|loopback)")
+
+
+def choose_hosts(situation: Situation) -> dict[int, str | Unknown]:
+    """Return each node's first advertised host, or the reason why that cannot be used."""
+    hosts_by_id = {
+        node_id: [host for role in member.roles for host in list_hosts(situation, role)]
+        for node_id, member in situation.members.items()
+    }
+    node_counts = Counter(name for hosts in hosts_by_id.values() for name in set(map(_normalize, hosts)))
+    return {node_id: _choose_host(hosts, node_counts) for node_id, hosts in hosts_by_id.items()}
+
+
+def _choose_host(hosts: list[str], node_counts: Mapping[str, int]) -> str | Unknown:
+    if not hosts:
+        return Unknown("is unknown")
+    host = hosts[0]
+    if not _PLAIN_HOST.fullmatch(host):
+        return Unknown(f"is {host!r}, which could be read as an option or a command")
+    if _is_loopback(_normalize(host)):
+        return Unknown(f"is {host}, a loopback address")
+    if node_counts[_normalize(host)] > 1:
+        return Unknown(f"is {host}, which is shared by several nodes")
+    return host
+
+
+def _normalize(host: str) -> str:
+    """Return one spelling for each name and address. Names are not resolved, since COMMAND may do that elsewhere."""
+    with suppress(ValueError):
+        address = ipaddress.IPv6Address(host)
+        return str(address.ipv4_mapped or address)
+    with suppress(OSError, ValueError):
+        # This also reads short forms such as 127.1.
+        return socket.inet_ntoa(socket.inet_aton(host))
+    return host.lower().removesuffix(".")
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return _LOOPBACK_NAME.fullmatch(host) is not None
+    return address.is_loopback or address.is_unspecified

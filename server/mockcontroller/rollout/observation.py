@@ -1,0 +1,119 @@
+"""Plans again before each action, and holds the new plan to the approval.
+
+``mockcontroller.rollout`` defines the terms *action* and *approval*.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import NamedTuple
+
+import trio
+
+from kafkaproto.client import ClientError
+from mockcontroller.planner import waiting
+from mockcontroller.planner.partial_client import is_transient
+from mockcontroller.rollout.actions import Action, list_actions, name_start_permit
+from mockcontroller.rollout.approvals import iter_deviations, iter_obstacles
+from mockcontroller.rollout.context import RunContext
+from mockcontroller.rollout.errors import RESUME, StepError
+from mockcontroller.rollout.events import EventKind
+from mockcontroller.rollout.run_gates import pass_health_gate
+from mockcontroller.rollout.state import State
+from mockcontroller.upgrade.assessment import Assessment, plan_upgrade
+from mockcontroller.upgrade.checks.rule_sets import may_exist
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, StaticConfig
+from mockcontroller.upgrade.facts.goal import Goal
+from mockcontroller.upgrade.facts.situation import Situation
+from mockcontroller.upgrade.facts.unknown import Unknown
+from mockcontroller.upgrade.planning.plan_gates import list_awaiting_repair
+
+_SETTLING_S = 15
+"""How long a healthy cluster may take to show the last action, as when a controller registers late."""
+
+
+class Observation(NamedTuple):
+    """A plan, and those of its actions that remain."""
+
+    plan: Assessment
+    actions: list[Action]
+
+
+def plan_remainder(facts: ClusterFacts, goal: Goal, state: State) -> Observation:
+    """Plan what remains of the rollout. Raises ``GoalError``."""
+    if state.approval is not None:
+        # The planner rejects a gone node once it has been removed.
+        removed_ids = {node_id for node_id in state.approval.tolerances.gone if not may_exist(facts, node_id)}
+        goal = replace(goal, gone=goal.gone - removed_ids)
+    facts = facts.with_static_configs(
+        {node_id: _supersede_file(facts.get_static_config(node_id)) for node_id in state.restarted_ids}
+    )
+    plan = plan_upgrade(facts, replace(goal, restarted=frozenset(state.restarted_ids)))
+    return Observation(plan, list_actions(plan, state.progress.used_permits))
+
+
+def _supersede_file(config: StaticConfig) -> StaticConfig:
+    """Prefer what a restarted node describes to the copy of its file, which predates the edits of COMMAND."""
+    if isinstance(config.current, Unknown) or isinstance(config.next, Unknown):
+        return config
+    properties = dict(config.current)
+    for name, value in config.current.items():
+        if isinstance(value, Unknown):
+            properties[name] = config.next.get(name, value)
+    return replace(config, next=properties)
+
+
+async def observe(context: RunContext) -> Observation:
+    """Return a new plan within the approval. Raises ``StepError`` if waiting yields none."""
+    result = await try_observation(context)
+    if isinstance(result, Observation):
+        return result
+
+    # A node that is down or behind changes a plan in many ways, and the gate names the cause.
+    await pass_health_gate(context)
+    deadline = trio.current_time() + min(context.options.wait_s, _SETTLING_S)
+    reported_reason = None
+    while not isinstance(result := await try_observation(context), Observation):
+        if trio.current_time() >= deadline:
+            remedy = f"Repair the cause, and {RESUME}. To approve a new plan instead, add --replan."
+            raise StepError("The approved plan no longer fits the cluster.", result, remedy=remedy)
+        if result[0] != reported_reason:
+            reported_reason = result[0]
+            context.emit(EventKind.WAITING, reported_reason)
+        await trio.sleep(waiting.ROUND_PAUSE_S)
+    return result
+
+
+async def try_observation(context: RunContext) -> Observation | list[str]:
+    """Return a new plan if it is within the approval, or else the reasons why it is not."""
+    try:
+        facts = await context.access.inspect_for_plan()
+    except ClientError as error:
+        if not is_transient(error):
+            raise
+        return [str(error)]
+    goal = replace(context.goal, gone=context.approval.tolerances.gone)
+    plan, actions = observation = plan_remainder(facts, goal, context.state)
+    reasons = [*iter_obstacles(plan), *iter_deviations(plan, actions, context.state, context.spent_permits)]
+    if reasons:
+        return list(dict.fromkeys(reasons))
+    _record_manual_changes(context, plan.situation)
+    return observation
+
+
+def _record_manual_changes(context: RunContext, situation: Situation) -> None:
+    """Take note of the nodes that the operator has repaired or rolled back."""
+    for node_id in context.approval.tolerances.awaiting_repair - list_awaiting_repair(situation):
+        end_tolerance(context, node_id)
+    progress = context.state.progress
+    for node in list(progress.restarted):
+        member = situation.members.get(node.node_id)
+        if node.release and member is not None and isinstance(member.release, str) and member.predates(node.release):
+            progress.restarted.remove(node)
+
+
+def end_tolerance(context: RunContext, node_id: int) -> None:
+    """Stop excusing a node that was down at the approval. If it is down again, that is a failure."""
+    approval = context.approval
+    approval.permits.discard(name_start_permit(node_id))
+    approval.tolerances = replace(approval.tolerances, awaiting_repair=approval.tolerances.awaiting_repair - {node_id})

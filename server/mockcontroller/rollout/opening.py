@@ -1,0 +1,142 @@
+"""The beginning of a run: it shows the plan, refuses what it must, and asks the operator.
+
+``mockcontroller.rollout`` defines the terms *rollout*, *action*, *approval* and *hold*.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+
+import trio
+
+from mockcontroller.planner import inspect_cluster_async
+from mockcontroller.rollout.actions import SNAPSHOTS_PERMIT, Action, Hold, describe_restart
+from mockcontroller.rollout.approvals import build_approval, format_goal, iter_obstacles
+from mockcontroller.rollout.context import RunContext
+from mockcontroller.rollout.errors import RefusalError, RolloutError
+from mockcontroller.rollout.events import Event, EventKind
+from mockcontroller.rollout.node_requests import build_request, format_roles, iter_missing_means, validate_mapped_nodes
+from mockcontroller.rollout.observation import Observation, plan_remainder
+from mockcontroller.rollout.restarters import NodeRestart
+from mockcontroller.rollout.state import Progress, State
+from mockcontroller.upgrade.rendering.headlines import describe_readiness
+
+Confirmation = Callable[[str], bool]
+"""Receives a sentence on how far the run will go, and returns whether it may."""
+
+
+def validate_resumption(context: RunContext) -> None:
+    """Raise ``RolloutError`` if the options ask for something else than the state file's rollout."""
+    validate_cluster_id(context, context.inputs.config.expect_cluster_id)
+    approval = context.state.approval
+    if approval is None:
+        return
+    prefix = f"--state-file {context.options.state_file}: the approved plan"
+    if format_goal(context.goal) != approval.goal_options:
+        if context.state.pending_ids:
+            raise RolloutError(f"{prefix} is for {approval.goal_options}, and a restart is unfinished; resume that")
+        if not context.options.replan:
+            raise RolloutError(f"{prefix} is for {approval.goal_options}; to replace it, pass --replan")
+    added_ids = context.goal.gone - approval.tolerances.gone
+    if added_ids and not context.options.replan:
+        raise RolloutError(f"{prefix} lacks --gone {min(added_ids)}; to replace it, pass --replan")
+
+
+def validate_cluster_id(context: RunContext, cluster_id: object) -> None:
+    """Raise ``RolloutError`` if the state file is known to belong to another cluster."""
+    stored_id = context.state.cluster_id
+    if stored_id is not None and isinstance(cluster_id, str) and cluster_id != stored_id:
+        raise RolloutError(f"--state-file {context.options.state_file} is for cluster {stored_id}, not {cluster_id}")
+
+
+async def propose_plan(context: RunContext) -> tuple[Observation, State]:
+    """Make and show a new plan. Returns it with the state that its approval would give."""
+    facts = await inspect_cluster_async(**vars(context.inputs))
+    validate_cluster_id(context, facts.cluster_id)
+    state = replace(context.state)
+    if state.approval is not None and state.approval.goal_options != format_goal(context.goal):
+        state.progress = Progress()
+    plan, actions = observation = plan_remainder(facts, context.goal, state)
+    validate_mapped_nodes(context, plan.situation)
+    show_plan(context, observation)
+
+    obstacles = list(iter_obstacles(plan))
+    if obstacles:
+        raise RefusalError(obstacles)
+    state.cluster_id = str(facts.cluster_id)
+    state.approval = build_approval(plan, actions, context.inputs)
+    for action in actions:
+        if SNAPSHOTS_PERMIT in action.permits:
+            # Once the active controller has its snapshot, no plan shows that the other nodes need theirs.
+            state.snapshot_node_ids = state.snapshot_node_ids | {restart.node_id for restart in action.step.restarts}
+    return observation, state
+
+
+def show_plan(context: RunContext, observation: Observation) -> None:
+    """Report the plan."""
+    context.on_event(Event(EventKind.PLAN, describe_readiness(observation.plan), plan=observation.plan))
+
+
+def review_plan(context: RunContext, observation: Observation, *, is_approved: bool) -> None:
+    """Show each restart, and raise ``RefusalError`` with all that the options lack."""
+    plan, actions = observation
+    members = plan.situation.members
+    restarts = [action.restart for action in actions if action.restart is not None]
+    requests = [build_request(context, restart, format_roles(members[restart.node_id])) for restart in restarts]
+    _show_restarts(context, requests)
+
+    missing = [] if is_approved else list(context.acceptances.iter_missing(plan, actions))
+    reasons = [*iter_missing_means(context, requests, plan.situation), *(entry.reason for entry in missing)]
+    if reasons:
+        raise RefusalError(reasons, accept=dict.fromkeys(entry.value for entry in missing))
+
+
+def review_pending(context: RunContext) -> None:
+    """Show the unfinished restarts, and raise ``RefusalError`` if they could not be repeated."""
+    requests = [build_request(context, pending.planned, pending.roles) for pending in context.state.progress.pending]
+    _show_restarts(context, requests)
+    reasons = list(iter_missing_means(context, requests, situation=None))
+    if reasons:
+        raise RefusalError(reasons)
+
+
+def _show_restarts(context: RunContext, requests: Sequence[NodeRestart]) -> None:
+    restarter = context.restarter
+    for request in requests:
+        if restarter is not None and (request.host is not None or not restarter.uses_host):
+            fields = {"command": restarter.list_arguments(request), "restart": request.as_json()}
+            context.emit(EventKind.WOULD_RESTART, describe_restart(request.planned), request.node_id, **fields)
+
+
+def find_hold(state: State, action: Action) -> Hold | None:
+    """Return the hold before this action. The restarts of an irreversible step have only one, before the first."""
+    return None if action.restart is not None and action.hold in state.progress.passed_holds else action.hold
+
+
+def describe_outlook(context: RunContext, actions: Sequence[Action]) -> str:
+    """Return sentences on the irreversible steps that the run takes, and on where it ends."""
+    sentences: list[str] = []
+    may_pass = context.options.finalize and not context.state.progress.must_hold
+    passed_holds = set()
+    for action in actions:
+        hold = find_hold(context.state, action)
+        if action.is_manual:
+            return " ".join([*sentences, "The run stops at the first manual step."])
+        if hold is not None and hold not in passed_holds:
+            if not may_pass:
+                return " ".join([*sentences, f"The run holds before the irreversible step ({hold})."])
+            passed_holds.add(hold)
+            sentences.append(f"The run takes an IRREVERSIBLE step ({hold}).")
+        may_pass = may_pass and action.restart is None
+    return " ".join(sentences) or "The plan has no irreversible step."
+
+
+async def ask(context: RunContext, confirm: Confirmation | None, outlook: str) -> None:
+    """Raise ``RefusalError`` unless the operator agrees."""
+    if context.options.dry_run:
+        return
+    caution = "The lock covers only the state file, not the cluster: let nobody else restart a node."
+    context.emit(EventKind.NOTICE, f"{outlook} {caution}")
+    if confirm is not None and not await trio.to_thread.run_sync(confirm, outlook, abandon_on_cancel=True):
+        raise RefusalError(["The plan was not approved. A script approves it with --yes."])

@@ -1,0 +1,165 @@
+"""Takes a node through its restart: the gate, the record in the state file, COMMAND, and the verification."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
+
+import trio
+
+from mockcontroller.planner.liveness import DETECTION_S
+from mockcontroller.rollout.actions import Action, describe_restart, list_edited_configs, name_start_permit
+from mockcontroller.rollout.config_check import ConfigCheck
+from mockcontroller.rollout.context import RunContext
+from mockcontroller.rollout.errors import StepError
+from mockcontroller.rollout.events import EventKind
+from mockcontroller.rollout.node_requests import build_request, can_show_restart, describe_unseen_restarts, format_roles
+from mockcontroller.rollout.observation import Observation, end_tolerance
+from mockcontroller.rollout.run_gates import pass_start_gate, pass_stop_gate
+from mockcontroller.rollout.state import PendingRestart, RestartedNode, Stage
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.processes import ProcessIdentity
+from mockcontroller.upgrade.planning.steps import Restart
+
+
+class Restarts:
+    """The restarts of one run. Each method raises ``StepError`` if a gate or COMMAND fails."""
+
+    def __init__(self, context: RunContext) -> None:
+        self._context = context
+        self._config_check = ConfigCheck(context)
+
+    async def take_next(self, observation: Observation) -> None:
+        """Restart the first node of the plan. Nodes that are down start together, since one may need another."""
+        first = observation.actions[0]
+        of_step = [action for action in observation.actions if action.step is first.step]
+        starts = [action for action in of_step if action.restart and action.restart.ok_to_stop is None]
+        records = [
+            await self._prepare(observation, action, is_last=action is of_step[-1]) for action in starts or [first]
+        ]
+
+        await trio.lowlevel.checkpoint()
+        progress = self._context.state.progress
+        progress.pending += records
+        progress.must_hold = True
+        if first.hold is not None:
+            progress.passed_holds.add(first.hold)
+        remaining_ids = {action.restart.node_id for action in observation.actions if action.restart is not None}
+        for pending in records:
+            remaining_ids.discard(pending.node_id)
+            await self.launch(pending, remaining_ids=sorted(remaining_ids))
+        await self.verify_pending()
+
+    async def _prepare(self, observation: Observation, action: Action, *, is_last: bool) -> PendingRestart:
+        """Pass the gate of a running node, and record the node as it is."""
+        planned = action.restart
+        assert planned is not None
+        member = observation.plan.situation.members[planned.node_id]
+        old_process = settings = None
+        if planned.ok_to_stop is not None:
+            facts = await pass_stop_gate(self._context, planned.node_id)
+            old_process = self.identify_old_process(facts, planned)
+            settings = await self._config_check.read(facts, planned.node_id)
+        return PendingRestart(
+            planned=planned,
+            roles=format_roles(member),
+            permits=set(action.permits) - {name_start_permit(planned.node_id)},
+            pause_s=action.step.pause_s if is_last else 0,
+            previous_release=member.release if isinstance(member.release, str) else None,
+            settings=settings,
+            old_process=old_process,
+        )
+
+    def identify_old_process(self, facts: ClusterFacts, planned: Restart) -> ProcessIdentity | None:
+        """Return the process that the restart must replace, or ``None`` if the operator vouches for COMMAND."""
+        process = self._context.identify_process(facts, planned.node_id)
+        if can_show_restart(process, planned):
+            return process
+        if not self._context.options.command_waits:
+            reason = describe_unseen_restarts([planned.node_id])
+            raise StepError(f"Node {planned.node_id} cannot be restarted.", [reason], node_id=planned.node_id)
+        return None
+
+    async def launch(self, pending: PendingRestart, remaining_ids: Sequence[int] | None = None) -> None:
+        """Run COMMAND for a node, after storing that it may be down from now on."""
+        context = self._context
+        assert context.restarter is not None
+        request = build_request(context, pending.planned, pending.roles)
+        arguments = context.restarter.list_arguments(request)
+        message = describe_restart(pending.planned)
+        if remaining_ids is not None:
+            message += f" Nodes done: {len(context.state.restarted_ids)}; after this one: {len(remaining_ids)}."
+        notice = "Stopping once COMMAND has ended. Interrupt again to terminate it, which may leave the node down."
+
+        await trio.lowlevel.checkpoint_if_cancelled()
+        with context.interruption.defer(partial(context.emit, EventKind.NOTICE, notice, pending.node_id)):
+            pending.stage = Stage.LAUNCHED
+            pending.failed_process = None
+            context.save()
+            context.emit(EventKind.RESTARTING, message, pending.node_id, command=arguments, restart=request.as_json())
+            with self._record_failure(pending):
+                await context.restarter.restart(request)
+            pending.stage = Stage.RETURNED
+            context.save()
+
+    async def verify_pending(self) -> None:
+        """Verify each node whose COMMAND has run, and record it as done."""
+        context = self._context
+        for pending in list(context.state.progress.pending):
+            if pending.old_process is None:
+                # Nothing tells the old process from the new one, and it may still seem to fetch.
+                await trio.sleep(DETECTION_S)
+            await trio.lowlevel.checkpoint()
+            pending.stage = Stage.RETURNED
+            with self._record_failure(pending):
+                await self._verify(pending)
+            if pending.pause_s:
+                context.emit(EventKind.WAITING, f"The plan pauses for {pending.pause_s} s.")
+                await trio.sleep(pending.pause_s)
+            self._complete(pending)
+
+    async def _verify(self, pending: PendingRestart) -> None:
+        context = self._context
+        facts = await pass_start_gate(context, pending)
+        # A lost retention deletes records soon after the start, so the comparison does not wait for the stable time.
+        await self._config_check.compare(facts, pending)
+        if context.options.stable_for_s:
+            facts = await pass_start_gate(context, pending, stable_for_s=context.options.stable_for_s)
+            await self._config_check.compare(facts, pending)
+
+    @contextmanager
+    def _record_failure(self, pending: PendingRestart) -> Iterator[None]:
+        try:
+            yield
+        except StepError:
+            facts = self._context.last_facts
+            if pending.stage is Stage.RETURNED and facts is not None:
+                pending.failed_process = self._context.identify_process(facts, pending.node_id)
+            pending.stage = Stage.FAILED
+            self._context.save()
+            raise
+
+    def _complete(self, pending: PendingRestart) -> None:
+        context = self._context
+        progress = context.state.progress
+        progress.pending.remove(pending)
+        progress.restarted = add_restart(progress.restarted, pending)
+        progress.used_permits |= pending.permits
+        context.spent_permits |= pending.permits
+        end_tolerance(context, pending.node_id)
+        context.save()
+        context.emit(EventKind.RESTARTED, "Done.", pending.node_id)
+
+
+def add_restart(nodes: Sequence[RestartedNode], pending: PendingRestart) -> list[RestartedNode]:
+    """Return the restarted nodes with this one last, together with the changes of its earlier restarts."""
+    nodes_by_id = {node.node_id: node for node in nodes}
+    earlier = nodes_by_id.pop(pending.node_id, RestartedNode(node_id=pending.node_id, previous_release=None))
+    merged = RestartedNode(
+        node_id=pending.node_id,
+        previous_release=earlier.previous_release if earlier.release else pending.previous_release,
+        release=pending.planned.release or earlier.release,
+        edited_configs=earlier.edited_configs.union(list_edited_configs(pending.planned)),
+    )
+    return [*nodes_by_id.values(), merged]

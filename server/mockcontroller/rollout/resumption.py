@@ -1,0 +1,105 @@
+"""Finishes the restart in which an earlier run ended, before any other node is touched."""
+
+from __future__ import annotations
+
+import trio
+
+from kafkaproto.client import ClientError
+from kafkaproto.protocol.releases import is_since
+from mockcontroller.planner import waiting
+from mockcontroller.planner.partial_client import is_transient
+from mockcontroller.rollout.context import RunContext
+from mockcontroller.rollout.events import EventKind
+from mockcontroller.rollout.observation import observe
+from mockcontroller.rollout.restarts import Restarts
+from mockcontroller.rollout.run_gates import pass_stop_gate
+from mockcontroller.rollout.state import PendingRestart, Stage
+from mockcontroller.upgrade.checks.findings import OutageKind
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
+
+_START_S = 60
+"""How long to wait for the effect of a COMMAND whose end was not seen. It may have returned before the restart."""
+
+
+async def finish_pending(context: RunContext, restarts: Restarts) -> None:
+    """Run COMMAND again where it has not had its effect, and verify the nodes. Raises ``StepError``."""
+    for pending in context.state.progress.pending:
+        if pending.stage is Stage.RETURNED:
+            continue
+        facts = await _wait_for_effect(context, pending)
+        if _has_taken_effect(context, facts, pending):
+            continue
+        if not _is_down(context, facts, pending.node_id):
+            if _is_serving(context, facts, pending.node_id):
+                # Days may have passed since the plan.
+                await observe(context)
+            facts = await pass_stop_gate(context, pending.node_id)
+            pending.old_process = restarts.identify_old_process(facts, pending.planned)
+        await restarts.launch(pending)
+    await restarts.verify_pending()
+
+
+async def check_pending(context: RunContext) -> None:
+    """Raise ``StepError`` unless `finish_pending` could begin now."""
+    facts = await _try_inspection(context)
+    for pending in context.state.progress.pending:
+        if not _has_taken_effect(context, facts, pending) and not _is_down(context, facts, pending.node_id):
+            await pass_stop_gate(context, pending.node_id)
+
+
+async def _wait_for_effect(context: RunContext, pending: PendingRestart) -> ClusterFacts | None:
+    facts = await _try_inspection(context)
+    if pending.stage is not Stage.LAUNCHED or _has_taken_effect(context, facts, pending):
+        return facts
+    wait_s = min(context.options.wait_s, _START_S)
+    message = f"The earlier COMMAND has up to {wait_s:g} s to take effect, and is then run again."
+    context.emit(EventKind.WAITING, message, pending.node_id)
+    deadline = trio.current_time() + wait_s
+    while trio.current_time() < deadline and not _has_taken_effect(context, facts, pending):
+        await trio.sleep(waiting.ROUND_PAUSE_S)
+        facts = await _try_inspection(context)
+    return facts
+
+
+async def _try_inspection(context: RunContext) -> ClusterFacts | None:
+    """Return the facts, or ``None`` if no node responds, which may be due to the pending node."""
+    try:
+        return await context.access.inspect_for_gate()
+    except ClientError as error:
+        if not is_transient(error):
+            raise
+        return None
+
+
+def _has_taken_effect(context: RunContext, facts: ClusterFacts | None, pending: PendingRestart) -> bool:
+    """Return whether the node runs as the process that the restart was to start."""
+    if facts is None or _is_down(context, facts, pending.node_id):
+        return False
+    process = context.identify_process(facts, pending.node_id)
+    if pending.planned.release is not None and process.release is not None:
+        return is_since(process.release, pending.planned.release)
+    if pending.old_process is None:
+        return pending.planned.ok_to_stop is None and not pending.planned.changes_node
+    # After a failure, a further process may come from the operator's rollback, which no release reveals here.
+    is_from_command = pending.stage is Stage.LAUNCHED or process == pending.failed_process
+    return is_from_command and process.differs_from(pending.old_process)
+
+
+def _is_down(context: RunContext, facts: ClusterFacts | None, node_id: int) -> bool:
+    """Return whether COMMAND can only start the node, and so needs no gate."""
+    member = None if facts is None else context.find_member(facts, node_id)
+    if facts is not None and facts.quorum.has_leader is True:
+        return member is None or (member.is_down and not member.is_starting_broker)
+    if member is not None and any(role.address is not None for role in member.roles):
+        return False
+    if member is not None and member.is_down:
+        return True
+    # No gate can pass until a node is back without which there is no leader.
+    approval = context.approval
+    loses_quorum = OutageKind.QUORUM in approval.announced.get(node_id, ())
+    return loses_quorum and context.access.has_approved_bootstrap
+
+
+def _is_serving(context: RunContext, facts: ClusterFacts | None, node_id: int) -> bool:
+    member = None if facts is None else context.find_member(facts, node_id)
+    return member is not None and not member.has_down_role

@@ -1,0 +1,103 @@
+"""The planner's gates on the terms of the approval. Each raises ``StepError`` unless it passes in time."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+
+from kafkaproto.client.errors import ClientError, ClusterIdError
+from mockcontroller.planner.waiting import describe_probation, list_failures, repeat_check
+from mockcontroller.rollout.context import RunContext
+from mockcontroller.rollout.errors import StepError
+from mockcontroller.rollout.events import EventKind
+from mockcontroller.rollout.state import PendingRestart
+from mockcontroller.upgrade.assessment import Assessment, Outcome
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.gates import check_health, check_stop
+
+
+async def pass_stop_gate(context: RunContext, node_id: int) -> ClusterFacts:
+    """Wait until the node can be stopped and all others are healthy."""
+    approval = context.approval
+    announced = approval.announced.get(node_id, [])
+    check = partial(
+        check_stop,
+        node_id=node_id,
+        accept_unavoidable=bool(announced),
+        announced=announced,
+        require_healthy=True,
+        expected_ids=approval.expected_ids,
+        tolerances=approval.tolerances,
+    )
+    context.emit(EventKind.GATE, "Checking that it can be stopped.", node_id, gate="ok-to-stop")
+    return await _pass(context, check, f"Node {node_id} cannot be stopped.", node_id)
+
+
+async def pass_start_gate(context: RunContext, pending: PendingRestart, *, stable_for_s: float = 0) -> ClusterFacts:
+    """Wait until the node is a new process with the planned release, in a healthy cluster."""
+    node_id = pending.node_id
+    check = partial(
+        check_health,
+        release_version=pending.planned.release,
+        node_ids=[node_id],
+        expected_ids={*context.approval.expected_ids, node_id},
+        tolerances=context.approval.tolerances,
+        old_processes={} if pending.old_process is None else {node_id: pending.old_process},
+    )
+    message = _describe_stability(stable_for_s) if stable_for_s else "Checking that it is back and in sync."
+    context.emit(EventKind.GATE, message, node_id, gate="health")
+    return await _pass(context, check, f"The check after the restart of node {node_id} failed.", node_id, stable_for_s)
+
+
+async def pass_health_gate(context: RunContext, *, stable_for_s: float = 0) -> None:
+    """Wait until the cluster is healthy, apart from the nodes that a later step repairs."""
+    check = partial(check_health, expected_ids=context.approval.expected_ids, tolerances=context.approval.tolerances)
+    context.emit(EventKind.GATE, "Checking that the cluster is healthy.", gate="health")
+    await _pass(context, check, "The cluster is not healthy.", stable_for_s=stable_for_s)
+
+
+async def pass_irreversible_gate(context: RunContext, release: str | None) -> None:
+    """Wait until the cluster has had no defect for the stated time, and all nodes run this release."""
+    tolerances = replace(context.approval.tolerances, awaiting_repair=frozenset())
+    expected_ids = context.approval.expected_ids
+    check = partial(check_health, release_version=release, expected_ids=expected_ids, tolerances=tolerances)
+    stable_for_s = context.options.stable_for_s
+    context.emit(EventKind.GATE, _describe_stability(stable_for_s), gate="health")
+    await _pass(context, check, "The check before the irreversible step failed.", stable_for_s=stable_for_s)
+
+
+def _describe_stability(seconds: float) -> str:
+    return f"Checking that the cluster stays healthy for {seconds:g} s."
+
+
+async def _pass(
+    context: RunContext,
+    check: Callable[[ClusterFacts], Assessment],
+    failure: str,
+    node_id: int | None = None,
+    stable_for_s: float = 0,
+) -> ClusterFacts:
+    # The gate's own event has said that it must keep passing.
+    last_reason = describe_probation(stable_for_s)
+
+    def report(reason: str) -> None:
+        nonlocal last_reason
+        if reason != last_reason:
+            last_reason = reason
+            context.emit(EventKind.WAITING, reason, node_id)
+
+    inspect = context.access.inspect_for_gate
+    try:
+        result = await repeat_check(
+            inspect, check, wait_s=context.options.wait_s, stable_for_s=stable_for_s, on_wait=report
+        )
+    except ClusterIdError:
+        raise
+    except ClientError as error:
+        raise StepError(failure, [str(error)], node_id=node_id) from None
+    if result.outcome is not Outcome.PASSED:
+        if node_id is None:
+            node_id = next((finding.node_ids[0] for finding in result.blockers if finding.node_ids), None)
+        raise StepError(failure, list_failures(result), node_id=node_id)
+    return result.situation.facts

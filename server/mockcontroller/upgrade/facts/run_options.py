@@ -1,0 +1,34 @@
+"""The operator's choices for carrying out a plan."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from mockcontroller.upgrade.facts.gate_terms import DEFAULT_WAIT_S
+
+ACCEPT_FORMS = "incomplete, quorum, offline=TOPICS, under-min-isr=TOPICS, edit=CONFIGS, change=CONFIGS or risk=NAMES"
+
+
+@dataclass(frozen=True, kw_only=True)
+class RunOptions:
+    """The options of ``kafka-upgrade apply`` that describe neither the goal nor the connection."""
+
+    state_file: str | Path = "kafka-upgrade-state.json"
+    dry_run: bool = False
+    finalize: bool = False
+    """Whether to pass the irreversible steps that the run reaches before it restarts a node."""
+    accept: Collection[str] = ()
+    """The values of ``--accept``."""
+    hosts: Mapping[int, str] = field(default_factory=dict)
+    """The hosts that replace the advertised ones, by node id."""
+    command_waits: bool = False
+    """Whether the restart returns only once the new process has started, so that Kafka need not show that."""
+    confirm_snapshots: bool = False
+    """Whether each node has the snapshot that an earlier run asked for."""
+    replan: bool = False
+    """Whether the present plan replaces the one that an earlier run approved."""
+    wait_s: float = DEFAULT_WAIT_S
+    stable_for_s: float = 30
+    """How long the cluster must stay healthy after each restart, and before each irreversible step."""
