@@ -65,7 +65,8 @@ def _add_expected_cluster_id(options: tuple[str, ...], cluster_id: str) -> tuple
 
 def list_arguments(command: str) -> list[str]:
     """Return the program and arguments that run a command of this module. Only a pipeline needs a shell."""
-    arguments = shlex.split(command)
+    # Most commands have no quotes, and shlex is slow on the hundreds of gates in a large plan.
+    arguments = shlex.split(command) if "'" in command else command.split()
     is_plain = shlex.join(arguments) == command
     return arguments if is_plain else ["sh", "-c", command]
 
