@@ -130,11 +130,20 @@ def plan_rolling_restart(situation: Situation, edits: Edits, *, only_down: bool 
     restarts = []
     for member in situation.members.values():
         restart = _plan_restart(situation, member, edits.get(member.node_id, {}))
-        is_needed = restart.changes_node or situation.is_outdated(member) or member.node_id in edits
+        is_outdated = situation.is_outdated(member) and not _awaits_second_restart(situation, member)
+        is_needed = restart.changes_node or is_outdated or member.node_id in edits
         is_needed = is_needed or lacks_registration(situation, member) or situation.goal.demands_restart(member.node_id)
         if member.has_down_role or (is_needed and not only_down):
             restarts.append(restart)
     return _build_step(situation, restarts, Phase.RESTART)
+
+
+def _awaits_second_restart(situation: Situation, member: Member) -> bool:
+    """Return whether a combined node would restart before an old controller, which drops its features again."""
+    if member.broker is None or member.controller is None:
+        return False
+    voters = [voter for voter in situation.voting_members if not isinstance(voter.release, Unknown)]
+    return any(voter.predates(FULL_BROKER_REGISTRATION) for voter in voters)
 
 
 def plan_second_restart(situation: Situation) -> Step | None:
