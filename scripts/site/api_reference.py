@@ -48,6 +48,7 @@ SECTIONS = (
     Section("Real nodes", "mockcontroller.real_kafka.quorum_member", ["JoiningNode"]),
     Section("Errors of a cluster", "mockcontroller.node.cluster", ["ClusterStateError", "RealBrokerError"]),
     Section("The upgrade planner", "mockcontroller.planner"),
+    Section("Applying a plan", "mockcontroller.rollout"),
     Section("Messages, bytes and JSON", "kafkaproto"),
     Section("Explanations as text", "kafkaproto.explanation.text", ["plain_text", "lines"]),
     Section("Nested contents of an explanation", "kafkaproto.contents", ["expand_nested"]),
