@@ -8,10 +8,11 @@ import shlex
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
+from dataclasses import replace
 from datetime import UTC, datetime
 
 from kafkaproto.tools.runner import visible
-from mockcontroller.planner import render_text
+from mockcontroller.planner import Assessment, render_text
 from mockcontroller.rollout import Event, EventKind
 from mockcontroller.upgrade.text import document
 from mockcontroller.upgrade.text.wording import capitalize
@@ -40,11 +41,12 @@ class EventPrinter:
             print(text, flush=True)
         except OSError:
             # Ctrl-C also ends the reader of a pipe, such as tee. The operator must still learn where the run stands.
-            _redirect_to_stderr(text)
+            with suppress(OSError):
+                print(text, file=sys.stderr, flush=True)
 
     def _iter_lines(self, event: Event, now: datetime) -> Iterator[str]:
         if event.plan is not None:
-            yield render_text(event.plan, verbose=self._verbose)
+            yield render_text(_hide_gates(event.plan), verbose=self._verbose)
         elif event.kind is EventKind.WOULD_RESTART:
             if self._previous_kind is not event.kind:
                 yield "\nCOMMAND"
@@ -59,20 +61,21 @@ class EventPrinter:
             yield from _iter_progress_lines(event, now)
 
 
+def _hide_gates(plan: Assessment) -> Assessment:
+    """Leave out the commands of the gated steps, which would look like work for the operator."""
+    steps = [replace(step, is_managed=True) if step.restarts or step.health else step for step in plan.checked_steps]
+    return replace(plan, steps=tuple(steps))
+
+
 def _iter_progress_lines(event: Event, now: datetime) -> Iterator[str]:
     prefix = f"{now.astimezone():%H:%M:%S} "
     if event.node_id is not None:
         prefix += f"[node {event.node_id}] "
-    label = "Waiting: " if event.kind is EventKind.WAITING else ""
+    label = "(waiting) " if event.kind is EventKind.WAITING else ""
     yield from document.wrap_paragraph(label + event.message, document.WIDTH, prefix)
     for section in event.sections:
         for item in section.items:
             yield from document.wrap_paragraph(item.text, document.WIDTH, f"{_INDENT}- ")
-
-
-def _redirect_to_stderr(text: str) -> None:
-    with suppress(OSError):
-        print(text, file=sys.stderr, flush=True)
 
 
 def ask_operator(_outlook: str) -> bool:

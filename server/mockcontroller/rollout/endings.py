@@ -37,8 +37,8 @@ def report_hold(context: RunContext, action: Action) -> Event:
     if context.options.finalize:
         text = f"--finalize passes no step that follows a restart. {text}"
     step = action.step
-    message = f"The next step ({action.hold}) cannot be undone. {step.headline or step.about}"
-    go_on = [Item(text, details=step.effects)]
+    message = f"The next step is irreversible ({action.hold})."
+    go_on = [Item(text), Item(f"That takes this step: {step.headline or step.about}", details=step.effects)]
     return _build(context, EventKind.HELD, message, go_on=go_on, hold=str(action.hold), step=step.as_json())
 
 

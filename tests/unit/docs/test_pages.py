@@ -39,6 +39,7 @@ REQUIRED_COMMANDS = {
         "kafka-upgrade plan",
         "mock-controller explain-upgrade",
     ),
+    "docs/applying.md": ("kafka-upgrade apply",),
     "docs/gates.md": ("kafka-upgrade ok-to-stop", "kafka-upgrade health"),
     # P3
     "docs/every-fault.md": ("mock-controller every-fault",),

@@ -168,7 +168,7 @@ class Step:
     open_question: str = ""
     """What the operator must settle before the step, although the plan can continue past it."""
     is_managed: bool = False
-    """Whether Strimzi carries the step out. Its details then have those of its commands that a reader needs."""
+    """Whether Strimzi or ``apply`` carries the step out. Only its details then have commands for a reader."""
     headline: str = ""
     """The first paragraph, if ``about`` has more than that."""
     removal: Removal | None = None
