@@ -55,6 +55,7 @@ def build_approval(plan: Assessment, actions: Sequence[Action], inputs: Inputs) 
         hosts={node_id: host for node_id, host in choose_hosts(situation).items() if isinstance(host, str)},
         bootstrap=get_bootstrap(inputs),
         spare_addresses=list_spare_addresses(situation.facts, inputs),
+        down_ids={node_id for node_id, member in situation.members.items() if member.has_down_role},
     )
 
 
@@ -87,6 +88,34 @@ def iter_obstacles(plan: Assessment) -> Iterator[str]:
     for step in plan.checked_steps:
         if step.open_question and (step.restarts or step.command):
             yield step.open_question
+
+
+def list_additions(plan: Assessment, actions: Sequence[Action], approval: Approval) -> list[Action]:
+    """Return the unapproved actions that follow from facts which the approved plan could not read."""
+    unapproved = [action for action in actions if not action.permits <= approval.permits]
+    known_ids = approval.expected_ids.union(plan.situation.members)
+    return [
+        action
+        for action in unapproved
+        if _depends_on_unread_configs(action, approval) or _concerns_hidden_registration(action, known_ids)
+    ]
+
+
+def _depends_on_unread_configs(action: Action, approval: Approval) -> bool:
+    restart = action.restart
+    if restart is None:
+        # A plan leaves out a feature unless the configs of all nodes show that it is safe.
+        return bool(approval.down_ids and (action.step.updates or action.step.config_change))
+    is_running = restart.ok_to_stop is not None
+    return restart.node_id in approval.down_ids and is_running and bool(action.edited_configs)
+
+
+def _concerns_hidden_registration(action: Action, known_ids: AbstractSet[int]) -> bool:
+    """Without the log, only Kafka's dry run names a stale registration, and only once no other node blocks."""
+    return action.step.needs_decision and any(
+        finding.is_from(kafka_accepts_dry_run) and not known_ids >= set(finding.node_ids)
+        for finding in action.step.findings
+    )
 
 
 def iter_deviations(

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -14,7 +15,7 @@ from kafkaproto.client import ClientError
 from mockcontroller.planner import waiting
 from mockcontroller.planner.partial_client import is_transient
 from mockcontroller.rollout.actions import Action, list_actions, name_start_permit
-from mockcontroller.rollout.approvals import iter_deviations, iter_obstacles
+from mockcontroller.rollout.approvals import iter_deviations, iter_obstacles, list_additions
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
 from mockcontroller.rollout.events import EventKind
@@ -27,6 +28,7 @@ from mockcontroller.upgrade.facts.goal import Goal
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.planning.plan_gates import list_awaiting_repair
+from mockcontroller.upgrade.planning.steps import Step
 
 _SETTLING_S = 15
 """How long a healthy cluster may take to show the last action, as when a controller registers late."""
@@ -94,11 +96,22 @@ async def try_observation(context: RunContext) -> Observation | list[str]:
         return [str(error)]
     goal = replace(context.goal, gone=context.approval.tolerances.gone)
     plan, actions = observation = plan_remainder(facts, goal, context.state)
-    reasons = [*iter_obstacles(plan), *iter_deviations(plan, actions, context.state, context.spent_permits)]
+    additions = list_additions(plan, actions, context.approval)
+    others = [action for action in actions if action not in additions]
+    reasons = [*iter_obstacles(plan), *iter_deviations(plan, others, context.state, context.spent_permits)]
     if reasons:
         return list(dict.fromkeys(reasons))
     _record_manual_changes(context, plan.situation)
-    return observation
+    return Observation(plan, [_plan_review(additions)]) if additions else observation
+
+
+def _plan_review(additions: Sequence[Action]) -> Action:
+    """Return the manual step that replaces a plan which has grown. Nothing has failed, but nobody has approved it."""
+    if additions[0].step.needs_decision:
+        return additions[0]
+    about = "Review the new plan. The approved one could not read the nodes that were down, so these steps differ:"
+    step = Step(command="", about=" ".join([about, *(action.describe() for action in additions)]), needs_decision=True)
+    return Action(step, permits=frozenset())
 
 
 def _record_manual_changes(context: RunContext, situation: Situation) -> None:

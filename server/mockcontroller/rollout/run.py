@@ -47,9 +47,14 @@ class Run:
             ending = await self._run_to_ending()
         ending = ending or endings.report_interruption(context)
         context.on_event(ending)
-        # A hold counts only once the operator has been told.
+        # An ending counts only once the operator has been told. Otherwise a crash here would make the same command
+        # pass a hold, or restart all nodes again.
         if ending.kind is EventKind.HELD:
             context.state.progress.must_hold = False
+            context.save()
+        elif ending.kind is EventKind.COMPLETED:
+            context.state.approval = None
+            context.state.progress = Progress()
             context.save()
         return ending
 
@@ -115,6 +120,8 @@ class Run:
             return endings.report_manual_step(context, actions[0].step)
 
         proposal = replace(context, state=proposed_state)
+        # The plan omits a gone node that has been removed, but the same command will name it again.
+        proposal.approval.tolerances = replace(proposal.approval.tolerances, gone=frozenset(context.goal.gone))
         opening.review_plan(proposal, observation, is_approved=False)
         if actions:
             await opening.ask(context, self._confirm, opening.describe_outlook(proposal, actions))
@@ -228,8 +235,4 @@ class Run:
         # A node that cannot read the new levels exits only once it has fetched them.
         has_finalized = Hold.FINALIZATION in context.state.progress.passed_holds
         await pass_health_gate(context, stable_for_s=min(context.options.stable_for_s, WATCH_S) if has_finalized else 0)
-        ending = endings.report_completion(context, is_complete=observation.plan.is_complete)
-        context.state.approval = None
-        context.state.progress = Progress()
-        context.save()
-        return ending
+        return endings.report_completion(context, is_complete=observation.plan.is_complete)

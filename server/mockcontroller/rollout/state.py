@@ -30,6 +30,8 @@ class Approval:
     """The operator's addresses."""
     spare_addresses: list[str]
     """Other nodes to ask while those of ``bootstrap`` restart."""
+    down_ids: set[int] = field(default_factory=set)
+    """The nodes that were down, so that the plan could not read their configs."""
 
 
 class Stage(StrEnum):
