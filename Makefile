@@ -36,8 +36,8 @@ find_python = for p in $(PYTHON) python3 python3.14 python3.13 python3.12 python
 
 # The groups of `make help`. Each target's text is the comment after its ##.
 DAILY_WORK := setup serve test lint fmt generate docs clean help
-LONG_TESTS := test-extended sanitize lowest-test fuzz differential histories plan-test replan-test gate-test upgrade-test tools-test \
-	live-test nodes-test follow-test clients-test suites-test failure-points wireshark-test capture-test handshake-test kill-test \
+LONG_TESTS := test-extended sanitize lowest-test fuzz differential histories plan-test replan-test gate-test resume-test upgrade-test \
+	tools-test live-test nodes-test follow-test clients-test suites-test failure-points wireshark-test capture-test handshake-test kill-test \
 	power-test disk-test bench
 RELEASING  := wheel dist workflows pictures schemas lock
 .PHONY: force bytecode $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
@@ -142,16 +142,20 @@ upgrade-test: setup ## upgrade real clusters by the plan of kafka-upgrade (CASES
 	set -f; $(BIN)/python -m tests.upgrade $(CASES)
 
 plan-test: setup ## execute upgrade plans on random mock clusters (CLUSTERS=2000, FIRST=0, KAFKAPROTO_SEED=n)
-	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),2000) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -s tests/property/upgrades \
-		--ignore tests/property/upgrades/test_gates.py --ignore tests/property/upgrades/test_convergence.py
+	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),2000) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -s \
+		tests/property/upgrades/test_planner.py tests/property/upgrades/test_restart_order.py
 
 replan-test: setup ## plan again after each step, with each kind of access (CLUSTERS=200, FIRST=0, KAFKAPROTO_SEED=n)
 	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),200) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -s \
 		tests/property/upgrades/test_convergence.py
 
-gate-test: setup ## execute upgrade plans on mock clusters in which a node fails (CLUSTERS=500, FIRST=0, KAFKAPROTO_SEED=n)
-	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),500) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -rfEP \
-		--numprocesses auto --maxprocesses 4 tests/property/upgrades/test_gates.py
+gate-test: setup ## apply plans to mock clusters that are damaged, or in which a node fails (CLUSTERS=150, FIRST=0, KAFKAPROTO_SEED=n)
+	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),150) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -rfEP \
+		--numprocesses auto --maxprocesses 4 tests/property/upgrades/test_gates.py tests/property/upgrades/test_repairs.py
+
+resume-test: setup ## kill apply at each of its steps on mock clusters, and resume it (CLUSTERS=5, FIRST=0, KAFKAPROTO_SEED=n)
+	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),5) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -rfEP \
+		--numprocesses auto --maxprocesses 4 tests/property/upgrades/test_resumption.py
 
 tools-test: setup ## our tools under every fault, and on real clusters of each release (RELEASES="4.4.0 4.2.1 4.0.2")
 	$(LONG) KAFKAPROTO_RELEASES="$(RELEASES)" $(BIN)/pytest -q tests/soak/test_tool_faults.py \

@@ -63,7 +63,7 @@ async def verify_convergence(access: Access, spec: ClusterSpec, rng: random.Rand
     """Execute only the first step of each plan, until a plan is empty. No restart or command may be repeated."""
     async with simulate(spec) as cluster:
         if access is not Access.SUPER_USER:
-            cluster.handle_request = _deny_log
+            cluster.handle_request = deny_log
         operator = _Operator(cluster, access)
         for step_count in range(_MAX_STEPS + 1):
             plan = plan_upgrade(await inspect(cluster), build_goal(cluster))
@@ -83,7 +83,7 @@ async def verify_convergence(access: Access, spec: ClusterSpec, rng: random.Rand
         raise AssertionError(f"the plans of {access} do not end:\n{render_text(plan)}")
 
 
-def _deny_log(controller: Controller, context: RequestContext) -> Reply | Awaitable[Reply]:
+def deny_log(controller: Controller, context: RequestContext) -> Reply | Awaitable[Reply]:
     if context.request.header.request_api_key != ApiKey.FETCH:
         return controller.answer(context)
     return Reply(FetchResponse(error_code=int(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)), context.request.api_version)

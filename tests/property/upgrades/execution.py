@@ -62,8 +62,8 @@ class PlanExecution:
         actions = {
             "command": self._run_command,
             "restart": self._restart_nodes,
-            "repair-voter": self._repair_voter,
-            "reassign": self._reassign,
+            "repair-voter": self.repair_voter,
+            "reassign": self.reassign,
         }
         for number, step in enumerate(steps, 1):
             # In a plan, "done" means that the step can succeed after the earlier ones.
@@ -210,7 +210,7 @@ class PlanExecution:
         if QUORUM_OUTAGE in stop.new_outages:
             self.majority_losses += 1
 
-    async def _repair_voter(self, step: Json) -> None:
+    async def repair_voter(self, step: Json) -> None:
         cluster = self._cluster
         repair = step["repair"]
         self._counts["step: repair a voter"] += 1
@@ -241,7 +241,7 @@ class PlanExecution:
             topics.append(ReassignableTopic(name=topic, partitions=[moved]))
         return topics
 
-    async def _reassign(self, step: Json) -> None:
+    async def reassign(self, step: Json) -> None:
         """Move all replicas off the step's brokers, and wait for the reassignment to complete."""
         cluster = self._cluster
         reassignment = step["reassignment"]

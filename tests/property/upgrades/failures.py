@@ -1,4 +1,4 @@
-"""Injects one failure into the execution of a plan, at a random moment."""
+"""Injects one failure into a rollout, at a random moment."""
 
 from __future__ import annotations
 
@@ -9,10 +9,14 @@ import trio
 
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.controller.controller import Controller
+from mockcontroller.rollout import Event, EventKind
 from tests.property.upgrades.hosts import Hosts
-from tests.property.upgrades.reports import Json
+from tests.property.upgrades.reports import Json, to_json
+from tests.property.upgrades.restart_command import RestartCommand
 from tests.property.upgrades.specs import ClusterSpec, NodeSpec
 
+_GATES_PER_RESTART = 3
+_GATES_PER_HOLD = 2
 _LONGEST_DELAY_S = 3
 _REQUESTS_PER_NODE = 5
 """About how many requests a round sends for each node of the cluster."""
@@ -32,6 +36,9 @@ class Failure(StrEnum):
     OFFLINE_REPLICAS = "a directory fails, and the ISRs shrink"
     ISOLATION = "a broker is cut off from the quorum"
     LEADER_CRASH = "the leader crashes"
+    NO_EFFECT = "COMMAND does nothing"
+    EARLY_RETURN = "COMMAND returns before it stops the node"
+    """This must not stop a run."""
 
     def can_affect(self, node: NodeSpec) -> bool:
         if self is Failure.ISOLATION:
@@ -41,14 +48,17 @@ class Failure(StrEnum):
         return True
 
     def can_occur_in(self, spec: ClusterSpec) -> bool:
+        if self in (Failure.NO_EFFECT, Failure.EARLY_RETURN) and spec.hides_controllers:
+            # There the operator must promise that COMMAND waits for the restart.
+            return False
         return bool(spec.list_outdated_ids()) and any(map(self.can_affect, spec.nodes))
 
 
 class FailureInjector:
-    """Draws the moment of a failure among the steps of a plan. The executor reports its progress to it."""
+    """Draws the moment of a failure among the restarts and gates of a rollout, whose events it follows."""
 
     def __init__(
-        self, failure: Failure, steps: list[Json], hosts: Hosts, rng: random.Random, nursery: trio.Nursery
+        self, failure: Failure, command: RestartCommand, hosts: Hosts, rng: random.Random, nursery: trio.Nursery
     ) -> None:
         self.node_id: int | None = None
         """The node that has failed."""
@@ -58,37 +68,44 @@ class FailureInjector:
         self._hosts = hosts
         self._rng = rng
         self._nursery = nursery
-        self._failing_launch_id: int | None = None
-        self._failing_gate: str | None = None
+        self._command = command
+        self._failing_restart_id: int | None = None
+        self._failing_gate_number: int | None = None
+        self._gate_count = 0
         self._request_arrived = trio.Event()
-        self._gate_scope = trio.CancelScope()
-        self._gate_wait_s = 0.0
         hosts.on_request = self._record_request
-        if failure in (Failure.NO_RETURN, Failure.OLD_RELEASE):
-            self._failing_launch_id = rng.choice(hosts.cluster.spec.list_outdated_ids())
-        elif failure is not Failure.NONE:
-            self._failing_gate = rng.choice(_list_gates(steps))
+        if failure in (Failure.NO_RETURN, Failure.OLD_RELEASE, Failure.NO_EFFECT, Failure.EARLY_RETURN):
+            self._failing_restart_id = rng.choice(hosts.cluster.spec.list_outdated_ids())
 
-    def prepare_launch(self, node_id: int) -> None:
-        if node_id != self._failing_launch_id:
+    def follow(self, event: Event) -> None:
+        match event.kind:
+            case EventKind.PLAN if self._gate_count == 0:
+                self._draw_gate(to_json(event.plan)["plan"])
+            case EventKind.GATE:
+                self.successor_was_asked = False
+                self._gate_count += 1
+                if self._gate_count == self._failing_gate_number:
+                    self._nursery.start_soon(self._inject_later)
+            case EventKind.RESTARTING if event.node_id == self._failing_restart_id:
+                self._impair_restart(event.node_id)
+
+    def _draw_gate(self, steps: list[Json]) -> None:
+        if self._failure is Failure.NONE or self._failing_restart_id is not None:
             return
-        if self._failure is Failure.NO_RETURN:
-            self._hosts.unstartable_ids.add(node_id)
-        else:
-            self._hosts.pinned_ids.add(node_id)
-        self._record_injection(node_id)
+        restart_count = sum(len(step["restarts"]) for step in steps)
+        hold_count = sum(step["health"] is not None for step in steps)
+        gate_count = _GATES_PER_RESTART * restart_count + _GATES_PER_HOLD * hold_count
+        self._failing_gate_number = self._rng.randint(1, gate_count)
 
-    def prepare_gate(self, command_line: str) -> None:
-        self.successor_was_asked = False
-        if command_line == self._failing_gate:
-            self._failing_gate = None
-            self._nursery.start_soon(self._inject_later)
-
-    def cancel_after_failure(self, wait_s: float) -> trio.CancelScope:
-        """Return a scope that is cancelled this long after a failure that occurs within it."""
-        self._gate_scope = trio.CancelScope()
-        self._gate_wait_s = wait_s
-        return self._gate_scope
+    def _impair_restart(self, node_id: int) -> None:
+        ids_by_failure = {
+            Failure.NO_RETURN: self._hosts.unstartable_ids,
+            Failure.OLD_RELEASE: self._hosts.pinned_ids,
+            Failure.NO_EFFECT: self._hosts.skipped_ids,
+            Failure.EARLY_RETURN: self._command.deferred_ids,
+        }
+        ids_by_failure[self._failure].add(node_id)
+        self.node_id = node_id
 
     def _record_request(self, controller: Controller, api_key: int) -> None:
         self._request_arrived.set()
@@ -120,7 +137,7 @@ class FailureInjector:
 
     async def _inject(self, node_id: int) -> None:
         hosts = self._hosts
-        self._record_injection(node_id)
+        self.node_id = node_id
         match self._failure:
             case Failure.CRASH | Failure.LEADER_CRASH:
                 hosts.crashed_ids.add(node_id)
@@ -135,16 +152,3 @@ class FailureInjector:
                 hosts.cluster.raft.broker_state.lagging.add(node_id)
             case Failure.ISOLATION:
                 hosts.cluster.isolate(node_id)
-
-    def _record_injection(self, node_id: int) -> None:
-        self.node_id = node_id
-        self._gate_scope.deadline = trio.current_time() + self._gate_wait_s
-
-
-def _list_gates(steps: list[Json]) -> list[str]:
-    gates = []
-    for step in steps:
-        gates.append(step["health"])
-        for restart in step["restarts"]:
-            gates += [restart["okToStop"], restart["health"]]
-    return [gate for gate in gates if gate is not None]

@@ -37,6 +37,8 @@ class Hosts:
         self.unstartable_ids: set[int] = set()
         self.pinned_ids: set[int] = set()
         """The nodes on which an installation has no effect."""
+        self.skipped_ids: set[int] = set()
+        """The nodes for which COMMAND does nothing."""
         self.failed_directory_ids: set[int] = set()
         self.offline_replica_ids: set[int] = set()
         """The brokers whose failed directory also keeps them out of the ISRs."""
@@ -45,15 +47,25 @@ class Hosts:
         """Held while a node starts, stops or fails, because the simulation cannot interleave those."""
         self._rng = rng
         self._nursery = nursery
+        self._launches: dict[int, trio.Event] = {}
+        self.respond = cluster.handle_request
+        """Handles the requests that no failure affects."""
         cluster.handle_request = self._handle_request
         nursery.start_soon(self._maintain_metadata)
 
     @property
     def has_failure(self) -> bool:
         """Whether a node has a defect that waiting does not remove."""
-        return bool(self.crashed_ids | self.pinned_ids | self.failed_directory_ids | self.cluster.isolated_ids)
+        failed_ids = self.crashed_ids | self.failed_directory_ids | self.cluster.isolated_ids
+        return bool(failed_ids | self.pinned_ids | self.skipped_ids)
+
+    async def wait_for_launch(self, node_id: int) -> None:
+        """Wait until the process of the node's last launch has started."""
+        if node_id in self._launches:
+            await self._launches[node_id].wait()
 
     async def stop(self, node_id: int) -> None:
+        await self.wait_for_launch(node_id)
         async with self.lock:
             if node_id in self.cluster.processes:
                 await self.cluster.stop(node_id)
@@ -64,9 +76,13 @@ class Hosts:
         if node_id in self.unstartable_ids:
             self.crashed_ids.add(node_id)
             return
-        self.crashed_ids.discard(node_id)
         release = None if node_id in self.pinned_ids else restart["release"]
         self.cluster.install(node_id, release, restart["dropVoters"], restart["properties"])
+        self.start_soon(node_id)
+
+    def start_soon(self, node_id: int) -> None:
+        self.crashed_ids.discard(node_id)
+        self._launches[node_id] = trio.Event()
         self._nursery.start_soon(self._start, node_id)
 
     async def _start(self, node_id: int) -> None:
@@ -81,6 +97,7 @@ class Hosts:
                 raft.start_lagging(node_id, int(read_clock() * 1000))
             # The node's nursery ends this task if the node stops.
             cluster.processes[node_id].nursery.start_soon(self._catch_up, node_id)
+            self._launches[node_id].set()
             await self._update_metadata()
 
     async def _catch_up(self, node_id: int) -> None:
@@ -123,7 +140,7 @@ class Hosts:
             return _hold_request()
         if api_key == ApiKey.DESCRIBE_LOG_DIRS and controller.node_id in self.failed_directory_ids:
             return Reply(_describe_failed_directory(), context.request.api_version)
-        return controller.answer(context)
+        return self.respond(controller, context)
 
 
 async def _hold_request() -> Reply:

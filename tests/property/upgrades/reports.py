@@ -28,7 +28,12 @@ def build_goal(cluster: SimulatedCluster) -> Goal:
 
 
 async def inspect(cluster: SimulatedCluster) -> ClusterFacts:
-    """Collect the cluster's facts. Every host is a bootstrap address, even one that is down."""
+    """Collect the cluster's facts."""
+    return await inspect_cluster_async(**choose_connection(cluster), release_version=cluster.spec.target)
+
+
+def choose_connection(cluster: SimulatedCluster) -> dict[str, Any]:
+    """Return the options that reach the cluster. Every host is a bootstrap address, even one that is down."""
     running = [cluster.nodes[node_id] for node_id in cluster.processes]
     has_broker = any(node.is_broker for node in running)
     has_controller = any(node.is_controller for node in running)
@@ -36,9 +41,7 @@ async def inspect(cluster: SimulatedCluster) -> ClusterFacts:
         bootstrap = {"bootstrap_servers": cluster.list_addresses("broker")}
     else:
         bootstrap = {"bootstrap_controllers": cluster.list_addresses("controller")}
-    return await inspect_cluster_async(
-        **bootstrap, release_version=cluster.spec.target, connect=lambda address: cluster.connect(*address)
-    )
+    return {**bootstrap, "connect": lambda address: cluster.connect(*address)}
 
 
 def to_json(report: Assessment) -> Json:

@@ -1,5 +1,6 @@
 """Verifies a property on numbered random clusters, and prints how often each case occurred."""
 
+import inspect
 import os
 import random
 from collections import Counter
@@ -31,7 +32,10 @@ def verify_clusters(verify, seed, numbers, *, generate=generate_cluster, make_ta
         verified_count += 1
         counts.update(f"cluster: {kind}" for kind in spec.list_kinds())
         try:
-            run_virtually(verify, spec, rng, counts)
+            if inspect.iscoroutinefunction(verify):
+                run_virtually(verify, spec, rng, counts)
+            else:
+                verify(spec, rng, counts)
         except Exception as error:
             error.add_note(f"{spec}\nRepeat: make {make_target} KAFKAPROTO_SEED={seed} FIRST={number} CLUSTERS=1")
             failures[number] = error

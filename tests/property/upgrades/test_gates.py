@@ -1,9 +1,11 @@
-"""Tests the gates of plans on random clusters in which one node fails.
+"""Tests ``apply`` and its gates on random clusters in which one node fails.
 
-``make gate-test`` is the long form, and prints how the plans ended for each failure.
+``make gate-test`` is the long form, and prints how the rollouts ended for each failure.
 """
 
+import math
 from functools import partial
+from itertools import groupby
 
 import pytest
 
@@ -12,6 +14,8 @@ from tests.property.upgrades.gate_property import generate_cluster_for, verify_g
 from tests.property.upgrades.runner import list_cluster_numbers, verify_clusters
 
 FAILURES = list(Failure)
+FIRST_MAX_NODES = 3
+"""The limit for the first cluster of each failure, which keeps the short form quick."""
 
 
 def assign_clusters():
@@ -27,7 +31,8 @@ CLUSTERS = assign_clusters()
 
 
 @pytest.mark.parametrize("failure", list(CLUSTERS), ids=lambda failure: failure.name.lower())
-def test_plan_stops_at_a_failed_node_and_completes_without_one(failure, seed):
+def test_apply_stops_at_a_failed_node_and_completes_without_one(failure, seed):
     verify = partial(verify_gates, failure)
-    generate = partial(generate_cluster_for, failure)
-    verify_clusters(verify, seed, CLUSTERS[failure], generate=generate, make_target="gate-test")
+    for is_first, numbers in groupby(CLUSTERS[failure], key=lambda number: number < len(FAILURES)):
+        generate = partial(generate_cluster_for, failure, FIRST_MAX_NODES if is_first else math.inf)
+        verify_clusters(verify, seed, numbers, generate=generate, make_target="gate-test")

@@ -1,0 +1,96 @@
+"""The property that ``apply`` never fails on a damaged cluster whose plan it has approved, if nothing else breaks."""
+
+from __future__ import annotations
+
+import random
+import re
+from collections import Counter
+from dataclasses import replace
+from functools import partial
+
+from mockcontroller.controller.controller import Controller
+from mockcontroller.rollout import Event, EventKind
+from tests.property.upgrades.convergence_property import deny_log
+from tests.property.upgrades.execution import PlanExecution
+from tests.property.upgrades.membership import read_membership, verify_removals
+from tests.property.upgrades.reports import build_goal
+from tests.property.upgrades.rollouts import Rollout, open_rollout
+from tests.property.upgrades.specs import ClusterSpec, Condition
+from tests.property.upgrades.startup import simulate
+
+_ADMIN_CHANCE = 0.25
+_MAX_MANUAL_STEPS = 6
+
+
+async def verify_repairs(spec: ClusterSpec, rng: random.Random, counts: Counter[str]) -> None:
+    """Apply a plan, and take the manual steps that it asks for."""
+    stopped_ids = spec.list_ids_in(Condition.DOWN, Condition.JUST_KILLED)
+    # Only a broker shows the partitions to an admin.
+    has_broker = any(node.is_broker and node.node_id not in stopped_ids for node in spec.nodes)
+    is_admin = has_broker and rng.random() < _ADMIN_CHANCE
+    async with simulate(replace(spec, through_broker=spec.through_broker or is_admin)) as cluster:
+        if is_admin and spec.gone:
+            # A lagging broker still lists a gone one as unfenced, so without the log --gone is rejected.
+            await cluster.end_lag()
+        members = read_membership(cluster)
+        async with open_rollout(cluster, build_goal(cluster), rng) as rollout:
+            if is_admin:
+                rollout.hosts.respond = deny_log
+            user = "an admin" if is_admin else "a super user"
+            rollout.log(f"{user} applies the plan")
+            lagging_ids = {*cluster.raft.lagging, *cluster.raft.broker_state.lagging}
+            rollout.listeners.append(partial(_end_awaited_lag, rollout, lagging_ids))
+            ending = await _advance_with_manual_steps(rollout, rng, counts)
+            if is_admin and ending.kind is EventKind.FAILED and "as a user with CLUSTER_ACTION" in ending.message:
+                counts["an admin: hands a decommissioning over to a super user"] += 1
+                rollout.hosts.respond = Controller.answer
+                rollout.set_options(replan=True)
+                ending = await _advance_with_manual_steps(rollout, rng, counts)
+            if is_admin and _names_hidden_broker(rollout, ending):
+                counts["an admin: stops at a dead broker that Kafka 3.9 did not list"] += 1
+                return
+            assert ending.kind is not EventKind.FAILED, "the run stopped without a failure"
+            if ending.kind is EventKind.REFUSED:
+                assert not spec.is_healthy, "a healthy cluster was refused"
+                assert not rollout.state_file.exists(), "an approved plan was refused"
+            verify_removals(cluster, before=members)
+            counts[f"{user}: {ending.kind}"] += 1
+
+
+async def _advance_with_manual_steps(rollout: Rollout, rng: random.Random, counts: Counter[str]) -> Event:
+    """Return the first ending that is not a manual step with complete instructions."""
+    execution = PlanExecution(rollout.hosts.cluster, rng, counts)
+    actions = {"repair-voter": execution.repair_voter, "reassign": execution.reassign}
+    for _ in range(_MAX_MANUAL_STEPS):
+        ending = await rollout.advance()
+        if ending.kind is not EventKind.MANUAL:
+            return ending
+        step = ending.fields["step"]
+        if step["kind"] in actions:
+            await actions[step["kind"]](step)
+        elif step["about"].startswith("Review the new plan."):
+            counts["step: review a plan that has grown"] += 1
+        else:
+            assert not rollout.hosts.cluster.spec.is_healthy, "a healthy cluster needs a decision"
+            return ending
+        rollout.set_options(replan="--replan" in ending.fields["goOn"])
+    raise AssertionError("the manual steps do not end")
+
+
+def _names_hidden_broker(rollout: Rollout, ending: Event) -> bool:
+    """Return whether a gate has found a broker down that the first plan could not see."""
+    cluster = rollout.hosts.cluster
+    listed_ids = rollout.events[0].plan.situation.facts.brokers.keys()
+    hidden_ids = cluster.image.brokers.keys() - listed_ids - cluster.processes.keys() - cluster.spec.gone
+    reasons = [reason for reason in ending.fields["seen"] if reason.startswith("Down:")]
+    return not hidden_ids.isdisjoint(map(int, re.findall(r"\d+", " ".join(reasons))))
+
+
+def _end_awaited_lag(rollout: Rollout, lagging_ids: set[int], event: Event) -> None:
+    """Let the cluster's initial lag last until a run waits."""
+    raft = rollout.hosts.cluster.raft
+    if event.kind is EventKind.WAITING:
+        raft.broker_state.lagging -= lagging_ids
+        for node_id in lagging_ids.intersection(raft.lagging):
+            raft.stop_lagging(node_id)
+        lagging_ids.clear()

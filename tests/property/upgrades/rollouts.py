@@ -1,0 +1,123 @@
+"""Runs ``apply`` on a simulated cluster as an operator would, who knows only what the runs report."""
+
+from __future__ import annotations
+
+import random
+import re
+import tempfile
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
+from dataclasses import replace
+from pathlib import Path
+
+import trio
+
+from kafkaproto.client import ClientError
+from mockcontroller.planner import Goal
+from mockcontroller.rollout import Event, EventKind, RunOptions, apply_plan_async
+from tests.property.upgrades.hosts import Hosts
+from tests.property.upgrades.observer import has_target_level
+from tests.property.upgrades.reports import choose_connection
+from tests.property.upgrades.restart_command import RestartCommand
+from tests.property.upgrades.rollout_monitor import RolloutMonitor
+from tests.property.upgrades.simulation import SimulatedCluster
+
+_WAIT_S = 35
+"""Outlasts the slowest restart. Each further second would cost a round of each gate that fails."""
+_STABLE_FOR_S = 1
+_MAX_RUNS = 6
+
+
+class Rollout:
+    """The runs for one goal. The monitor judges all their events."""
+
+    def __init__(
+        self, cluster: SimulatedCluster, goal: Goal, state_file: Path, rng: random.Random, nursery: trio.Nursery
+    ) -> None:
+        self.goal = goal
+        self.state_file = state_file
+        self.nursery = nursery
+        self.hosts = Hosts(cluster, rng, nursery)
+        self.command = RestartCommand(self.hosts, rng, nursery)
+        self.monitor = RolloutMonitor(self.hosts, nursery)
+        self.listeners: list[Callable[[Event], None]] = [self._record, self.monitor.follow]
+        self.events: list[Event] = []
+        self.transcript: list[str] = []
+        self._connection = choose_connection(cluster)
+        self._options = RunOptions(state_file=state_file, wait_s=_WAIT_S, stable_for_s=_STABLE_FOR_S)
+
+    def set_options(self, **options: object) -> None:
+        self._options = replace(self._options, **options)
+
+    def log(self, text: str) -> None:
+        self.transcript.append(f"{trio.current_time():7.2f} {text}")
+
+    async def advance(self) -> Event:
+        """Run ``apply`` until no further option lets it go on, and return the last event."""
+        for _ in range(_MAX_RUNS):
+            ending = await self.run_once()
+            if ending.kind is EventKind.COMPLETED:
+                self.verify_completion()
+            if not self._add_requested_options(ending):
+                return ending
+        raise AssertionError("the runs do not end")
+
+    def verify_completion(self) -> None:
+        cluster = self.hosts.cluster
+        assert not list(self.state_file.parent.iterdir()), "the state file or a lock remains"
+        if self.goal.release_version is not None:
+            assert has_target_level(cluster), "the rollout ends before the target"
+        if self.goal.dynamic_quorum:
+            assert cluster.image.quorum.kraft_version == 1, "the quorum is still static"
+        if self.goal.restart_all:
+            assert cluster.processes.keys() <= self.command.launch_counts.keys(), "a node was not restarted"
+
+    async def run_once(self) -> Event:
+        try:
+            return await apply_plan_async(
+                self.goal, self.command.run, self._options, on_event=self._publish, **self._connection
+            )
+        except ClientError as error:
+            self.log(repr(error))
+            return Event(EventKind.FAILED, "The cluster is unreadable.")
+
+    def _add_requested_options(self, ending: Event) -> bool:
+        """Add the options that a hold or a refusal asks for, and return whether there are any."""
+        if ending.kind is EventKind.HELD:
+            self.set_options(finalize=True, replan=False)
+            return True
+        if ending.kind is not EventKind.REFUSED:
+            return False
+        must_wait = any("--command-waits" in reason for reason in ending.fields["seen"])
+        self.command.waits |= must_wait
+        self.set_options(accept=[*self._options.accept, *ending.fields["accept"]], command_waits=self.command.waits)
+        return must_wait or bool(ending.fields["accept"])
+
+    def _publish(self, event: Event) -> None:
+        for listener in self.listeners:
+            listener(event)
+
+    def _record(self, event: Event) -> None:
+        self.events.append(event)
+        subject = event.kind if event.node_id is None else f"{event.kind} {event.node_id}"
+        self.log(" ".join([f"{subject}: {event.message}", *event.fields.get("seen", ())]))
+
+
+@asynccontextmanager
+async def open_rollout(cluster: SimulatedCluster, goal: Goal, rng: random.Random) -> AsyncIterator[Rollout]:
+    """Prepare a rollout. An error within the block gets its transcript."""
+    with tempfile.TemporaryDirectory() as directory:
+        async with trio.open_nursery() as nursery:
+            rollout = Rollout(cluster, goal, Path(directory, "state.json"), rng, nursery)
+            try:
+                with rollout.monitor.record_inspections():
+                    yield rollout
+            except Exception as error:
+                error.add_note("\n".join(rollout.transcript))
+                raise
+            nursery.cancel_scope.cancel()
+
+
+def describe_ending(ending: Event) -> str:
+    """Return the label under which a last event is counted."""
+    return re.sub(r"\d+", "N", ending.message) if ending.kind is EventKind.FAILED else str(ending.kind)

@@ -1,0 +1,39 @@
+"""Tests ``apply`` on clusters that need repairs. ``make gate-test`` has the long form."""
+
+import random
+from collections import Counter
+
+from tests.property.upgrades.repair_property import verify_repairs
+from tests.property.upgrades.reports import build_goal
+from tests.property.upgrades.rollouts import open_rollout
+from tests.property.upgrades.runner import list_cluster_numbers, verify_clusters
+from tests.property.upgrades.simulation import run_virtually
+from tests.property.upgrades.specs import ClusterSpec, Condition, NodeSpec
+from tests.property.upgrades.startup import simulate
+
+
+def describe_cluster_with_a_stopped_broker(**options):
+    nodes = (NodeSpec(1, "4.4", "broker,controller"), NodeSpec(100, "4.0", "broker", Condition.DOWN))
+    return ClusterSpec(nodes=nodes, voters=(1,), is_dynamic=True, metadata_version="4.0", target="4.4", **options)
+
+
+def test_apply_does_not_fail_an_approved_plan_on_a_damaged_cluster(seed):
+    verify_clusters(verify_repairs, seed, list_cluster_numbers(default_count=1), make_target="gate-test")
+
+
+def test_apply_asks_for_a_review_if_a_started_node_permits_another_feature():
+    counts = Counter()
+    run_virtually(verify_repairs, describe_cluster_with_a_stopped_broker(), random.Random(0), counts)
+    assert counts == {"step: review a plan that has grown": 1, "a super user: completed": 1}
+
+
+def test_removed_node_may_still_be_declared_gone_after_a_new_approval():
+    async def verify():
+        spec = describe_cluster_with_a_stopped_broker(gone=frozenset({100}))
+        async with simulate(spec) as cluster, open_rollout(cluster, build_goal(cluster), random.Random(0)) as rollout:
+            rollout.set_options(replan=True)
+            assert (await rollout.run_once()).kind == "held"
+            assert 100 not in cluster.image.brokers
+            assert (await rollout.advance()).kind == "completed"
+
+    run_virtually(verify)

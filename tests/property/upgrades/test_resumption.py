@@ -1,0 +1,22 @@
+"""Kills ``apply`` on random clusters, and resumes it.
+
+``make resume-test`` is the long form, which covers every point of each rollout.
+"""
+
+from functools import partial
+
+import pytest
+
+from tests.property.upgrades.resumption_property import Scenario, generate_cluster_for, verify_resumption
+from tests.property.upgrades.runner import REQUESTED_CLUSTERS, list_cluster_numbers, verify_clusters
+
+SCENARIOS = list(Scenario)
+SAMPLE_SIZE = None if REQUESTED_CLUSTERS else 2
+
+
+@pytest.mark.parametrize("number", list_cluster_numbers(default_count=2))
+def test_killed_apply_resumes_and_completes(number, seed):
+    scenario = SCENARIOS[number % len(SCENARIOS)]
+    verify = partial(verify_resumption, scenario, SAMPLE_SIZE)
+    generate = partial(generate_cluster_for, scenario)
+    verify_clusters(verify, seed, [number], generate=generate, make_target="resume-test")
