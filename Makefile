@@ -149,8 +149,8 @@ replan-test: setup ## plan again after each step, with each kind of access (CLUS
 	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),200) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -s \
 		tests/property/upgrades/test_convergence.py
 
-gate-test: setup ## apply plans to mock clusters that are damaged, or in which a node fails (CLUSTERS=150, FIRST=0, KAFKAPROTO_SEED=n)
-	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),150) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -rfEP \
+gate-test: setup ## apply plans to mock clusters that are damaged, or in which a node fails (CLUSTERS=200, FIRST=0, KAFKAPROTO_SEED=n)
+	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),200) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -rfEP \
 		--numprocesses auto --maxprocesses 4 tests/property/upgrades/test_gates.py tests/property/upgrades/test_repairs.py
 
 resume-test: setup ## kill apply at each of its steps on mock clusters, and resume it (CLUSTERS=5, FIRST=0, KAFKAPROTO_SEED=n)

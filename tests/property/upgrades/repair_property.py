@@ -14,7 +14,7 @@ from tests.property.upgrades.convergence_property import deny_log
 from tests.property.upgrades.execution import PlanExecution
 from tests.property.upgrades.membership import read_membership, verify_removals
 from tests.property.upgrades.reports import build_goal
-from tests.property.upgrades.rollouts import Rollout, open_rollout
+from tests.property.upgrades.rollouts import Rollout, asks_for_review, open_rollout
 from tests.property.upgrades.specs import ClusterSpec, Condition
 from tests.property.upgrades.startup import simulate
 
@@ -54,6 +54,7 @@ async def verify_repairs(spec: ClusterSpec, rng: random.Random, counts: Counter[
                 assert not spec.is_healthy, "a healthy cluster was refused"
                 assert not rollout.state_file.exists(), "an approved plan was refused"
             verify_removals(cluster, before=members)
+            counts["step: review a plan that has grown"] += sum(map(asks_for_review, rollout.events))
             counts[f"{user}: {ending.kind}"] += 1
 
 
@@ -66,13 +67,10 @@ async def _advance_with_manual_steps(rollout: Rollout, rng: random.Random, count
         if ending.kind is not EventKind.MANUAL:
             return ending
         step = ending.fields["step"]
-        if step["kind"] in actions:
-            await actions[step["kind"]](step)
-        elif step["about"].startswith("Review the new plan."):
-            counts["step: review a plan that has grown"] += 1
-        else:
+        if step["kind"] not in actions:
             assert not rollout.hosts.cluster.spec.is_healthy, "a healthy cluster needs a decision"
             return ending
+        await actions[step["kind"]](step)
         rollout.set_options(replan="--replan" in ending.fields["goOn"])
     raise AssertionError("the manual steps do not end")
 

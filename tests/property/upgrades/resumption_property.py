@@ -104,6 +104,7 @@ async def _verify_rollout(
                 if was_last_kill and rollout.state_file.exists() and rng.random() < _DEATH_CHANCE:
                     counts["a node died before the resumption"] += 1
                     await _verify_death_stops_run(rollout, rng)
+                    allowed_launches.update(_list_unverifiable_restarts(rollout))
 
             assert rollout.events[-1].kind is EventKind.COMPLETED, "the rollout did not complete"
             rollout.verify_completion()
@@ -120,10 +121,14 @@ def _has_ended(rollout: Rollout) -> bool:
 
 
 def _list_unverifiable_restarts(rollout: Rollout) -> list[int]:
-    """Return the node whose COMMAND was the last thing reported, if Kafka cannot show the effect."""
+    """Return the node whose restart the last run left in doubt, if Kafka cannot show a new process."""
     if not rollout.command.waits:
         return []
-    return [event.node_id for event in rollout.events[-1:] if event.kind is EventKind.RESTARTING]
+    event = rollout.events[-1]
+    if event.kind is EventKind.FAILED:
+        # The failure tells the operator how to roll this node back, and the next run could not see that.
+        return event.fields["pendingNodeIds"]
+    return [event.node_id] if event.kind is EventKind.RESTARTING else []
 
 
 async def _verify_death_stops_run(rollout: Rollout, rng: random.Random) -> None:

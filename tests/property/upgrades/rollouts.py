@@ -25,7 +25,7 @@ from tests.property.upgrades.simulation import SimulatedCluster
 _WAIT_S = 35
 """Outlasts the slowest restart. Each further second would cost a round of each gate that fails."""
 _STABLE_FOR_S = 1
-_MAX_RUNS = 6
+_MAX_RUNS = 8
 
 
 class Rollout:
@@ -82,9 +82,12 @@ class Rollout:
             return Event(EventKind.FAILED, "The cluster is unreadable.")
 
     def _add_requested_options(self, ending: Event) -> bool:
-        """Add the options that a hold or a refusal asks for, and return whether there are any."""
+        """Add the options that an ending asks for, and return whether there are any."""
         if ending.kind is EventKind.HELD:
             self.set_options(finalize=True, replan=False)
+            return True
+        if asks_for_review(ending):
+            self.set_options(replan=True)
             return True
         if ending.kind is not EventKind.REFUSED:
             return False
@@ -116,6 +119,11 @@ async def open_rollout(cluster: SimulatedCluster, goal: Goal, rng: random.Random
                 error.add_note("\n".join(rollout.transcript))
                 raise
             nursery.cancel_scope.cancel()
+
+
+def asks_for_review(event: Event) -> bool:
+    """Return whether a run has ended because the plan has grown since nodes that were down have started."""
+    return event.kind is EventKind.MANUAL and event.fields["step"]["about"].startswith("Review the new plan.")
 
 
 def describe_ending(ending: Event) -> str:

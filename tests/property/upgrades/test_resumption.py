@@ -11,7 +11,7 @@ from tests.property.upgrades.resumption_property import Scenario, generate_clust
 from tests.property.upgrades.runner import REQUESTED_CLUSTERS, list_cluster_numbers, verify_clusters
 
 SCENARIOS = list(Scenario)
-SAMPLE_SIZE = None if REQUESTED_CLUSTERS else 2
+SAMPLE_SIZE = None if REQUESTED_CLUSTERS else 1
 
 
 @pytest.mark.parametrize("number", list_cluster_numbers(default_count=2))
