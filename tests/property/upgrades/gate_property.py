@@ -19,6 +19,7 @@ from tests.property.upgrades.specs import ClusterSpec
 from tests.property.upgrades.startup import simulate
 
 _RESTART_ALL_CHANCE = 0.3
+_SHORT_WAITS_S = (3, 6, SESSION_S + 3)
 _SECOND_ATTEMPTS = ("resumed", "with --replan", "without the state file")
 
 
@@ -44,6 +45,10 @@ async def verify_gates(failure: Failure, spec: ClusterSpec, rng: random.Random, 
             return
 
         await trio.sleep(rng.uniform(0, 2 * SESSION_S))
+        hosts = rollout.hosts
+        if hosts.unstartable_ids | hosts.pinned_ids | hosts.skipped_ids | hosts.failed_directory_ids:
+            # No restart repairs these failures, so a long wait would only cost rounds.
+            rollout.set_options(wait_s=rng.choice(_SHORT_WAITS_S))
         manner = rng.choice(_SECOND_ATTEMPTS)
         if manner != "resumed":
             rollout.monitor.exempt_ids |= _find_forgotten_nodes(cluster)

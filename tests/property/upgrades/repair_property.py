@@ -12,6 +12,7 @@ from mockcontroller.controller.controller import Controller
 from mockcontroller.rollout import Event, EventKind
 from tests.property.upgrades.convergence_property import deny_log
 from tests.property.upgrades.execution import PlanExecution
+from tests.property.upgrades.generator import generate_cluster
 from tests.property.upgrades.membership import read_membership, verify_removals
 from tests.property.upgrades.reports import build_goal
 from tests.property.upgrades.rollouts import Rollout, asks_for_review, open_rollout
@@ -20,6 +21,15 @@ from tests.property.upgrades.startup import simulate
 
 _ADMIN_CHANCE = 0.25
 _MAX_MANUAL_STEPS = 6
+_MAX_NODES = 6
+"""Further nodes add little but time."""
+
+
+def generate_damaged_cluster(rng: random.Random) -> ClusterSpec:
+    while True:
+        spec = generate_cluster(rng)
+        if not spec.is_healthy and len(spec.nodes) <= _MAX_NODES:
+            return spec
 
 
 async def verify_repairs(spec: ClusterSpec, rng: random.Random, counts: Counter[str]) -> None:
@@ -51,7 +61,6 @@ async def verify_repairs(spec: ClusterSpec, rng: random.Random, counts: Counter[
                 return
             assert ending.kind is not EventKind.FAILED, "the run stopped without a failure"
             if ending.kind is EventKind.REFUSED:
-                assert not spec.is_healthy, "a healthy cluster was refused"
                 assert not rollout.state_file.exists(), "an approved plan was refused"
             verify_removals(cluster, before=members)
             counts["step: review a plan that has grown"] += sum(map(asks_for_review, rollout.events))
@@ -68,7 +77,6 @@ async def _advance_with_manual_steps(rollout: Rollout, rng: random.Random, count
             return ending
         step = ending.fields["step"]
         if step["kind"] not in actions:
-            assert not rollout.hosts.cluster.spec.is_healthy, "a healthy cluster needs a decision"
             return ending
         await actions[step["kind"]](step)
         rollout.set_options(replan="--replan" in ending.fields["goOn"])

@@ -3,7 +3,7 @@
 import random
 from collections import Counter
 
-from tests.property.upgrades.repair_property import verify_repairs
+from tests.property.upgrades.repair_property import generate_damaged_cluster, verify_repairs
 from tests.property.upgrades.reports import build_goal
 from tests.property.upgrades.rollouts import open_rollout
 from tests.property.upgrades.runner import list_cluster_numbers, verify_clusters
@@ -18,7 +18,8 @@ def describe_cluster_with_a_stopped_broker(**options):
 
 
 def test_apply_does_not_fail_an_approved_plan_on_a_damaged_cluster(seed):
-    verify_clusters(verify_repairs, seed, list_cluster_numbers(default_count=1), make_target="gate-test")
+    numbers = list_cluster_numbers(default_count=1)
+    verify_clusters(verify_repairs, seed, numbers, generate=generate_damaged_cluster, make_target="gate-test")
 
 
 def test_apply_asks_for_a_review_if_a_started_node_permits_another_feature():

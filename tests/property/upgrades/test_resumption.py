@@ -11,10 +11,10 @@ from tests.property.upgrades.resumption_property import Scenario, generate_clust
 from tests.property.upgrades.runner import REQUESTED_CLUSTERS, list_cluster_numbers, verify_clusters
 
 SCENARIOS = list(Scenario)
-SAMPLE_SIZE = None if REQUESTED_CLUSTERS else 1
+SAMPLE_SIZE = None if REQUESTED_CLUSTERS else 2
 
 
-@pytest.mark.parametrize("number", list_cluster_numbers(default_count=2))
+@pytest.mark.parametrize("number", list_cluster_numbers(default_count=1))
 def test_killed_apply_resumes_and_completes(number, seed):
     scenario = SCENARIOS[number % len(SCENARIOS)]
     verify = partial(verify_resumption, scenario, SAMPLE_SIZE)
