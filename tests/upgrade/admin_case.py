@@ -1,4 +1,4 @@
-"""An upgrade by an admin without CLUSTER_ACTION, who makes a new plan after each step."""
+"""An upgrade by an admin without CLUSTER_ACTION, who leaves one step to a super user."""
 
 from __future__ import annotations
 
@@ -41,7 +41,10 @@ def ordinary_admin(cluster):
     cluster.planner_credentials = ["--command-config", admin_file]
     with under_load(cluster, final_roll=False) as executor:
         first_report = _plan_with_each_access(cluster, restarted_ids=[1, 2])
-        executor.execute_plan(first_report | {"plan": first_report["plan"][:1]})
+        options = ["--release-version", _TARGET, "--bootstrap-server", cluster.broker_addresses]
+        ending = executor.apply(*options)
+        assert (ending["event"], ending["doneNodeIds"]) == ("failed", [1, 2]), ending
+        assert any("CLUSTER_ACTION" in text for text in ending["seen"]), ending
 
         command = _plan_with_each_access(cluster, restarted_ids=[])["plan"][0]["command"]
         assert f"--controller-id {STALE_ID} --reregister" in command
@@ -52,7 +55,7 @@ def ordinary_admin(cluster):
 
         report = _plan_with_each_access(cluster, restarted_ids=[])
         assert [step["feature"] for step in report["plan"]] == ["metadata.version"], report["plan"]
-        executor.execute_plan(report)
+        executor.execute_plan(report, *options)
 
     for options in _list_accesses(cluster):
         report = request_plan(cluster, _TARGET, *options)

@@ -22,6 +22,7 @@ class UpgradeCase:
         omitted_features: The features that the plan must leave out.
         convert_quorum: Whether to request a dynamic quorum too.
         avoidable_outage: Whether the plan may have unsafe steps.
+        manually: Whether to use the plan's own commands in place of ``apply``.
     """
 
     build: Callable[..., Callable[..., None] | None]
@@ -30,6 +31,7 @@ class UpgradeCase:
     omitted_features: Collection[str]
     convert_quorum: bool
     avoidable_outage: bool
+    manually: bool
 
     def run(self, cluster):
         """Build and upgrade the cluster, and return the case's row of the table."""
@@ -45,6 +47,7 @@ class UpgradeCase:
             causes=self.causes,
             omitted_features=self.omitted_features,
             avoidable_outage=self.avoidable_outage,
+            manually=self.manually,
         )
         if check_report is not None:
             check_report(report)
@@ -56,7 +59,14 @@ class CaseTable(dict):
     """Cases by name. Each takes an empty cluster, and returns its row of the table."""
 
     def register(
-        self, target, causes=OLD_NODE_CAUSES, omitted_features=(), *, convert_quorum=False, avoidable_outage=False
+        self,
+        target,
+        causes=OLD_NODE_CAUSES,
+        omitted_features=(),
+        *,
+        convert_quorum=False,
+        avoidable_outage=False,
+        manually=False,
     ):
         """Return a decorator that registers a function as the ``build`` of an `UpgradeCase` with these arguments.
 
@@ -72,6 +82,7 @@ class CaseTable(dict):
                 omitted_features=omitted_features,
                 convert_quorum=convert_quorum,
                 avoidable_outage=avoidable_outage,
+                manually=manually,
             )
             self[build.__name__] = case.run
             return build

@@ -49,7 +49,7 @@ class Cluster(ExitStack):
         self.planner_credentials = []
         """Options for each command of the planner."""
         self.plan_options = []
-        """Options for the first report and plan."""
+        """Options for the first report and plan, and for applying that plan."""
 
     def add(self, node_id, release, roles, settings=()):
         """Define a node without starting it."""

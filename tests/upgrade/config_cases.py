@@ -6,6 +6,7 @@ so a plan must preserve the value that the brokers apply, or leave that feature 
 A case builds a cluster, which `CaseTable` then upgrades to ``target`` by the plan, under load. ``causes`` are the
 kinds of blockers that the planner must report, by default outdated brokers and controllers. ``omitted_features`` must
 stay disabled. If a case returns a function, that runs after the upgrade, and gets the plan's report.
+``manually`` runs the plan's own commands in place of ``apply``, which neither uses them nor reads a directory.
 
 A case's docstring is its row in the summary table. "4.4 at 4.0-IV3" means Kafka 4.4 at metadata.version 4.0-IV3.
 """
@@ -24,7 +25,7 @@ CONFIG_CASES = CaseTable()
 case = CONFIG_CASES.register
 
 
-@case(target="4.4", causes=[*OLD_NODE_CAUSES, "config"])
+@case(target="4.4", causes=[*OLD_NODE_CAUSES, "config"], manually=True)
 def small_segments(cluster):
     """3.9, five topics with `segment.bytes` below 1 MiB, and such a dynamic default"""
     cluster.boot("3.9", {1: COMBINED})
@@ -55,7 +56,7 @@ def patch_release(cluster):
     return check_4_2_1_is_named
 
 
-@case(target="4.4", causes=[*OLD_NODE_CAUSES, "config"])
+@case(target="4.4", causes=[*OLD_NODE_CAUSES, "config"], manually=True)
 def rejected_properties(cluster):
     """3.9, three static values that 4.x rejects; read from a directory and `server.properties`"""
     cluster.settings |= {

@@ -29,7 +29,7 @@ def rollback(cluster):
     report = request_plan(cluster, "3.8", "--downgrade")
     assert "--unsafe" not in json.dumps(report["plan"])
     with under_load(cluster) as executor:
-        executor.execute_plan(report)
+        executor.execute_plan(report, manually=True)
         assert cluster.probe.read_level("metadata.version") == LEVEL_3_8_IV0
         _replace_snapshots(cluster, executor)
         executor.restart_each_node(release="3.8", properties=_DEFAULT_SNAPSHOTS)

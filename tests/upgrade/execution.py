@@ -1,219 +1,148 @@
-"""Executes the steps of a plan literally. It waits only where the plan says so.
+"""Carries out plans with ``kafka-upgrade apply``, and does what its last events ask of an operator.
 
-The executor stops, installs and launches a node. Only the plan's gates, its ``okToStop`` and ``health`` commands, find
-out whether the node has recovered. The observer waits only before and after the plan, and while a node is stopped.
+COMMAND stops, changes and launches a node. Only ``apply`` finds out whether the node has recovered. The observer waits
+only before and after a plan, and while a node is stopped.
 
-docs/upgrading.md describes the JSON fields of a step.
+docs/applying.md describes the events.
 """
 
 from __future__ import annotations
 
-import shlex
-import time
-
-from kafkaproto.messages import AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse
-from kafkaproto.messages.alter_partition_reassignments_request import ReassignablePartition, ReassignableTopic
-from kafkaproto.uuids import uuid_to_text
-from mockcontroller.real_kafka.distribution import parse_version
-
-from .node import VERSIONS, VOTERS
+from .apply_process import ApplyProcess
+from .manual_steps import ManualSteps
 from .outages import list_topics
-from .planner import ask_to_stop, can_succeed, request_report, run_gate
-from .polling import TIMEOUT_S, eventually
+from .planner import add_connection, check_downgrade_claims, request_report
+from .polling import TIMEOUT_S
 
-_ONLY_PARTITION = 0
-"""Each topic of these clusters has one partition."""
-
-
-class GateError(AssertionError):
-    """A gate of the plan did not pass, which ends the execution."""
-
-    def __init__(self, command, report):
-        super().__init__(f"{command} is {report['outcome']}: {report['blockers'] + report['notChecked']}")
-        self.command = command
-        self.report = report
+STRIMZI_LISTENER = "CONTROLPLANE-9090"
+_COMMAND_WAITS = "--command-waits"
 
 
 class Executor:
-    """Applies a plan to a cluster, and has the ``observer`` check each stop of a node."""
+    """Runs ``apply`` on a cluster, and has the ``observer`` check each stop of a node."""
 
     def __init__(self, cluster, observer):
         self._cluster = cluster
         self.observer = observer
-        self.gate_wait_s = TIMEOUT_S
-        """How long each gate of a plan may wait."""
-        self._reassigned_topics = set()
+        self.manual_steps = ManualSteps(cluster, observer)
+        self.events = []
+        """The events of all runs so far."""
+        self.process = None
+        """The latest run."""
+        self._requested_options = []
+        self._announced_stops = {}
+        """By node id, the outages of each of its remaining stops."""
 
-    def execute_plan(self, report):
-        """Execute each step, and check that only the announced outages occur. Raises `GateError`."""
-        actions = {
-            "command": self._run_command,
-            "restart": self._restart_nodes,
-            "repair-voter": self._repair_voter,
-            "reassign": self._reassign,
-        }
+    def execute_plan(self, report, *options, manually=False):
+        """Carry out the plan that these options gave, and check that only the announced outages occur."""
         self.observer.check_present(report["outages"])
-        for step in report["plan"]:
-            assert can_succeed(step), step
-            assert step["kind"] in actions, step
-            self._cluster.log(f"step: {step['about']}")
-            if step["health"] is not None:
-                self._pass_gate(step["health"])
-            actions[step["kind"]](step)
-            time.sleep(step["pauseSeconds"])
+        is_unsafe = any(step["safe"] is False for step in report["plan"])
+        if is_unsafe:
+            self._check_refusal(options, reason="is not safe")
+        if is_unsafe or manually:
+            self.manual_steps.take(*report["plan"])
+        else:
+            self.complete(*options)
         self.observer.check_available("after the last step", excused=list_topics(report["outages"]))
 
     def restart_each_node(self, release=None, properties=()):
-        """Perform a rolling restart outside a plan, guarded by ``ok-to-stop`` and ``health``."""
+        """Perform a rolling restart, in which each node also gets this release and these properties."""
+        earlier_stops = self.observer.stops
         for node in self._cluster.nodes.values():
-            options = ["--wait", str(TIMEOUT_S), "--require-healthy", "--accept-unavoidable"]
-            report = ask_to_stop(self._cluster, *options, node_id=node.node_id)
-            assert report["outcome"] == "passed", report
-            self._stop(node, report["outages"])
-            self.start_node(node, release, properties)
+            node.change(release, properties)
+        if self._cluster.listener == STRIMZI_LISTENER:
+            self._check_refusal(["--restart-all"], reason="Strimzi")
+            self.manual_steps.take(*request_report(self._cluster, "plan", "--restart-all")["plan"])
+        else:
+            self.complete("--restart-all", *(f"--accept=change={name}" for name in properties))
+        assert self.observer.stops - earlier_stops == len(self._cluster.nodes)
 
-    def start_node(self, node, release=None, properties=()):
-        """Launch a stopped node outside a plan, and let ``health`` wait for it."""
-        node.change(release, properties)
-        self._cluster.launch(node)
-        report = request_report(self._cluster, "health", "--wait", str(TIMEOUT_S), "--expect-nodes", str(node.node_id))
-        assert report["outcome"] == "passed", report
-        self.observer.check_recovered(node)
+    def complete(self, *options):
+        """Repeat ``apply`` through its holds and manual steps, until no step remains."""
+        earlier_steps = []
+        ending = self.apply(*options)
+        while ending["event"] != "completed":
+            assert ending["event"] in {"held", "manual"}, ending
+            assert ending["step"] not in earlier_steps, ending
+            earlier_steps.append(ending["step"])
+            next_options = ["--finalize"] if ending["event"] == "held" else self._take_manual_step(ending)
+            ending = self.apply(*options, *next_options)
+        self._requested_options.clear()
 
-    def _pass_gate(self, command):
-        report = run_gate(self._cluster, command, self.gate_wait_s)
-        if report["outcome"] != "passed":
-            raise GateError(command, report)
+    def apply(self, *options, command=None, on_event=None):
+        """Run ``apply``, again with any options that a refusal asks for, and return the last event.
 
-    def _run_command(self, step):
-        if step["dryRun"] is not None:
-            eventually(lambda: self._cluster.shell.run(step["dryRun"]).returncode == 0, "the dry run succeeds")
-        result = self._cluster.shell.run(step["command"])
-        assert result.returncode == 0, result.stdout + result.stderr
-        if step["feature"] == "metadata.version" and step["to"] > step["from"]:
-            self._check_downgrade(step)
-
-    def _check_downgrade(self, step):
-        """Compare the step's claims about a downgrade with Kafka's dry run."""
-        downgrade = self._cluster.shell.run_features(f"downgrade --feature metadata.version={step['from']} --dry-run")
-        is_rejected = downgrade.returncode != 0
-        metadata_version_effect, *_ = step["effects"]
-        is_announced = "cannot be downgraded" in metadata_version_effect
-        assert is_rejected == is_announced, downgrade.stdout
-        if is_rejected:
-            assert not step["wayBack"], "the step is called reversible"
-
-    def _restart_nodes(self, step):
-        """Start the nodes that are down together, then restart the running ones in turn."""
-        assert step["restarts"], step
-        # Only a running node has an ok-to-stop command.
-        down = [restart for restart in step["restarts"] if restart["okToStop"] is None]
-        running = [restart for restart in step["restarts"] if restart["okToStop"] is not None]
-        self._start(down)
-        for restart in running:
-            node = self._cluster.nodes[restart["nodeId"]]
-            outages = self._list_expected_outages(step, node.node_id)
-            self._run_ok_to_stop(restart["okToStop"], outages, step)
-            self._stop(node, outages)
-            self._start([restart])
-
-    def _list_expected_outages(self, step, node_id):
-        """Return the outages that the step announces for a node, given where the reassigned replicas went.
-
-        The operator chooses among the targets of a reassignment, so a plan announces the outage for each of them.
+        ``command`` takes the place of `restart`, and ``on_event`` that of `check_recovery`.
         """
-        placed_elsewhere = {topic for topic in self._reassigned_topics if node_id not in self.observer.replicas[topic]}
-        outages = []
-        for outage in step["outages"]:
-            topics = [topic for topic in outage["topics"] if topic not in placed_elsewhere]
-            still_applies = outage["kind"] == "quorum" or bool(topics)
-            if outage["nodeId"] == node_id and still_applies:
-                outages.append(outage | {"topics": topics})
-        return outages
+        while True:
+            ending = self._run(options, command or self.restart, on_event or self.check_recovery)
+            requested = _list_requested_options(ending)
+            if set(requested) <= set(self._requested_options):
+                return ending
+            self._requested_options += requested
 
-    def _run_ok_to_stop(self, command, outages, step):
-        if all(outage["unavoidable"] for outage in outages):
-            self._pass_gate(command)
-            return
-        # With an avoidable outage, ok-to-stop never passes. The operator decides to stop the node regardless.
-        assert step["safe"] is False, step
-        assert run_gate(self._cluster, command, wait_s=0)["outcome"] == "blocked"
-
-    def _stop(self, node, outages):
-        self._cluster.log(f"stop node {node.node_id}")
-        node.stop()
-        self.observer.check_stopped(node.node_id, outages)
-
-    def _start(self, restarts):
-        nodes = [self._apply_changes(restart) for restart in restarts]
-        snapshot_offsets = [node.find_snapshot_offset() for node in nodes]
-        self._cluster.launch(*nodes)
-        for restart, node, previous_offset in zip(restarts, nodes, snapshot_offsets, strict=True):
-            self._pass_gate(restart["health"])
-            self.observer.check_recovered(node)
-            if restart["waitForSnapshot"]:
-                node.wait_for_snapshot(previous_offset)
-
-    def _apply_changes(self, restart):
-        """Give a stopped node the release and properties that the plan asks for, and return the node."""
+    def restart(self, restart):
+        """Do the work of COMMAND. The new process exists when this returns, as ``--command-waits`` states."""
         node = self._cluster.nodes[restart["nodeId"]]
-        assert not node.alive, f"node {node.node_id} runs, but the plan has no okToStop for it"
-        node.change(restart["release"], restart["properties"])
-        if restart["dropVoters"]:
-            node.settings[VOTERS] = _drop_voters(node.settings[VOTERS], restart["dropVoters"])
-        if restart["minimumVersion"]:
-            assert parse_version(VERSIONS[node.release]) >= parse_version(restart["minimumVersion"])
-        return node
+        if node.alive:
+            assert restart["okToStop"] is not None, f"{node} runs, but the plan takes it to be down"
+            self.manual_steps.stop(node, self._announced_stops[node.node_id].pop(0))
+        node.change_as_planned(restart)
+        self._cluster.launch(node)
 
-    def _repair_voter(self, step):
-        cluster = self._cluster
-        repair = step["repair"]
-        node = cluster.nodes[repair["nodeId"]]
-        for instruction in step["instructions"]:
-            result = cluster.shell.run(f"cd {shlex.quote(str(node.folder))} && {instruction}")
-            assert result.returncode == 0, result.stdout + result.stderr
-        voters = {
-            voter.replica_id: uuid_to_text(voter.directory_id) for voter in cluster.probe.read_metadata().quorum.voters
-        }
-        assert voters[node.node_id] == repair["newDirectoryId"]
+    def check_recovery(self, event):
+        """Check that a node is back if the event says so."""
+        if event["event"] == "restarted":
+            self.observer.check_recovered(self._cluster.nodes[event["nodeId"]])
 
-    def _reassign(self, step):
-        cluster = self._cluster
-        reassignment = step["reassignment"]
-        self._reassigned_topics.update(reassignment["topics"])
-        current_replicas = self.observer.replicas
-        targets = {topic: _replace_replicas(current_replicas[topic], reassignment) for topic in reassignment["topics"]}
-        topics = [
-            ReassignableTopic(
-                name=topic, partitions=[ReassignablePartition(partition_index=_ONLY_PARTITION, replicas=replicas)]
-            )
-            for topic, replicas in targets.items()
-        ]
-        request = AlterPartitionReassignmentsRequest(topics=topics)
-        response = cluster.probe.send_to_leader(request, AlterPartitionReassignmentsResponse)
-        assert not response.error_code, response
-        assert not any(topic.partitions[_ONLY_PARTITION].error_code for topic in response.responses), response
+    def list_events(self, kind):
+        return [event for event in self.events if event["event"] == kind]
 
-        def is_complete():
-            current = cluster.probe.read_partitions()
-            return all(list(current[topic].replicas) == replicas for topic, replicas in targets.items())
+    def _run(self, options, command, on_event):
+        options = ["--wait", str(TIMEOUT_S), "--stable-for", "0", *options, *self._requested_options]
+        steps = []
+        with ApplyProcess(self._cluster, add_connection(self._cluster, options)) as self.process:
+            for event in self.process.iter_events(command):
+                self.events.append(event)
+                on_event(event)
+                if event["event"] == "plan":
+                    self._announced_stops = _list_announced_stops(event["report"])
+                elif event["event"] == "step":
+                    steps.append(event["step"])
+        ending = self.events[-1]
+        if ending["event"] != "failed":
+            for step in steps:
+                check_downgrade_claims(self._cluster, step)
+        return ending
 
-        eventually(is_complete, f"the replicas are {targets}")
-        self.observer.replicas |= targets
+    def _check_refusal(self, options, reason):
+        ending = self.apply(*options)
+        assert ending["event"] == "refused", ending
+        assert any(reason in text for text in ending["seen"]), ending
 
-
-def _drop_voters(voter_list, dropped_ids):
-    """Return a value of controller.quorum.voters without these ids."""
-    kept = []
-    for entry in voter_list.split(","):
-        voter_id, _, _address = entry.partition("@")
-        if int(voter_id) not in dropped_ids:
-            kept.append(entry)
-    return ",".join(kept)
+    def _take_manual_step(self, ending):
+        """Take the step, and return the options with which to go on."""
+        if ending.get("waitForSnapshot"):
+            self.manual_steps.force_snapshots(ending["step"])
+            return ["--confirm-snapshots"]
+        self.manual_steps.take(ending["step"])
+        return []
 
 
-def _replace_replicas(replicas, reassignment):
-    """Replace each leaving replica by a target broker, as long as unused ones remain."""
-    kept = [broker_id for broker_id in replicas if broker_id not in reassignment["from"]]
-    spare = [broker_id for broker_id in reassignment["to"] if broker_id not in replicas]
-    return kept + spare[: len(replicas) - len(kept)]
+def _list_requested_options(ending):
+    if ending["event"] != "refused":
+        return []
+    options = [f"--accept={value}" for value in ending["accept"]]
+    if any(_COMMAND_WAITS in reason for reason in ending["seen"]):
+        options.append(_COMMAND_WAITS)
+    return options
+
+
+def _list_announced_stops(report):
+    stops = {}
+    for step in report["plan"]:
+        for restart in step["restarts"]:
+            if restart["okToStop"] is not None:
+                outages = [outage for outage in step["outages"] if outage["nodeId"] == restart["nodeId"]]
+                stops.setdefault(restart["nodeId"], []).append(outages)
+    return stops

@@ -10,12 +10,9 @@ import threading
 import time
 from functools import partial
 
-import pytest
-
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.planner.liveness import DETECTION_S
 
-from .execution import GateError
 from .levels import LEVEL_3_9_IV0
 from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, VOTERS
 from .outages import has_quorum_outage, list_topics
@@ -70,7 +67,7 @@ def check_failed_start(cluster):
     broker.change(properties={"metric.reporters": "org.example.MissingReporter"})
 
     with under_load(cluster, final_roll=False) as executor:
-        _check_roll_stops_after(executor, plan, first)
+        ending = _check_roll_stops_after(executor, first)
         assert "ClassNotFoundException" in broker.log()
         assert executor.observer.stops == 1
 
@@ -80,7 +77,8 @@ def check_failed_start(cluster):
         assert plain_report["outcome"] == "passed", plain_report
         assert _names_node(plain_report["warnings"], broker.node_id), plain_report
 
-        executor.start_node(broker, properties={"metric.reporters": None})
+        broker.change(properties={"metric.reporters": None})
+        executor.manual_steps.go_back(ending)
         assert run_gate(cluster, second["okToStop"], TIMEOUT_S)["outcome"] == "passed"
 
 
@@ -97,7 +95,7 @@ def check_exit_after_registration(cluster):
     broker.change(properties={"listeners": occupied, "advertised.listeners": listeners})
 
     with under_load(cluster, final_roll=False) as executor:
-        _check_roll_stops_after(executor, plan, last)
+        ending = _check_roll_stops_after(executor, last)
         assert "Address already in use" in broker.log()
         assert cluster.shell.run(plan["plan"][-1]["dryRun"]).returncode == 0, "Kafka itself would not finalize"
         for report in (plan, request_plan(cluster, _TARGET)):
@@ -105,10 +103,10 @@ def check_exit_after_registration(cluster):
             _check_blocked_by(run_gate(cluster, finalization["health"], _STABLE_WAIT_S), broker.node_id)
         assert cluster.probe.read_level("metadata.version") == LEVEL_3_9_IV0
 
-        executor.start_node(broker, _OLD, {"listeners": listeners})
+        broker.change(properties={"listeners": listeners})
+        executor.manual_steps.go_back(ending)
         # The cluster is healthy again, but the plan expects the new release.
         _check_blocked_by(run_gate(cluster, last["health"], wait_s=0), broker.node_id)
-        executor.restart_each_node(_OLD)
 
 
 def check_broker_without_quorum(cluster):
@@ -214,7 +212,7 @@ def check_incomplete_voter_list(cluster):
     assert first["properties"] == {VOTERS: cluster.settings[VOTERS]}, first
     assert all(step["safe"] for step in plan["plan"]), plan
     with under_load(cluster, final_roll=False) as executor:
-        executor.execute_plan(plan)
+        executor.execute_plan(plan, "--release-version", _TARGET)
     assert request_plan(cluster, _TARGET)["plan"] == []
 
 
@@ -230,13 +228,12 @@ def _plan_stop(cluster, *, node_id):
     return command
 
 
-def _check_roll_stops_after(executor, plan, restart):
-    """Execute the plan, which must end at the ``health`` command of this restart."""
-    executor.gate_wait_s = _START_WAIT_S
-    with pytest.raises(GateError) as failure:
-        executor.execute_plan(plan)
-    assert failure.value.command == restart["health"], failure.value
-    _check_blocked_by(failure.value.report, restart["nodeId"])
+def _check_roll_stops_after(executor, restart):
+    """Apply the plan, which must fail after this restart, and return the last event."""
+    ending = executor.apply("--release-version", _TARGET, "--wait", str(_START_WAIT_S))
+    assert (ending["event"], ending["pendingNodeIds"]) == ("failed", [restart["nodeId"]]), ending
+    assert _names_node(ending["seen"], restart["nodeId"]), ending
+    return ending
 
 
 def _check_blocked_by(report, node_id):

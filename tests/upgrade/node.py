@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 
 from kafkaproto.protocol.releases import LAST_TESTED_PATCHES
+from mockcontroller.real_kafka.distribution import parse_version
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.interop.real_kafka import CLUSTER_ID, NodeFailedError, RealNode
 
@@ -41,6 +42,16 @@ _SMALL_NODE_SETTINGS = {
 def _select_patch(release):
     """Return the version to run for a release such as ``4.0``. A full version stands for itself."""
     return VERSIONS.get(release, release)
+
+
+def _drop_voters(voter_list, dropped_ids):
+    """Return a value of controller.quorum.voters without these ids."""
+    kept = []
+    for entry in voter_list.split(","):
+        voter_id, _, _address = entry.partition("@")
+        if int(voter_id) not in dropped_ids:
+            kept.append(entry)
+    return ",".join(kept)
 
 
 class Node(RealNode):
@@ -128,6 +139,14 @@ class Node(RealNode):
         self.release = release or self.release
         merged = self.settings | dict(properties)
         self.settings = {name: value for name, value in merged.items() if value is not None}
+
+    def change_as_planned(self, restart):
+        """Give the next start the release and the properties of a plan's restart."""
+        self.change(restart["release"], restart["properties"])
+        if restart["dropVoters"]:
+            self.settings[VOTERS] = _drop_voters(self.settings[VOTERS], restart["dropVoters"])
+        if restart["minimumVersion"]:
+            assert parse_version(VERSIONS[self.release]) >= parse_version(restart["minimumVersion"])
 
     def find_snapshot_offset(self):
         """The end offset of the latest metadata snapshot, or 0."""

@@ -15,14 +15,15 @@ _EXIT_CODES = {"passed": PASSED, "blocked": BLOCKED, "incomplete": INCOMPLETE}
 _SOURCES = {"--from", "--bootstrap-server", "--bootstrap-controller"}
 
 
+def add_connection(cluster, options):
+    """Return the options together with those that reach the cluster, by default at the running controllers."""
+    source = ["--bootstrap-controller", cluster.controller_addresses] if _SOURCES.isdisjoint(options) else []
+    return [*options, *source, *cluster.connect_to_options, *cluster.planner_credentials]
+
+
 def run_planner(cluster, command, *options):
-    """Run a command such as ``kafka-upgrade check``, by default at the running controllers."""
-    arguments = list(options)
-    if _SOURCES.isdisjoint(options):
-        arguments += ["--bootstrap-controller", cluster.controller_addresses]
-    return cluster.shell.run(
-        f"{command} {shlex.join([*arguments, *cluster.connect_to_options, *cluster.planner_credentials])}"
-    )
+    """Run a command such as ``kafka-upgrade check``."""
+    return cluster.shell.run(f"{command} {shlex.join(add_connection(cluster, options))}")
 
 
 def request_report(cluster, subcommand, *options):
@@ -54,6 +55,19 @@ def request_plan(cluster, target, *options):
 def can_succeed(step):
     """Whether a plan says that this step can succeed after the earlier ones."""
     return step["done"]
+
+
+def check_downgrade_claims(cluster, step):
+    """If the step has raised metadata.version, compare its claims about a downgrade with Kafka's dry run."""
+    if step["feature"] != "metadata.version" or step["to"] <= step["from"]:
+        return
+    downgrade = cluster.shell.run_features(f"downgrade --feature metadata.version={step['from']} --dry-run")
+    is_rejected = downgrade.returncode != 0
+    metadata_version_effect, *_ = step["effects"]
+    is_announced = "cannot be downgraded" in metadata_version_effect
+    assert is_rejected == is_announced, downgrade.stdout
+    if is_rejected:
+        assert not step["wayBack"], "the step is called reversible"
 
 
 def explain(cluster, target, *options):

@@ -3,7 +3,7 @@
 A case builds a cluster, which `CaseTable` then upgrades to ``target`` by the plan, under load. ``causes`` are the
 kinds of blockers that the planner must report, by default outdated brokers and controllers. ``convert_quorum``
 requests a dynamic quorum. ``omitted_features`` must stay disabled. If a case returns a function, that runs
-after the upgrade, and gets the plan's report.
+after the upgrade, and gets the plan's report. ``manually`` runs the plan's own commands in place of ``apply``.
 
 A case's docstring is its row in the summary table. "4.4 at 4.0-IV3" means Kafka 4.4 at metadata.version 4.0-IV3.
 """
@@ -13,6 +13,7 @@ from __future__ import annotations
 from kafkaproto.protocol.releases import KRAFT_VERSION
 
 from .case_table import CaseTable
+from .execution import STRIMZI_LISTENER
 from .gone_nodes import check_plan_removes_no_node, declare_gone, destroy_nodes
 from .levels import LEVEL_3_9_IV0
 from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, SNAPSHOT_BYTES, VOTERS
@@ -37,7 +38,8 @@ def _start_with_leader_1(cluster):
         node.change(properties={_ELECTION_TIMEOUT: "30000"})
     cluster.start_all()
     for node in others:
-        node.change(properties={_ELECTION_TIMEOUT: None})
+        # This is the default. A setting that disappears would stop ``apply``.
+        node.change(properties={_ELECTION_TIMEOUT: "1000"})
     assert cluster.probe.find_leader_id() == 1
 
 
@@ -73,10 +75,10 @@ def advertises_localhost(cluster):
     return check_both_addresses_are_named
 
 
-@case(target="4.1")
+@case(target="4.1", manually=True)
 def strimzi(cluster):
     """4.0, three static voters with Strimzi's listener name; afterwards reduced to one"""
-    cluster.listener = "CONTROLPLANE-9090"
+    cluster.listener = STRIMZI_LISTENER
     cluster.boot("4.0", {1: COMBINED, 2: CONTROLLER, 3: CONTROLLER})
     text = run_planner(cluster, "kafka-upgrade plan", "--release-version", "4.1").stdout
     assert "spec.kafka.version" in text

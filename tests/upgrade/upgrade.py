@@ -23,7 +23,7 @@ _STATIC_KRAFT_VERSION = 0
 _DYNAMIC_KRAFT_VERSION = 1
 
 
-def upgrade(cluster, target, *, causes=None, omitted_features=(), avoidable_outage=False):
+def upgrade(cluster, target, *, causes=None, omitted_features=(), avoidable_outage=False, manually=False):
     """Plan and execute an upgrade. Returns the report of ``kafka-upgrade plan``, and the observer with its counts.
 
     Args:
@@ -32,6 +32,7 @@ def upgrade(cluster, target, *, causes=None, omitted_features=(), avoidable_outa
         causes: The kinds of blockers that ``explain-upgrade`` must find, or ``None`` to accept any.
         omitted_features: The features that the plan must leave disabled.
         avoidable_outage: Whether the plan may have unsafe steps.
+        manually: Whether to use the plan's own commands in place of ``apply``.
     """
     _check_prediction(cluster, target, causes)
     report = request_plan(cluster, target, *cluster.plan_options)
@@ -40,7 +41,7 @@ def upgrade(cluster, target, *, causes=None, omitted_features=(), avoidable_outa
     _check_binaries_agree(cluster, target, report)
     levels = _find_expected_levels(cluster, report, omitted_features)
     with under_load(cluster) as executor:
-        executor.execute_plan(report)
+        executor.execute_plan(report, "--release-version", target, *cluster.plan_options, manually=manually)
         eventually(
             lambda: {name: cluster.probe.read_level(name) for name in levels} == levels, f"the levels are {levels}"
         )

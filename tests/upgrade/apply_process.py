@@ -1,0 +1,61 @@
+"""Runs ``kafka-upgrade apply`` as a process whose COMMAND calls back into the test."""
+
+from __future__ import annotations
+
+import json
+import shlex
+import socket
+import subprocess
+import sys
+from contextlib import ExitStack
+from pathlib import Path
+
+from . import restart_command
+from .polling import TIMEOUT_S
+
+STATE_FILE = "kafka-upgrade-state.json"
+
+
+class ApplyProcess(ExitStack):
+    """One run in the cluster's directory, which is killed on exit. Its events go to the cluster's log."""
+
+    def __init__(self, cluster, arguments):
+        super().__init__()
+        self._cluster = cluster
+        self._listener = self.enter_context(socket.create_server(("127.0.0.1", 0)))
+        self._listener.settimeout(TIMEOUT_S)
+        self._stderr_file = cluster.directory / "apply.stderr"
+        self._was_killed = False
+        _, port = self._listener.getsockname()
+        program = Path(sys.executable).with_name("kafka-upgrade")
+        command = [str(program), "apply", *arguments, "--yes", "--format", "json"]
+        command += ["--", sys.executable, "-I", restart_command.__file__, str(port)]
+        cluster.log(f"$ {shlex.join(command)}")
+        with self._stderr_file.open("w") as stderr:
+            process = subprocess.Popen(command, cwd=cluster.directory, stdout=subprocess.PIPE, stderr=stderr, text=True)
+        self._process = self.enter_context(process)
+        self.callback(self.kill)
+
+    def kill(self):
+        """Send SIGKILL to the run, but not to its COMMAND."""
+        self._was_killed = True
+        self._process.kill()
+        self._process.wait()
+
+    def iter_events(self, command):
+        """Yield each event. Whenever COMMAND runs, call ``command`` with the JSON on its stdin."""
+        event = {}
+        for line in self._process.stdout:
+            self._cluster.log(line.rstrip())
+            event = json.loads(line)
+            yield event
+            if event["event"] == "restarting":
+                self._serve(command)
+        if not self._was_killed:
+            assert self._process.wait() == event.get("exitCode"), self._stderr_file.read_text()
+
+    def _serve(self, command):
+        connection, _ = self._listener.accept()
+        with connection, connection.makefile() as stdin:
+            command(json.loads(stdin.readline()))
+            connection.sendall(b"0")
