@@ -60,8 +60,9 @@ class ConfigCheck:
         if losses:
             accept = [f"change={','.join(loss.name for loss in losses)}"]
             remedy = (
-                f"Node {node_id} is running with these values, so act now. Restart it with the right ones, and "
-                f"{RESUME}. If they are intended, add:"
+                f"Act now: node {node_id} is still running. If a broker has lost a retention config, stop it "
+                "at once, since it deletes records, and as a leader also those of the other replicas. "
+                f"Restore the values, restart it, and {RESUME}. If the changes are intended, add:"
             )
             message = f"Node {node_id} has lost configs in its restart."
             raise StepError(message, [loss.text for loss in losses], node_id=node_id, remedy=remedy, accept=accept)

@@ -17,6 +17,7 @@ from kafkaproto.config.node_listeners import split_list
 from kafkaproto.constants import ConfigResourceType, ConfigSource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
 from kafkaproto.secrets import HIDDEN, shown
+from mockcontroller.decisions.release_changes import REMOVED_BROKER_CONFIGS
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.unknown import Unknown
@@ -129,7 +130,9 @@ def _compare(name: str, old: Setting, new: Setting | None, *, was_altered: bool)
         return None
 
     values = "" if new is None else _format_values(old.value, new.value)
-    if old.origin is Origin.DYNAMIC and not was_altered:
+    # The plan has named a dynamic config that the release removes, and no restart could bring it back.
+    is_announced = is_undefined and name in REMOVED_BROKER_CONFIGS
+    if old.origin is Origin.DYNAMIC and not was_altered and not is_announced:
         return Change(name, f"The dynamic value of {name} no longer takes effect{values}.", is_loss=True)
     if is_undefined and old.value != HIDDEN and not name.startswith("listener.name."):
         return Change(name, f"{name} does not exist in this release.", is_loss=False)

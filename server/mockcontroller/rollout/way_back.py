@@ -30,12 +30,7 @@ def describe_way_back(context: RunContext) -> tuple[list[Item], list[Restart]]:
         items.append(Item("The target may be finalized. Go back only if kafka-features describe shows the old levels."))
     restarts = _plan_restarts(context, nodes)
     if nodes:
-        text = (
-            f"Repair any failed disk or host. Then restore the previous binaries and configs of "
-            f"{format_all_nodes([node.node_id for node in nodes])}, one at a time in this order. "
-            "A node whose process has ended needs no ok-to-stop."
-        )
-        items.append(Item(text, list(_iter_commands(nodes, restarts))))
+        items.append(Item(_introduce_restarts(nodes), list(_iter_commands(nodes, restarts))))
     else:
         items.append(Item("No restart is on record. Roll back any node that you upgraded earlier, one at a time."))
     if progress.taken_steps:
@@ -44,6 +39,15 @@ def describe_way_back(context: RunContext) -> tuple[list[Item], list[Restart]]:
         items.append(Item("Do not restore the configs of the ZooKeeper migration, which may have ended."))
     items.append(Item(f"Afterwards, delete {context.options.state_file}."))
     return items, restarts
+
+
+def _introduce_restarts(nodes: Sequence[RestartedNode]) -> str:
+    names = format_all_nodes([node.node_id for node in nodes])
+    order = ", one at a time in this order" if len(nodes) > 1 else ""
+    return (
+        f"Restore the previous binaries and configs of {names}{order}. If a disk or a host has failed, repair it "
+        "first. A node whose process has ended needs no ok-to-stop."
+    )
 
 
 def _has_target_level(context: RunContext) -> bool:
