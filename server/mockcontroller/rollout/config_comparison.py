@@ -44,7 +44,7 @@ class Setting:
 
     origin: Origin
     value: str
-    """`HIDDEN` if the node hides it. Other text is mostly a digest, since a URL or a rule may contain a secret."""
+    """`HIDDEN` if the node hides it. Text that is set is mostly a digest, since a URL or a rule may hold a secret."""
     stored: str | None = None
     """A digest of the dynamic values in the metadata log, if those were read."""
 
@@ -83,7 +83,8 @@ def _record_value(config: DescribeConfigsResourceResult) -> str:
     # Some strings became lists in later releases, which print them without spaces and duplicates.
     text = ",".join(dict.fromkeys(split_list(config.value or "")))
     is_public = config.name in (*_LISTENER_CONFIGS, *_DIRECTORY_CONFIGS) or _NUMBER_OR_FLAG.fullmatch(text)
-    return text if is_public else _digest(text)
+    is_default = config.config_source == ConfigSource.DEFAULT_CONFIG and _find_origin(config) is Origin.DEFAULT
+    return text if is_public or is_default else _digest(text)
 
 
 def _digest_stored(facts: ClusterFacts, node_id: int, name: str) -> str | None:
@@ -149,7 +150,8 @@ def _compare(name: str, old: Setting, new: Setting | None, *, was_altered: bool)
 def _differs(old: Setting, new: Setting) -> bool:
     if HIDDEN in (old.value, new.value):
         return old.origin is not new.origin
-    return old.value != new.value
+    # The same text is a digest where it is set, and plain where it is the default.
+    return old.value not in (new.value, _digest(new.value)) and new.value != _digest(old.value)
 
 
 def _list_parts(name: str, value: str) -> set[str]:
