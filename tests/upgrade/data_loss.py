@@ -10,6 +10,7 @@ import confluent_kafka
 from .node import BROKER, COMBINED, CONTROLLER
 from .planner import request_plan
 from .polling import TIMEOUT_S, eventually
+from .upgrade import under_load
 
 _ALLOWLIST = "org.apache.kafka.automatic.config.providers"
 _FILE_PROVIDER = "org.apache.kafka.common.config.provider.FileConfigProvider"
@@ -18,6 +19,14 @@ _RECORD_COUNT = 100
 _RECORD_AGE_S = 30 * 24 * 3600
 """Older than the default retention of 7 days."""
 _NO_LEADER = -1
+_FIRST_SEGMENT = "00000000000000000000.log"
+_PROVIDER_SETTINGS = {
+    "config.providers": "file",
+    "config.providers.file.class": _FILE_PROVIDER,
+    "auto.create.topics.enable": "true",
+    # The first check keeps its delay of 30 s. An earlier one can run before the dynamic configs are applied.
+    "log.retention.check.interval.ms": "500",
+}
 
 
 def _check_plan_warns(cluster, target, *, setting, subject):
@@ -66,14 +75,7 @@ def _check_archive_is_retained(cluster):
 
 def check_provider_allowlist(cluster):
     """On 4.4, an allowlist without a node's config provider voids an unlimited dynamic retention."""
-    settings = {
-        "config.providers": "file",
-        "config.providers.file.class": _FILE_PROVIDER,
-        "auto.create.topics.enable": "true",
-        # The first check keeps its delay of 30 s. An earlier one can run before the dynamic configs are applied.
-        "log.retention.check.interval.ms": "500",
-    }
-    (node,) = cluster.define("3.9", {1: COMBINED}, settings={1: settings})
+    (node,) = cluster.define("3.9", {1: COMBINED}, settings={1: _PROVIDER_SETTINGS})
     node.jvm_options = [f"-D{_ALLOWLIST}=none"]
     cluster.start_all()
     cluster.shell.alter_configs("--entity-type brokers --entity-default", "log.retention.ms=-1")
@@ -87,6 +89,37 @@ def check_provider_allowlist(cluster):
     _check_archive_is_retained(cluster)
     _restart_with_allowlist(cluster, "4.4", "none")
     _wait_for_count(cluster, "archive", 0)
+
+
+def check_voided_retention(cluster):
+    """``apply`` stops at the first broker whose allowlist voids the retention, but leaves it running.
+
+    If nobody acts, that broker deletes its copies, and the other replicas follow where it becomes the leader.
+    """
+    # By default, the preferred replicas get the leadership back within 300 s.
+    settings = {1: {"leader.imbalance.check.interval.seconds": "5"}, 2: _PROVIDER_SETTINGS, 3: _PROVIDER_SETTINGS}
+    for node in cluster.define("3.9", {1: CONTROLLER, 2: BROKER, 3: BROKER}, settings=settings):
+        node.jvm_options = [f"-D{_ALLOWLIST}=none"]
+    cluster.start_all()
+    cluster.shell.alter_configs("--entity-type brokers --entity-default", "log.retention.ms=-1")
+    cluster.topics.create("orders")
+    for topic, replicas in {"led": [2, 3], "followed": [3, 2]}.items():
+        cluster.topics.create_empty(topic, replicas=replicas)
+        _produce_old_records(cluster, topic)
+
+    with under_load(cluster, final_roll=False) as executor:
+        ending = executor.apply("--release-version", "4.4")
+        assert (ending["event"], ending["nodeId"]) == ("failed", 2), ending
+        assert ending["accept"] == ["change=log.retention.ms"], ending
+        assert executor.list_touched_ids() == [1, 2]
+
+    first_segment = cluster.nodes[2].data_folder / "followed-0" / _FIRST_SEGMENT
+    eventually(lambda: not first_segment.exists(), "broker 2 deletes its copy")
+    _wait_for_count(cluster, "led", 0)
+    cluster.nodes[3].wait_for_log("due to leader offset increment")
+    _stop_broker(cluster, 2)
+    _wait_for_count(cluster, "led", 0)
+    _wait_for_count(cluster, "followed", _RECORD_COUNT)
 
 
 def _stop_broker(cluster, node_id):

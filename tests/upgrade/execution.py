@@ -98,6 +98,10 @@ class Executor:
     def list_events(self, kind):
         return [event for event in self.events if event["event"] == kind]
 
+    def list_touched_ids(self):
+        """Return the node of each call of COMMAND."""
+        return [event["nodeId"] for event in self.list_events("restarting")]
+
     def _run(self, options, command, on_event):
         options = ["--wait", str(TIMEOUT_S), "--stable-for", "0", *options, *self._requested_options]
         steps = []

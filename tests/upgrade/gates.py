@@ -13,7 +13,6 @@ from functools import partial
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.planner.liveness import DETECTION_S
 
-from .levels import LEVEL_3_9_IV0
 from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, VOTERS
 from .outages import has_quorum_outage, list_topics
 from .planner import ask_to_stop, can_succeed, request_plan, request_report, run_gate
@@ -24,10 +23,6 @@ from .upgrade import under_load
 _OLD = "3.9"
 _TARGET = "4.2"
 _WAIT = ("--wait", str(TIMEOUT_S))
-_START_WAIT_S = 60
-"""Suffices for a node's start. A gate uses all of it on a node that does not recover."""
-_STABLE_WAIT_S = 15
-"""Exceeds the ``--stable-for`` of a plan, so that only a defect can block its gate."""
 
 
 def check_leader_crash(cluster):
@@ -55,60 +50,6 @@ def check_leader_crash(cluster):
     assert has_quorum_outage(report["outages"]), report
 
 
-def check_failed_start(cluster):
-    """The roll stops at a broker that lacks a plugin, although the topic could spare another replica."""
-    upgraded, *_ = cluster.define(_OLD, {1: COMBINED, 2: BROKER, 3: BROKER}, metadata_version=_OLD)
-    upgraded.change(_TARGET)
-    cluster.start_all()
-    cluster.topics.create("orders", {MIN_ISR: "1"})
-    plan = request_plan(cluster, _TARGET)
-    first, second = _list_restarts(plan)
-    broker = cluster.nodes[first["nodeId"]]
-    broker.change(properties={"metric.reporters": "org.example.MissingReporter"})
-
-    with under_load(cluster, final_roll=False) as executor:
-        ending = _check_roll_stops_after(executor, first)
-        assert "ClassNotFoundException" in broker.log()
-        assert executor.observer.stops == 1
-
-        # A script that omits the health commands gets no further.
-        _check_blocked_by(run_gate(cluster, second["okToStop"], wait_s=0), broker.node_id)
-        plain_report = ask_to_stop(cluster, node_id=second["nodeId"])
-        assert plain_report["outcome"] == "passed", plain_report
-        assert _names_node(plain_report["warnings"], broker.node_id), plain_report
-
-        broker.change(properties={"metric.reporters": None})
-        executor.manual_steps.go_back(ending)
-        assert run_gate(cluster, second["okToStop"], TIMEOUT_S)["outcome"] == "passed"
-
-
-def check_exit_after_registration(cluster):
-    """Nothing is finalized if the last broker registers and then exits, so all nodes can return to the old release."""
-    cluster.boot(_OLD, {1: CONTROLLER, 2: BROKER, 3: BROKER})
-    cluster.topics.create("orders")
-    plan = request_plan(cluster, _TARGET)
-    last = _list_restarts(plan)[-1]
-    broker = cluster.nodes[last["nodeId"]]
-    listeners = broker.settings["listeners"]
-    # A broker binds its port only after it has registered.
-    occupied = f"CLIENT://127.0.0.1:{cluster.network.reserve_port()}"
-    broker.change(properties={"listeners": occupied, "advertised.listeners": listeners})
-
-    with under_load(cluster, final_roll=False) as executor:
-        ending = _check_roll_stops_after(executor, last)
-        assert "Address already in use" in broker.log()
-        assert cluster.shell.run(plan["plan"][-1]["dryRun"]).returncode == 0, "Kafka itself would not finalize"
-        for report in (plan, request_plan(cluster, _TARGET)):
-            (finalization,) = [step for step in report["plan"] if step["feature"] == "metadata.version"]
-            _check_blocked_by(run_gate(cluster, finalization["health"], _STABLE_WAIT_S), broker.node_id)
-        assert cluster.probe.read_level("metadata.version") == LEVEL_3_9_IV0
-
-        broker.change(properties={"listeners": listeners})
-        executor.manual_steps.go_back(ending)
-        # The cluster is healthy again, but the plan expects the new release.
-        _check_blocked_by(run_gate(cluster, last["health"], wait_s=0), broker.node_id)
-
-
 def check_broker_without_quorum(cluster):
     """A broker that cannot reach the quorum does not count, although it responds and is still in the ISR."""
     # The long session keeps the broker unfenced.
@@ -127,8 +68,8 @@ def check_broker_without_quorum(cluster):
         report = ask_to_stop(cluster, *source, node_id=2)
         assert report["outcome"] == "blocked", report
         assert list_topics(report["outages"]) == {"orders"}, report
-    _check_blocked_by(run_gate(cluster, ok_to_stop, wait_s=0), node_id=3)
-    _check_blocked_by(request_report(cluster, "health"), node_id=3)
+    check_blocked_by(run_gate(cluster, ok_to_stop, wait_s=0), node_id=3)
+    check_blocked_by(request_report(cluster, "health"), node_id=3)
     assert 3 in cluster.probe.read_partitions()["orders"].isr
 
     partitioned.clear()
@@ -201,13 +142,13 @@ def check_incomplete_voter_list(cluster):
 
     assert ask_to_stop(cluster, *_WAIT, node_id=cluster.probe.find_follower_id())["outcome"] == "passed"
     report = ask_to_stop(cluster, node_id=leader.node_id)
-    _check_blocked_by(report, node_id=4)
+    check_blocked_by(report, node_id=4)
     assert {obstacle["cause"] for obstacle in report["obstacles"]} == {"successors_are_listed"}, report
     report = request_report(cluster, "check")
-    assert _names_node([text for text in report["blockers"] + report["warnings"] if VOTERS in text], node_id=4), report
+    assert names_node([text for text in report["blockers"] + report["warnings"] if VOTERS in text], node_id=4), report
 
     plan = request_plan(cluster, _TARGET)
-    first = _list_restarts(plan)[0]
+    first = list_restarts(plan)[0]
     assert first["nodeId"] == 4, first
     assert first["properties"] == {VOTERS: cluster.settings[VOTERS]}, first
     assert all(step["safe"] for step in plan["plan"]), plan
@@ -216,29 +157,21 @@ def check_incomplete_voter_list(cluster):
     assert request_plan(cluster, _TARGET)["plan"] == []
 
 
-def _list_restarts(plan):
+def list_restarts(plan):
     return [restart for step in plan["plan"] for restart in step["restarts"]]
 
 
 def _plan_stop(cluster, *, node_id):
     """Return the command that a new plan runs before it stops this node, after checking that it passes."""
-    restarts = _list_restarts(request_plan(cluster, _TARGET))
+    restarts = list_restarts(request_plan(cluster, _TARGET))
     (command,) = [restart["okToStop"] for restart in restarts if restart["nodeId"] == node_id]
     assert run_gate(cluster, command, TIMEOUT_S)["outcome"] == "passed"
     return command
 
 
-def _check_roll_stops_after(executor, restart):
-    """Apply the plan, which must fail after this restart, and return the last event."""
-    ending = executor.apply("--release-version", _TARGET, "--wait", str(_START_WAIT_S))
-    assert (ending["event"], ending["pendingNodeIds"]) == ("failed", [restart["nodeId"]]), ending
-    assert _names_node(ending["seen"], restart["nodeId"]), ending
-    return ending
-
-
-def _check_blocked_by(report, node_id):
+def check_blocked_by(report, node_id):
     assert report["outcome"] == "blocked", report
-    assert _names_node(report["blockers"], node_id), report["blockers"]
+    assert names_node(report["blockers"], node_id), report["blockers"]
 
 
 def _check_blocked_by_directory(report, directory):
@@ -246,14 +179,12 @@ def _check_blocked_by_directory(report, directory):
     assert any(str(directory) in blocker for blocker in report["blockers"]), report["blockers"]
 
 
-def _names_node(texts, node_id):
+def names_node(texts, node_id):
     return any(re.search(rf"(?i)(node|broker) {node_id}\b", text) for text in texts)
 
 
 GATE_CHECKS = {
     "gate-leader-crash": check_leader_crash,
-    "gate-failed-start": check_failed_start,
-    "gate-exit-after-registration": check_exit_after_registration,
     "gate-broker-without-quorum": check_broker_without_quorum,
     "gate-failed-directory": partial(check_failed_log_directory, metadata_version="3.9", stays_in_isr=False),
     "gate-failed-directory-in-isr": partial(check_failed_log_directory, metadata_version="3.6", stays_in_isr=True),

@@ -19,6 +19,8 @@ from .fallback import FALLBACK_CHECKS
 from .gates import GATE_CHECKS
 from .random_clusters import make_random_cases
 from .reports import REPORT_CHECKS
+from .rollouts import ROLLOUT_CHECKS
+from .sabotage import SABOTAGE_CHECKS
 from .scenario_pages import PAGE_CHECKS
 from .tickets import TICKET_CHECKS
 
@@ -30,6 +32,8 @@ def list_checks(seed, random_count):
         REPORT_CHECKS
         | TICKET_CHECKS
         | GATE_CHECKS
+        | ROLLOUT_CHECKS
+        | SABOTAGE_CHECKS
         | random_cases
         | CASES
         | HAZARD_CHECKS

@@ -57,14 +57,18 @@ class Topics:
     def make_admin(self):
         return AdminClient(self.make_client_config() | {"bootstrap.servers": self._cluster.broker_addresses})
 
-    def create(self, name, config=(), replicas=None):
-        """Create a topic on these brokers, or on all, and produce some records."""
+    def create_empty(self, name, config=(), replicas=None):
+        """Create a topic on these brokers, or on all. Its records are not tracked."""
         assert name not in self.acknowledged, "a retried creation would take the existing topic for its own"
         replicas = replicas or [node.node_id for node in self._cluster.list_running(BROKER)]
         admin = self.make_admin()
         eventually(lambda: admin.list_topics(timeout=TIMEOUT_S).brokers.keys() >= set(replicas), "they are unfenced")
         topic = NewTopic(name, num_partitions=1, replica_assignment=[replicas], config=dict(config))
         eventually(lambda: _try_to_create(admin, topic), f"topic {name} exists")
+
+    def create(self, name, config=(), replicas=None):
+        """Create a topic on these brokers, or on all, and produce some records."""
+        self.create_empty(name, config, replicas)
         producer = confluent_kafka.Producer(self.make_client_config())
         values = [f"record {number}".encode() for number in range(_INITIAL_RECORD_COUNT)]
         errors = []
