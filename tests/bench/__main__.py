@@ -25,6 +25,7 @@ from tests.bench import (
     planner,
     proxy,
     real_brokers,
+    rollout,
     scale,
     serving,
     starting,
@@ -43,6 +44,7 @@ _PARTS = (
     planner.PART,
     gates.PART,
     real_brokers.PART,
+    rollout.PART,
 )
 
 
@@ -67,6 +69,7 @@ def main() -> int:
         *gates.TARGETS,
         *real_brokers.TARGETS,
         *proxy.TARGETS,
+        *rollout.TARGETS,
     )
     verdicts = targets.report(rows, options.only or _PARTS, more_targets)
     print("", *verdicts, sep="\n")
@@ -104,6 +107,8 @@ def _measure_parts(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[
     if real_brokers.PART in parts:
         yield from real_brokers.measure_rows()
         yield from proxy.measure_rows()
+    if rollout.PART in parts:
+        yield from rollout.measure_rows()
 
 
 if __name__ == "__main__":
