@@ -16,7 +16,7 @@ from kafkaproto.protocol.releases import KRAFT_VERSION
 
 from .case_table import OLD_NODE_CAUSES, CaseTable
 from .levels import LEVEL_3_9_IV0
-from .node import BROKER, COMBINED, CONTROLLER
+from .node import BROKER, COMBINED, CONTROLLER, SNAPSHOT_BYTES
 
 RELEASE_CASES = CaseTable()
 case = RELEASE_CASES.register
@@ -46,6 +46,11 @@ def from_3_6(cluster):
 def level_floor(cluster):
     """3.3 at 3.3-IV0"""
     cluster.boot("3.3", {1: COMBINED}, metadata_version="3.3-IV0")
+
+    def check_forced_interval_is_undone(_report):
+        assert SNAPSHOT_BYTES not in cluster.nodes[1].settings
+
+    return check_forced_interval_is_undone
 
 
 @case(target="4.0", causes=[*OLD_NODE_CAUSES, "level-floor"], omitted_features=[KRAFT_VERSION])

@@ -8,7 +8,7 @@ import trio
 
 from kafkaproto.client import ClientError
 from mockcontroller.planner import waiting
-from mockcontroller.rollout.actions import list_edited_configs
+from mockcontroller.rollout.actions import SNAPSHOTS_PERMIT, list_edited_configs
 from mockcontroller.rollout.config_comparison import Setting, compare_settings, list_hidden
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
@@ -16,6 +16,7 @@ from mockcontroller.rollout.events import Event, EventKind
 from mockcontroller.rollout.run_gates import pass_start_gate
 from mockcontroller.rollout.state import PendingRestart
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.planning.restart_steps import SNAPSHOT_INTERVAL_CONFIG
 from mockcontroller.upgrade.text.document import Item, Section
 
 
@@ -56,6 +57,9 @@ class ConfigCheck:
 
         changes = compare_settings(pending.settings, settings, facts, node_id)
         expected_names = self._context.acceptances.changed_configs.union(list_edited_configs(pending.planned))
+        if SNAPSHOTS_PERMIT in self._context.state.progress.used_permits:
+            # The operator was told to undo the edit that forces a snapshot, which takes effect at this restart.
+            expected_names.add(SNAPSHOT_INTERVAL_CONFIG)
         losses = [change for change in changes if change.is_loss and change.name not in expected_names]
         if losses:
             accept = [f"change={','.join(loss.name for loss in losses)}"]

@@ -35,7 +35,7 @@ NEEDS_SNAPSHOT = (
 )
 ENDS_MIGRATION = "Finalize the ZooKeeper migration, after which there is no return to ZooKeeper."
 
-_SNAPSHOT_INTERVAL_CONFIG = "metadata.log.max.record.bytes.between.snapshots"
+SNAPSHOT_INTERVAL_CONFIG = "metadata.log.max.record.bytes.between.snapshots"
 _FORCED_SNAPSHOT_INTERVAL_BYTES = "1024"
 """An interval that is small enough to make a node write a snapshot soon after it starts."""
 _MIGRATION_CONFIGS = ("zookeeper.metadata.migration.enable", "zookeeper.connect")
@@ -79,7 +79,7 @@ def plan_migration_restarts(situation: Situation) -> Step:
 
 def plan_snapshot_restarts(situation: Situation) -> Step:
     """Plan the step that makes each node write a snapshot, so that it never replays the old metadata.version again."""
-    properties = {_SNAPSHOT_INTERVAL_CONFIG: _FORCED_SNAPSHOT_INTERVAL_BYTES}
+    properties = {SNAPSHOT_INTERVAL_CONFIG: _FORCED_SNAPSHOT_INTERVAL_BYTES}
     restarts = [_plan_early_restart(situation, member) for member in situation.outdated]
     restarts = [replace(restart, properties=properties, awaits_snapshot=True) for restart in restarts]
     return _order_and_describe(situation, restarts, f"{NEEDS_SNAPSHOT} Wait until it has one, or force one:")
@@ -88,15 +88,16 @@ def plan_snapshot_restarts(situation: Situation) -> Step:
 def list_snapshot_settings(situation: Situation) -> Edits:
     """Return the edits that restore the setting that `plan_snapshot_restarts` changes.
 
-    The setting is removed from a file in which it was not set, or in which its value is unknown.
+    The setting is removed from a file in which it was not set, or in which its value is unknown. It is also removed
+    if it has the forced value, which a plan sees once that step has been taken.
     """
     edits: dict[int, Mapping[str, str | None]] = {}
     for member in situation.outdated:
-        value = read_setting(member.config.next, _SNAPSHOT_INTERVAL_CONFIG)
-        if isinstance(value, Unknown) or not value:
-            edits[member.node_id] = {_SNAPSHOT_INTERVAL_CONFIG: None}
+        value = read_setting(member.config.next, SNAPSHOT_INTERVAL_CONFIG)
+        if isinstance(value, Unknown) or not value or value == _FORCED_SNAPSHOT_INTERVAL_BYTES:
+            edits[member.node_id] = {SNAPSHOT_INTERVAL_CONFIG: None}
         else:
-            edits[member.node_id] = {_SNAPSHOT_INTERVAL_CONFIG: value}
+            edits[member.node_id] = {SNAPSHOT_INTERVAL_CONFIG: value}
     return edits
 
 
