@@ -43,8 +43,8 @@ def ordinary_admin(cluster):
         first_report = _plan_with_each_access(cluster, restarted_ids=[1, 2])
         options = ["--release-version", _TARGET, "--bootstrap-server", cluster.broker_addresses]
         ending = executor.apply(*options)
-        assert (ending["event"], ending["doneNodeIds"]) == ("failed", [1, 2]), ending
-        assert any("CLUSTER_ACTION" in text for text in ending["seen"]), ending
+        assert (ending["event"], ending["doneNodeIds"]) == ("manual", [1, 2]), ending
+        assert "CLUSTER_ACTION" in ending["goOn"], ending
 
         command = _plan_with_each_access(cluster, restarted_ids=[])["plan"][0]["command"]
         assert f"--controller-id {STALE_ID} --reregister" in command

@@ -36,11 +36,12 @@ class Action:
     step: Step
     permits: frozenset[str]
     restart: Restart | None = None
+    lacks_permission: bool = False
 
     @property
     def is_manual(self) -> bool:
         """Whether only the operator can take it."""
-        return self.restart is None and not self.step.command
+        return self.lacks_permission or (self.restart is None and not self.step.command)
 
     @property
     def hold(self) -> Hold | None:
@@ -97,7 +98,7 @@ def list_actions(plan: Assessment, used_permits: AbstractSet[str]) -> list[Actio
             down_ids -= {restart.node_id for restart in step.restarts}
         else:
             permits = frozenset(_iter_step_permits(step))
-            actions.append(Action(step, permits if _shows_effect(situation, step) else permits - used_permits))
+            actions.append(Action(step, permits, lacks_permission=_lacks_permission(situation, step)))
     return [action for action in actions if action.permits]
 
 
@@ -148,7 +149,7 @@ def _iter_step_permits(step: Step) -> Iterator[str]:
         yield f"manual:{step.kind}"
 
 
-def _shows_effect(situation: Situation, step: Step) -> bool:
-    """Return whether a new plan would lack the step once it is taken. Only the log shows a decommissioning."""
+def _lacks_permission(situation: Situation, step: Step) -> bool:
+    """Return whether another user must take the step. A decommissioning needs the same access as the log."""
     is_decommissioning = step.removal is not None and step.removal.kind is RemovalKind.DECOMMISSION_CONTROLLER
-    return not (is_decommissioning and isinstance(situation.facts.log, Unknown))
+    return is_decommissioning and isinstance(situation.facts.log, Unknown)

@@ -51,7 +51,11 @@ async def verify_repairs(spec: ClusterSpec, rng: random.Random, counts: Counter[
             lagging_ids = {*cluster.raft.lagging, *cluster.raft.broker_state.lagging}
             rollout.listeners.append(partial(_end_awaited_lag, rollout, lagging_ids))
             ending = await _advance_with_manual_steps(rollout, rng, counts)
-            if is_admin and ending.kind is EventKind.FAILED and "as a user with CLUSTER_ACTION" in ending.message:
+            if (
+                is_admin
+                and ending.kind is EventKind.MANUAL
+                and "as a user with CLUSTER_ACTION" in ending.fields["goOn"]
+            ):
                 counts["an admin: hands a decommissioning over to a super user"] += 1
                 rollout.hosts.respond = Controller.answer
                 rollout.set_options(replan=True)
