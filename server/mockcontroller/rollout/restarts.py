@@ -12,6 +12,7 @@ from mockcontroller.planner.liveness import DETECTION_S
 from mockcontroller.rollout.actions import Action, describe_restart, list_edited_configs, name_start_permit
 from mockcontroller.rollout.config_check import ConfigCheck
 from mockcontroller.rollout.context import RunContext
+from mockcontroller.rollout.edit_check import verify_edits
 from mockcontroller.rollout.errors import StepError
 from mockcontroller.rollout.events import EventKind
 from mockcontroller.rollout.node_requests import build_request, can_show_restart, describe_unseen_restarts, format_roles
@@ -45,10 +46,10 @@ class Restarts:
         progress.must_hold = True
         if first.hold is not None:
             progress.passed_holds.add(first.hold)
-        remaining_ids = {action.restart.node_id for action in observation.actions if action.restart is not None}
-        for pending in records:
-            remaining_ids.discard(pending.node_id)
-            await self.launch(pending, remaining_ids=sorted(remaining_ids))
+        done_count = len(progress.restarted)
+        total = done_count + sum(action.restart is not None for action in observation.actions)
+        for number, pending in enumerate(records, start=done_count + 1):
+            await self.launch(pending, position=f"({number} of {total})")
         await self.verify_pending()
 
     async def _prepare(self, observation: Observation, action: Action, *, is_last: bool) -> PendingRestart:
@@ -81,15 +82,13 @@ class Restarts:
             raise StepError(f"Node {planned.node_id} cannot be restarted.", [reason], node_id=planned.node_id)
         return None
 
-    async def launch(self, pending: PendingRestart, remaining_ids: Sequence[int] | None = None) -> None:
+    async def launch(self, pending: PendingRestart, position: str = "") -> None:
         """Run COMMAND for a node, after storing that it may be down from now on."""
         context = self._context
         assert context.restarter is not None
         request = build_request(context, pending.planned, pending.roles)
         arguments = context.restarter.list_arguments(request)
-        message = describe_restart(pending.planned)
-        if remaining_ids is not None:
-            message += f" Nodes done: {len(context.state.restarted_ids)}; after this one: {len(remaining_ids)}."
+        message = f"{describe_restart(pending.planned)} {position}".rstrip()
         notice = "Stopping once COMMAND has ended. Interrupt again to terminate it, which may leave the node down."
 
         await trio.lowlevel.checkpoint_if_cancelled()
@@ -124,6 +123,7 @@ class Restarts:
         facts = await pass_start_gate(context, pending)
         # A lost retention deletes records soon after the start, so the comparison does not wait for the stable time.
         await self._config_check.compare(facts, pending)
+        verify_edits(context, facts, pending.planned)
         if context.options.stable_for_s:
             facts = await pass_start_gate(context, pending, stable_for_s=context.options.stable_for_s)
             await self._config_check.compare(facts, pending)
@@ -149,7 +149,8 @@ class Restarts:
         context.spent_permits |= pending.permits
         end_tolerance(context, pending.node_id)
         context.save()
-        context.emit(EventKind.RESTARTED, "Done.", pending.node_id)
+        comparison = "" if pending.settings is None else "Its configs were compared."
+        context.emit(EventKind.RESTARTED, f"Done. {comparison}".rstrip(), pending.node_id)
 
 
 def add_restart(nodes: Sequence[RestartedNode], pending: PendingRestart) -> list[RestartedNode]:

@@ -9,6 +9,7 @@ from kafkaproto.protocol.releases import is_since
 from mockcontroller.planner import waiting
 from mockcontroller.planner.partial_client import is_transient
 from mockcontroller.rollout.context import RunContext
+from mockcontroller.rollout.edit_check import list_missing_edits
 from mockcontroller.rollout.events import EventKind
 from mockcontroller.rollout.observation import observe
 from mockcontroller.rollout.restarts import Restarts
@@ -74,6 +75,8 @@ async def _try_inspection(context: RunContext) -> ClusterFacts | None:
 def _has_taken_effect(context: RunContext, facts: ClusterFacts | None, pending: PendingRestart) -> bool:
     """Return whether the node runs as the process that the restart was to start."""
     if facts is None or _is_down(context, facts, pending.node_id):
+        return False
+    if pending.stage is Stage.FAILED and list_missing_edits(context, facts, pending.planned):
         return False
     process = context.identify_process(facts, pending.node_id)
     if pending.planned.release is not None and process.release is not None:

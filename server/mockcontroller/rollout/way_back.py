@@ -46,7 +46,8 @@ def _introduce_restarts(nodes: Sequence[RestartedNode]) -> str:
     order = ", one at a time in this order" if len(nodes) > 1 else ""
     return (
         f"Restore the previous binaries and configs of {names}{order}. If a disk or a host has failed, repair it "
-        "first. A node whose process has ended needs no ok-to-stop."
+        "first. A node whose process has ended needs no ok-to-stop, and one that COMMAND has left untouched "
+        "needs no restart."
     )
 
 
