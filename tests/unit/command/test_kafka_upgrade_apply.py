@@ -1,0 +1,181 @@
+"""``kafka-upgrade apply`` as a process: its question, its COMMAND, signals and locks.
+
+COMMAND connects to the test, which restarts the mock node and then sends the exit code.
+"""
+
+import json
+import os
+import signal
+import socket
+import subprocess
+import sys
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+import pytest
+
+from mockcontroller import running_cluster
+
+PROGRAM = Path(sys.executable).with_name("kafka-upgrade")
+TIMEOUT_S = 60
+COMMAND = """
+import json, os, socket, sys
+with socket.create_connection(("127.0.0.1", int(sys.argv[1]))) as test:
+    test.sendall(json.dumps(dict(json.load(sys.stdin), arguments=sys.argv[2:])).encode() + b"\\n")
+    order = test.recv(1)
+    print("output of COMMAND", flush=True)
+    if order == b"d":
+        parent_end, child_end = os.pipe()
+        if os.fork() == 0:
+            os.close(child_end)
+            os.read(parent_end, 1)
+            test.sendall(b"daemon\\n")
+            test.recv(1)
+        os._exit(0)
+    test.sendall(b"finished\\n")
+sys.exit(int(order or 1))
+"""
+"""With the order ``d``, it leaves a daemon behind that has all its descriptors."""
+
+
+class Operator:
+    """Runs a rolling restart of three mock controllers in a directory."""
+
+    def __init__(self, directory, stack):
+        self.directory = directory
+        self.cluster = stack.enter_context(running_cluster(nodes="1=4.2,2=4.2,3=4.2"))
+        self._stack = stack
+        self._server = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
+        self._server.settimeout(TIMEOUT_S)
+
+    def start(self, options="--yes --format json", *, bootstrap=None):
+        # The only bootstrap address is that of the first node to restart.
+        bootstrap = bootstrap or self.cluster.bootstrap.split(",")[1]
+        line = f"apply --bootstrap-controller {bootstrap} --restart-all --stable-for 0 {options} --"
+        command = [sys.executable, "-c", COMMAND, str(self._server.getsockname()[1]), "--", "{node_id}", "a b;"]
+        pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
+        process = subprocess.Popen(
+            [PROGRAM, *line.split(), *command], cwd=self.directory, text=True, start_new_session=True, **pipes
+        )
+        self._stack.enter_context(process)
+        self._stack.callback(process.kill)
+        return process
+
+    @contextmanager
+    def accept_command(self):
+        """Yield the request of the next COMMAND, and a stream to it."""
+        connection, _ = self._server.accept()
+        connection.settimeout(TIMEOUT_S)
+        with connection, connection.makefile("rwb", buffering=0) as stream:
+            yield json.loads(stream.readline()), stream
+
+    def restart(self, node_id):
+        self.cluster.kill(node_id)
+        self.cluster.start(node_id)
+
+    def serve_restarts(self, *node_ids):
+        for node_id in node_ids:
+            with self.accept_command() as (request, command):
+                assert (request["nodeId"], request["arguments"]) == (node_id, ["--", str(node_id), "a b;"])
+                self.restart(node_id)
+                finish(command)
+
+
+@pytest.fixture
+def operator(tmp_path):
+    with ExitStack() as stack:
+        yield Operator(tmp_path, stack)
+
+
+def finish(command, exit_code=b"0"):
+    command.write(exit_code)
+    assert command.readline() == b"finished\n"
+
+
+def read_last_event(process):
+    events = list(map(json.loads, process.stdout))
+    assert process.wait(TIMEOUT_S) == events[-1]["exitCode"]
+    return events[-1]
+
+
+def press_ctrl_c(process):
+    """Signal the process group as a terminal does, and wait until the run has taken note."""
+    os.killpg(process.pid, signal.SIGINT)
+    assert any("Interrupt again" in line for line in process.stdout)
+
+
+def assert_error(process, message):
+    _, errors = process.communicate(timeout=TIMEOUT_S)
+    assert process.returncode == 2
+    assert message in errors
+
+
+def test_it_asks_and_then_shows_the_progress_of_each_node(operator):
+    declined = operator.start("")
+    assert "not approved" in declined.communicate("", TIMEOUT_S)[0]
+
+    process = operator.start("")
+    print("yes", file=process.stdin, flush=True)
+    operator.serve_restarts(2, 3, 1)
+    output, errors = process.communicate(timeout=TIMEOUT_S)
+
+    assert process.returncode == 0
+    assert output.startswith("Rolling restart at 4.2-IV1: ready\n")
+    assert "[node 3] Done." in output
+    assert errors.count("output of COMMAND") == 3
+    assert list(operator.directory.iterdir()) == []
+
+
+def test_a_failed_command_is_repeated_although_the_bootstrap_node_is_down(operator):
+    process = operator.start()
+    with operator.accept_command() as (_, command):
+        operator.cluster.kill(2)
+        finish(command, b"7")
+    assert read_last_event(process)["seen"] == ["COMMAND exited with 7."]
+
+    with running_cluster(nodes="1=4.2,2=4.2,3=4.2") as other:
+        assert_error(operator.start(bootstrap=other.bootstrap), "is for another cluster")
+
+    process = operator.start()
+    with operator.accept_command() as (request, command):
+        operator.cluster.start(request["nodeId"])
+        finish(command)
+    operator.serve_restarts(3, 1)
+    assert read_last_event(process)["doneNodeIds"] == [2, 3, 1]
+
+
+def test_ctrl_c_lets_command_finish(operator):
+    process = operator.start()
+    with operator.accept_command() as (_, command):
+        press_ctrl_c(process)
+        finish(command)
+
+    event = read_last_event(process)
+    assert (event["exitCode"], event["pendingNodeIds"]) == (130, [2])
+    assert "node 2" in event["goBack"]
+
+
+def test_a_repeated_ctrl_c_terminates_command(operator):
+    process = operator.start()
+    with operator.accept_command() as (_, command):
+        press_ctrl_c(process)
+        os.killpg(process.pid, signal.SIGINT)
+        assert command.read() == b""
+
+    assert read_last_event(process)["event"] == "interrupted"
+
+
+def test_command_holds_the_lock_after_a_crash_but_its_daemon_does_not(operator):
+    crashed = operator.start()
+    with operator.accept_command() as (_, command):
+        assert_error(operator.start(), "another run holds the lock")
+        crashed.kill()
+        crashed.communicate(timeout=TIMEOUT_S)
+        assert_error(operator.start(), "COMMAND of an earlier run")
+
+        operator.restart(2)
+        command.write(b"d")
+        assert command.readline() == b"daemon\n"
+        resumed = operator.start()
+        operator.serve_restarts(3, 1)
+        assert read_last_event(resumed)["event"] == "completed"

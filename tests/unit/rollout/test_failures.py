@@ -1,0 +1,152 @@
+"""A run stops at the first failure or unapproved change, and the next run goes on from there."""
+
+from dataclasses import replace
+
+import pytest
+
+from mockcontroller.planner import Goal, Unknown
+from mockcontroller.rollout import Interruption, RolloutError
+from mockcontroller.rollout.config_comparison import Origin, Setting
+from mockcontroller.upgrade.facts.cluster import Gap
+from mockcontroller.upgrade.planning.steps import Restart
+from tests.unit.upgrade.clusters import Topic, build_cluster, configure, stop, with_topic_configs, with_topics
+
+
+def change_after_first_node(cluster, change):
+    def on_event(event):
+        if event.kind == "restarted" and len(cluster.requests) == 1:
+            cluster.facts = change(cluster.facts)
+
+    cluster.on_event = on_event
+
+
+def fail_at_node_3(cluster):
+    def restart(request):
+        if request.node_id == 3:
+            cluster.facts = stop(cluster.facts, 3)
+            raise OSError("no space left")
+        cluster.start(request.planned)
+
+    cluster.restart = restart
+    result = cluster.apply()
+    del cluster.restart
+    return result
+
+
+def test_a_failure_names_the_node_the_cause_and_the_progress(cluster):
+    event = fail_at_node_3(cluster).as_json()
+
+    assert (event["event"], event["exitCode"], event["nodeId"]) == ("failed", 1, 3)
+    assert "no space left" in event["seen"][0]
+    assert (event["doneNodeIds"], event["pendingNodeIds"]) == ([2], [3])
+
+
+def test_the_next_run_finishes_the_failed_node_first(cluster):
+    fail_at_node_3(cluster)
+
+    assert cluster.apply().kind == "held"
+    assert cluster.restarted_ids == [2, 3, 3, 1]
+
+
+def test_a_node_that_the_operator_has_upgraded_is_not_restarted_again(cluster):
+    fail_at_node_3(cluster)
+    cluster.start(Restart(3, "4.2"))
+
+    assert cluster.apply().fields["doneNodeIds"] == [2, 3, 1]
+    assert cluster.restarted_ids == [2, 3, 1]
+
+
+def test_nodes_that_were_rolled_back_are_upgraded_again(cluster):
+    fail_at_node_3(cluster)
+    cluster.start(Restart(3, "4.1"))
+    cluster.start(Restart(2, "4.1"))
+
+    assert cluster.apply().kind == "held"
+    assert cluster.restarted_ids == [2, 3, 3, 2, 1]
+
+
+@pytest.mark.parametrize("command_waits", [False, True])
+def test_a_command_that_does_nothing_stops_a_rolling_restart(cluster, command_waits):
+    cluster.show_processes()
+    cluster.restart = lambda request: None
+
+    result = cluster.apply(Goal(restart_all=True), command_waits=command_waits)
+
+    assert result.fields["seen"] == ["No new process was seen: node 2."]
+    assert cluster.restarted_ids == [2]
+
+
+def test_a_command_that_omits_an_edit_stops_the_run(cluster):
+    cluster.facts = configure(build_cluster("3.9", brokers=(1, 2, 3)), 2, {"log.segment.bytes": "100"})
+    cluster.restart = lambda request: cluster.start(replace(request.planned, properties={}))
+
+    result = cluster.apply(accept=["edit=log.segment.bytes"])
+
+    assert "log.segment.bytes" in " ".join(result.fields["seen"])
+    assert cluster.restarted_ids == [2]
+    del cluster.restart
+    assert cluster.apply(command_waits=True).kind == "held"
+    assert cluster.restarted_ids == [2, 2, 3, 1]
+
+
+@pytest.mark.parametrize(
+    ("change", "acceptance"),
+    [
+        (lambda facts: with_topic_configs(facts, a={"segment.bytes": "100"}), "edit=segment.bytes"),
+        (lambda facts: with_topics(facts, payments=Topic((1,), 1)), "offline=payments"),
+        (lambda facts: replace(facts, gaps=(Gap("some records", Unknown("unknown type")),)), "incomplete"),
+    ],
+)
+def test_what_was_not_approved_at_first_needs_a_new_approval(cluster, change, acceptance):
+    cluster.facts = build_cluster("3.9", brokers=(1, 2, 3))
+    change_after_first_node(cluster, change)
+
+    assert "--replan" in cluster.apply().fields["goOn"]
+    assert cluster.apply(accept=[acceptance]).kind == "failed"
+    assert cluster.apply(replan=True).kind == "refused"
+    assert cluster.restarted_ids == [2]
+    assert cluster.apply(replan=True, accept=[acceptance]).fields["doneNodeIds"] == [2, 3, 1]
+
+
+def test_a_node_that_was_down_at_first_is_started_only_once(cluster):
+    cluster.facts = stop(cluster.facts, 3)
+    change_after_first_node(cluster, lambda facts: stop(facts, 3))
+
+    assert cluster.apply().fields["seen"] == cluster.apply().fields["seen"] == ["Down: node 3."]
+    assert cluster.restarted_ids == [3]
+
+
+def test_a_lost_config_stops_each_run_until_it_is_accepted_and_is_then_listed_once(cluster):
+    cluster.settings = {node_id: {"num.io.threads": Setting(Origin.STATIC, "16")} for node_id in (1, 2, 3)}
+
+    def restart(request):
+        cluster.start(request.planned)
+        cluster.settings[request.node_id] = {"num.io.threads": Setting(Origin.DEFAULT, "8")}
+
+    cluster.restart = restart
+
+    assert cluster.apply().fields["accept"] == cluster.apply().fields["accept"] == ["change=num.io.threads"]
+    assert cluster.restarted_ids == [2]
+    assert cluster.apply(accept=["change=num.io.threads"]).kind == "held"
+    assert cluster.restarted_ids == [2, 3, 1]
+    assert len(cluster.list_events("compared")) == 1
+
+
+def test_an_interruption_lets_the_restart_finish_and_touches_no_further_node(cluster):
+    interruption = Interruption()
+    cluster.on_event = lambda event: event.kind == "restarting" and interruption.request()
+
+    result = cluster.apply(interruption=interruption)
+
+    assert (result.exit_code, result.node_id, result.fields["pendingNodeIds"]) == (130, 2, [2])
+    cluster.on_event = lambda event: None
+    assert cluster.apply().kind == "held"
+    assert cluster.restarted_ids == [2, 3, 1]
+
+
+@pytest.mark.parametrize("goal", ["4.4", Goal(restart_all=True), Goal(release_version="4.2", gone={3})])
+def test_another_goal_does_not_resume_a_rollout(cluster, goal):
+    cluster.apply()
+
+    with pytest.raises(RolloutError, match="--replan"):
+        cluster.apply(goal)

@@ -1,0 +1,56 @@
+"""The state file opens whole, or is rejected and left as it is."""
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+
+from mockcontroller.rollout import RolloutError
+from mockcontroller.rollout.state_file import read_state, write_state
+from mockcontroller.upgrade.planning.steps import Restart
+from tests.unit.upgrade.clusters import stop
+
+VERSION_1 = Path(__file__).with_name("state-version-1.json")
+"""An upgrade from 4.1 to 4.2, in which node 2 is done and the restart of node 3 has failed. Never regenerate it."""
+
+
+def test_version_1_resumes(cluster):
+    cluster.state_file.write_bytes(VERSION_1.read_bytes())
+    cluster.start(Restart(2, "4.2"))
+    cluster.facts = stop(cluster.facts, 3)
+
+    assert cluster.apply().fields["doneNodeIds"] == [2, 3, 1]
+    assert cluster.restarted_ids == [3, 1]
+
+
+def test_a_state_is_written_as_it_was_read_and_only_for_its_owner(tmp_path):
+    path = tmp_path / "state.json"
+
+    write_state(path, read_state(VERSION_1))
+
+    assert json.loads(path.read_text()) == json.loads(VERSION_1.read_text())
+    assert path.stat().st_mode & 0o077 == 0
+
+
+@pytest.mark.parametrize(
+    ("pattern", "replacement", "message"),
+    [
+        (r"(?s).+", "", "Expecting value"),
+        (r"(?s).+", "[]", "not a state file"),
+        (r'"version": 1', '"version": 2', "version 2"),
+        (r'"must_hold": true,', "", ".progress.must_hold is missing"),
+        (r'"must_hold": true', '"must_hold": 1', ".progress.must_hold has an invalid value"),
+        (r'"stage": "failed"', '"stage": []', ".progress.pending[0].stage has an invalid value"),
+        (r'"1": "c1"', '"one": "c1"', ".approval.hosts has a key"),
+        (r'"version": 1', '"version": 1, "colour": 1', ".colour is unknown"),
+    ],
+)
+def test_an_invalid_file_is_named_with_its_field_and_kept(cluster, pattern, replacement, message):
+    text = re.sub(pattern, replacement, VERSION_1.read_text())
+    cluster.state_file.write_text(text)
+
+    with pytest.raises(RolloutError, match=f"state.json is invalid: .*{re.escape(message)}"):
+        cluster.apply()
+
+    assert cluster.state_file.read_text() == text
