@@ -20,6 +20,7 @@ DIFFERENT_ON_WINDOWS = re.compile(r"\b(?:os\.(?:read|write|dup|kill|exec[lv]p?e?
 """Windows has these, so mypy accepts them. But its sockets are not file descriptors, and it has no exec or kill."""
 
 REVIEWED_CALLS = {
+    ("mockcontroller/command/apply_output.py", "os.read"): "reads stdin",
     ("mockcontroller/command/process.py", "os.read"): "reads stdin",
     ("mockcontroller/command/real_kafka.py", "os.execv"): "Windows runs a subprocess instead",
     ("mockcontroller/listener/response_queue.py", "os.write"): "only under SocketWatch, on Linux",
@@ -27,6 +28,8 @@ REVIEWED_CALLS = {
     ("mockcontroller/logs/stdio.py", "os.dup"): "only in Output, which Windows does not use",
     ("mockcontroller/logs/stdio.py", "os.write"): "only in Output, which Windows does not use",
     ("mockcontroller/logs/stdio.py", "select.select"): "only in Output, which Windows does not use",
+    ("mockcontroller/rollout/locks.py", "os.kill"): "only under the lock of apply, which Windows refuses",
+    ("mockcontroller/rollout/locks.py", "os.write"): "writes a file",
     ("mockcontroller/storage/segments.py", "os.write"): "writes a file",
 }
 
