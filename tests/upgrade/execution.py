@@ -54,7 +54,9 @@ class Executor:
             self._check_refusal(["--restart-all"], reason="Strimzi")
             self.manual_steps.take(*request_report(self._cluster, "plan", "--restart-all")["plan"])
         else:
-            self.complete("--restart-all", *(f"--accept=change={name}" for name in properties))
+            acceptances = [f"--accept=change={name}" for name in properties]
+            acceptances += ["--accept=risk=later-release"] if release else []
+            self.complete("--restart-all", *acceptances)
         assert self.observer.stops - earlier_stops == len(self._cluster.nodes)
 
     def complete(self, *options):

@@ -82,7 +82,7 @@ async def repeat_check(
                 passing_since = trio.current_time()
             if not stable_for_s or round_start - passing_since >= stable_for_s:
                 return assessment
-            on_wait(describe_probation(stable_for_s))
+            on_wait(describe_stable_time(stable_for_s))
         else:
             passing_since = None
             if trio.current_time() >= deadline or (is_lasting and was_lasting):
@@ -112,7 +112,7 @@ def _is_known_to_differ(first: object, second: object) -> bool:
     return first is not None and second is not None and first != second
 
 
-def describe_probation(stable_for_s: float) -> str:
+def describe_stable_time(stable_for_s: float) -> str:
     """Return the reason to wait although a gate passes."""
     return f"the check passes, and must keep passing for {stable_for_s:g} s"
 

@@ -46,6 +46,11 @@ class Acceptances:
         """The configs that a node may lose in its restart."""
         return self._names["change"]
 
+    @property
+    def risks(self) -> set[str]:
+        """The names of the accepted risks."""
+        return self._names["risk"]
+
     def iter_missing(self, plan: Assessment, actions: Sequence[Action]) -> Iterator[MissingAcceptance]:
         """Yield what the operator has yet to accept."""
         if not plan.is_complete and not self._accepts_incomplete:
@@ -59,7 +64,7 @@ class Acceptances:
                     yield MissingAcceptance(format_announcement(finding.outage), finding.text)
 
         for finding in list_risks(plan):
-            if name_risk(finding) not in self._names["risk"]:
+            if name_risk(finding) not in self.risks:
                 yield MissingAcceptance(f"risk={name_risk(finding)}", finding.text)
 
         yield from self._iter_edits("COMMAND must edit the static", [action for action in actions if action.restart])

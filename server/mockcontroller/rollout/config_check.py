@@ -9,7 +9,7 @@ import trio
 from kafkaproto.client import ClientError
 from mockcontroller.planner import waiting
 from mockcontroller.rollout.actions import SNAPSHOTS_PERMIT, list_edited_configs
-from mockcontroller.rollout.config_comparison import Setting, compare_settings, list_hidden
+from mockcontroller.rollout.config_comparison import Change, Setting, compare_settings, list_hidden
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
 from mockcontroller.rollout.events import Event, EventKind
@@ -44,6 +44,20 @@ class ConfigCheck:
             await trio.sleep(waiting.ROUND_PAUSE_S)
             await self._compare_once(await pass_start_gate(self._context, pending), pending)
 
+    async def compare_early(self, facts: ClusterFacts, pending: PendingRestart) -> None:
+        """Raise ``StepError`` at a loss of a broker that serves. It may delete records while its gate still waits."""
+        context = self._context
+        member = context.find_member(facts, pending.node_id)
+        if pending.settings is None or member is None or member.broker is None or member.broker.running is not True:
+            return
+        try:
+            settings = await context.access.read_settings(facts, member)
+        except ClientError:
+            # The gate or `compare` reports that.
+            return
+        if settings is not None:
+            self._reject_losses(compare_settings(pending.settings, settings, facts, pending.node_id), pending)
+
     async def _compare_once(self, facts: ClusterFacts, pending: PendingRestart) -> None:
         node_id = pending.node_id
         if pending.settings is None:
@@ -56,6 +70,11 @@ class ConfigCheck:
             raise StepError(f"Node {node_id} no longer describes its configs.", node_id=node_id)
 
         changes = compare_settings(pending.settings, settings, facts, node_id)
+        self._reject_losses(changes, pending)
+        self._report(node_id, [change.text for change in changes], list_hidden(pending.settings))
+
+    def _reject_losses(self, changes: Iterable[Change], pending: PendingRestart) -> None:
+        node_id = pending.node_id
         expected_names = self._context.acceptances.changed_configs.union(list_edited_configs(pending.planned))
         if SNAPSHOTS_PERMIT in self._context.state.progress.used_permits:
             # The operator was told to undo the edit that forces a snapshot, which takes effect at this restart.
@@ -66,11 +85,11 @@ class ConfigCheck:
             remedy = (
                 f"Act now: node {node_id} is still running. If a broker has lost a retention config, stop it "
                 "at once, since it deletes records, and as a leader also those of the other replicas. "
-                f"Restore the values, restart it, and {RESUME}. If the changes are intended, add:"
+                f"Restore the values, restart it, and only then {RESUME}. "
+                "If the changes are intended, add:"
             )
             message = f"Node {node_id} has lost configs in its restart."
             raise StepError(message, [loss.text for loss in losses], node_id=node_id, remedy=remedy, accept=accept)
-        self._report(node_id, [change.text for change in changes], list_hidden(pending.settings))
 
     def _report(self, node_id: int, changes: list[str], hidden_names: list[str]) -> None:
         changes = self._select_new(changes)

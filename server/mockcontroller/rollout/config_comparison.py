@@ -26,6 +26,7 @@ _DYNAMIC_SOURCES = (ConfigSource.DYNAMIC_BROKER_CONFIG, ConfigSource.DYNAMIC_DEF
 _LISTENER_CONFIGS = (node_listeners.LISTENERS, node_listeners.ADVERTISED)
 _DIRECTORY_CONFIGS = ("log.dirs", "log.dir", "metadata.log.dir")
 _NUMBER_OR_FLAG = re.compile(r"(-?[\d.]+(E-?\d+)?|true|false)?")
+_URL_CREDENTIALS = re.compile(r"(?<=://)[^/@\s]*@")
 _DIGEST_PREFIX = "sha256:"
 _DIGEST_LENGTH = 16
 
@@ -100,6 +101,7 @@ def _digest_stored(facts: ClusterFacts, node_id: int, name: str) -> str | None:
 
 
 def _digest(text: str) -> str:
+    text = _URL_CREDENTIALS.sub("", text)
     return _DIGEST_PREFIX + hashlib.sha256(text.encode(errors="backslashreplace")).hexdigest()[:_DIGEST_LENGTH]
 
 

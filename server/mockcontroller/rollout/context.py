@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -76,9 +77,13 @@ class RunContext:
         if not self.options.dry_run:
             write_state(self.state_file, self.state)
 
+    def list_members(self, facts: ClusterFacts) -> Mapping[int, Member]:
+        """Return the nodes by id. One that is down may be missing, or look like a stale registration."""
+        return Situation(facts, Goal(gone=self.approval.tolerances.gone)).members
+
     def find_member(self, facts: ClusterFacts, node_id: int) -> Member | None:
-        """Return a node. One that is down may be missing, or look like a stale registration."""
-        return Situation(facts, Goal(gone=self.approval.tolerances.gone)).members.get(node_id)
+        """Return one of `list_members`."""
+        return self.list_members(facts).get(node_id)
 
     def identify_process(self, facts: ClusterFacts, node_id: int) -> ProcessIdentity:
         """Return what the facts show of a node's process."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import os
 import signal
+import sys
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, aclosing, contextmanager
@@ -34,7 +35,7 @@ _DEFAULT_OPTIONS = RunOptions()
 
 
 def apply_plan(goal: Goal, restart: RestartMethod, options: RunOptions = _DEFAULT_OPTIONS, **arguments: Any) -> Event:
-    """Run `apply_plan_async`. This blocks, and in the main thread takes SIGINT and SIGTERM as an interruption."""
+    """Run `apply_plan_async`. This blocks, and in the main thread takes SIGINT, SIGTERM and SIGHUP as Ctrl-C."""
 
     async def run() -> Event:
         interruption = Interruption()
@@ -52,6 +53,10 @@ def _forward_signals(interruption: Interruption) -> Iterator[None]:
             for number in (signal.SIGINT, signal.SIGTERM):
                 previous_handler = signal.signal(number, lambda *_: token.run_sync_soon(interruption.request))
                 stack.callback(signal.signal, number, previous_handler)
+            # nohup ignores a hangup, and a closing terminal may send it twice.
+            if sys.platform != "win32" and signal.getsignal(signal.SIGHUP) is signal.SIG_DFL:
+                signal.signal(signal.SIGHUP, lambda *_: token.run_sync_soon(interruption.request_once))
+                stack.callback(signal.signal, signal.SIGHUP, signal.SIG_DFL)
         yield
 
 

@@ -25,6 +25,11 @@ class Interruption:
         else:
             self._on_deferred()
 
+    def request_once(self) -> None:
+        """Call `request`, unless that would count as a repetition."""
+        if not self._is_requested:
+            self.request()
+
     @contextmanager
     def defer(self, on_deferred: Callable[[], object]) -> Iterator[None]:
         """Postpone a first request until the block ends."""

@@ -43,7 +43,7 @@ def describe_unseen_restarts(node_ids: Sequence[int]) -> str:
     )
 
 
-def iter_missing_means(
+def iter_missing_options(
     context: RunContext, requests: Sequence[NodeRestart], situation: Situation | None
 ) -> Iterator[str]:
     """Yield a sentence on each option that these restarts need. ``situation`` is ``None`` before the first plan."""

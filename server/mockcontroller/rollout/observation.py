@@ -14,7 +14,7 @@ import trio
 from kafkaproto.client import ClientError
 from mockcontroller.planner import waiting
 from mockcontroller.planner.partial_client import is_transient
-from mockcontroller.rollout.actions import Action, list_actions, name_start_permit
+from mockcontroller.rollout.actions import Action, Hold, list_actions, name_start_permit
 from mockcontroller.rollout.approvals import iter_deviations, iter_obstacles, list_additions
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
@@ -25,6 +25,7 @@ from mockcontroller.upgrade.assessment import Assessment, plan_upgrade
 from mockcontroller.upgrade.checks.rule_sets import may_exist
 from mockcontroller.upgrade.facts.cluster import ClusterFacts, StaticConfig
 from mockcontroller.upgrade.facts.goal import Goal
+from mockcontroller.upgrade.facts.processes import identify_process
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.planning.plan_gates import list_awaiting_repair
@@ -50,8 +51,18 @@ def plan_remainder(facts: ClusterFacts, goal: Goal, state: State) -> Observation
     facts = facts.with_static_configs(
         {node_id: _supersede_file(facts.get_static_config(node_id)) for node_id in state.restarted_ids}
     )
-    plan = plan_upgrade(facts, replace(goal, restarted=frozenset(state.restarted_ids)))
+    restarted_ids = frozenset(state.restarted_ids) - _find_replaced_nodes(facts, goal, state)
+    plan = plan_upgrade(facts, replace(goal, restarted=restarted_ids))
     return Observation(plan, list_actions(plan, state.progress.used_permits))
+
+
+def _find_replaced_nodes(facts: ClusterFacts, goal: Goal, state: State) -> set[int]:
+    """Return the done nodes of ``--restart-all`` with a further process. Nothing else shows a rollback of theirs."""
+    if not goal.restart_all or Hold.FINALIZATION in state.progress.passed_holds:
+        return set()
+    members = Situation(facts, goal).members
+    nodes = [node for node in state.progress.restarted if node.release is None and node.node_id in members]
+    return {node.node_id for node in nodes if node.process.differs_from(identify_process(facts, members[node.node_id]))}
 
 
 def _supersede_file(config: StaticConfig) -> StaticConfig:

@@ -16,7 +16,12 @@ from mockcontroller.rollout.approvals import build_approval, format_goal, iter_o
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RefusalError, RolloutError
 from mockcontroller.rollout.events import Event, EventKind
-from mockcontroller.rollout.node_requests import build_request, format_roles, iter_missing_means, validate_mapped_nodes
+from mockcontroller.rollout.node_requests import (
+    build_request,
+    format_roles,
+    iter_missing_options,
+    validate_mapped_nodes,
+)
 from mockcontroller.rollout.observation import Observation, plan_remainder
 from mockcontroller.rollout.restarters import NodeRestart
 from mockcontroller.rollout.state import Progress, State
@@ -57,6 +62,10 @@ async def propose_plan(context: RunContext) -> tuple[Observation, State]:
     state = replace(context.state)
     if state.approval is not None and state.approval.goal_options != format_goal(context.goal):
         state.progress = Progress()
+    if not context.goal.gone.isdisjoint(state.pending_ids):
+        # Any other pending node was down, so the new plan starts it if that is still needed.
+        abandoned = [pending.summarize() for pending in state.progress.pending]
+        state.progress = replace(state.progress, pending=[], unverified=[*state.progress.unverified, *abandoned])
     plan, actions = observation = plan_remainder(facts, context.goal, state)
     validate_mapped_nodes(context, plan.situation)
     show_plan(context, observation)
@@ -87,7 +96,7 @@ def review_plan(context: RunContext, observation: Observation, *, is_approved: b
     _show_restarts(context, requests)
 
     missing = [] if is_approved else list(context.acceptances.iter_missing(plan, actions))
-    reasons = [*iter_missing_means(context, requests, plan.situation), *(entry.reason for entry in missing)]
+    reasons = [*iter_missing_options(context, requests, plan.situation), *(entry.reason for entry in missing)]
     if reasons:
         raise RefusalError(reasons, accept=dict.fromkeys(entry.value for entry in missing))
 
@@ -96,7 +105,7 @@ def review_pending(context: RunContext) -> None:
     """Show the unfinished restarts, and raise ``RefusalError`` if they could not be repeated."""
     requests = [build_request(context, pending.planned, pending.roles) for pending in context.state.progress.pending]
     _show_restarts(context, requests)
-    reasons = list(iter_missing_means(context, requests, situation=None))
+    reasons = list(iter_missing_options(context, requests, situation=None))
     if reasons:
         raise RefusalError(reasons)
 
@@ -139,4 +148,4 @@ async def ask(context: RunContext, confirm: Confirmation | None, outlook: str) -
     caution = "The lock covers only the state file, not the cluster: let nobody else restart a node."
     context.emit(EventKind.NOTICE, f"{outlook} {caution}")
     if confirm is not None and not await trio.to_thread.run_sync(confirm, outlook, abandon_on_cancel=True):
-        raise RefusalError(["The plan was not approved. A script approves it with --yes."])
+        raise RefusalError(["The plan was not approved. A script approves it with --yes, before -- and COMMAND."])

@@ -19,12 +19,13 @@ from typing import IO, Protocol
 
 import trio
 
-from mockcontroller.rollout.errors import RolloutError, StepError
+from mockcontroller.rollout.errors import RESUME, RolloutError, StepError
 from mockcontroller.rollout.locks import StateLocks, record_owner
 from mockcontroller.upgrade.planning.steps import Restart
 
 KEEP = "keep"
 _PLACEHOLDERS = ("node_id", "host", "roles", "release")
+_SYNONYMS = {"id": "node_id", "broker_id": "node_id", "version": "release"}
 _PLACEHOLDER_PATTERN = re.compile(r"(?<!\$)\{([\w-]+)\}")
 """A word in braces, unless it is a shell's variable."""
 _OUTPUT_POLL_S = 0.2
@@ -97,7 +98,7 @@ class CommandRestarter:
         self.uses_host = "host" in names
         for name in names:
             # Other words in braces may belong to a script.
-            similar = get_close_matches(name.lower(), _PLACEHOLDERS, n=1, cutoff=0.65)
+            similar = get_close_matches(_SYNONYMS.get(name, name.lower()), _PLACEHOLDERS, n=1, cutoff=0.65)
             if similar and name not in _PLACEHOLDERS:
                 raise RolloutError(f"COMMAND: unknown placeholder {{{name}}} (did you mean {{{similar[0]}}}?)")
         if not _PLACEHOLDER_PATTERN.search(template[0]):
@@ -157,7 +158,8 @@ def _require_program(program: str) -> None:
 
 
 def _build_failure(node: NodeRestart, reason: str) -> StepError:
-    return StepError(f"The restart of node {node.node_id} failed.", [reason], node_id=node.node_id)
+    remedy = f"Repair the cause, and {RESUME}. That repeats the restart, unless the node shows the new release by then."
+    return StepError(f"The restart of node {node.node_id} failed.", [reason], node_id=node.node_id, remedy=remedy)
 
 
 async def _copy_output_until_exit(process: trio.Process, output: IO[bytes]) -> int:

@@ -2,24 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import partial
 
 import trio
 
 from mockcontroller.planner.liveness import DETECTION_S
-from mockcontroller.rollout.actions import Action, describe_restart, list_edited_configs, name_start_permit
+from mockcontroller.rollout.actions import Action, describe_restart, name_start_permit
+from mockcontroller.rollout.change_check import find_deviation
 from mockcontroller.rollout.config_check import ConfigCheck
 from mockcontroller.rollout.context import RunContext
-from mockcontroller.rollout.edit_check import verify_edits
 from mockcontroller.rollout.errors import StepError
 from mockcontroller.rollout.events import EventKind
 from mockcontroller.rollout.node_requests import build_request, can_show_restart, describe_unseen_restarts, format_roles
 from mockcontroller.rollout.observation import Observation, end_tolerance
+from mockcontroller.rollout.process_watch import ProcessWatch
 from mockcontroller.rollout.run_gates import pass_start_gate, pass_stop_gate
-from mockcontroller.rollout.state import PendingRestart, RestartedNode, Stage
+from mockcontroller.rollout.state import PendingRestart, Stage, merge_restarts
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.processes import ProcessIdentity
 from mockcontroller.upgrade.planning.steps import Restart
 
@@ -30,6 +33,7 @@ class Restarts:
     def __init__(self, context: RunContext) -> None:
         self._context = context
         self._config_check = ConfigCheck(context)
+        self.watch = ProcessWatch(context)
 
     async def take_next(self, observation: Observation) -> None:
         """Restart the first node of the plan. Nodes that are down start together, since one may need another."""
@@ -48,9 +52,25 @@ class Restarts:
             progress.passed_holds.add(first.hold)
         done_count = len(progress.restarted)
         total = done_count + sum(action.restart is not None for action in observation.actions)
+        self.watch.begin()
         for number, pending in enumerate(records, start=done_count + 1):
-            await self.launch(pending, position=f"({number} of {total})")
+            if pending is records[0] or await self._is_still_down(observation.plan.situation.members[pending.node_id]):
+                await self.launch(pending, position=f"({number} of {total})")
+            else:
+                # The next plan gives it a gate.
+                progress.pending.remove(pending)
+                self._context.save()
         await self.verify_pending()
+
+    async def _is_still_down(self, before: Member) -> bool:
+        """Return whether a node has shown no new sign of life while COMMAND ran for another."""
+        now = self._context.find_member(await self._context.access.inspect_for_gate(), before.node_id)
+        if now is None:
+            return True
+        return now.has_down_role and (now.is_down, now.is_starting_broker) == (
+            before.is_down,
+            before.is_starting_broker,
+        )
 
     async def _prepare(self, observation: Observation, action: Action, *, is_last: bool) -> PendingRestart:
         """Pass the gate of a running node, and record the node as it is."""
@@ -112,20 +132,27 @@ class Restarts:
             await trio.lowlevel.checkpoint()
             pending.stage = Stage.RETURNED
             with self._record_failure(pending):
-                await self._verify(pending)
+                await self.verify(pending, context.options.stable_for_s)
             if pending.pause_s:
                 context.emit(EventKind.WAITING, f"The plan pauses for {pending.pause_s} s.")
                 await trio.sleep(pending.pause_s)
             self._complete(pending)
 
-    async def _verify(self, pending: PendingRestart) -> None:
+    async def verify(self, pending: PendingRestart, stable_for_s: float = 0) -> None:
+        """Verify one node, without recording the result."""
         context = self._context
-        facts = await pass_start_gate(context, pending)
-        # A lost retention deletes records soon after the start, so the comparison does not wait for the stable time.
+
+        async def check_round(facts: ClusterFacts) -> None:
+            await self._config_check.compare_early(facts, pending)
+            self.watch.check(facts)
+
+        facts = await pass_start_gate(context, pending, on_round=check_round)
+        self.watch.add_returned(facts, pending.node_id)
         await self._config_check.compare(facts, pending)
-        verify_edits(context, facts, pending.planned)
-        if context.options.stable_for_s:
-            facts = await pass_start_gate(context, pending, stable_for_s=context.options.stable_for_s)
+        if deviation := find_deviation(context, facts, pending):
+            raise deviation
+        if stable_for_s:
+            facts = await pass_start_gate(context, pending, stable_for_s=stable_for_s, on_round=check_round)
             await self._config_check.compare(facts, pending)
 
     @contextmanager
@@ -144,23 +171,11 @@ class Restarts:
         context = self._context
         progress = context.state.progress
         progress.pending.remove(pending)
-        progress.restarted = add_restart(progress.restarted, pending)
+        node = replace(pending.summarize(), process=self.watch.get_process(pending.node_id))
+        progress.restarted = merge_restarts([*progress.restarted, node])
         progress.used_permits |= pending.permits
         context.spent_permits |= pending.permits
         end_tolerance(context, pending.node_id)
         context.save()
         comparison = "" if pending.settings is None else "Its configs were compared."
         context.emit(EventKind.RESTARTED, f"Done. {comparison}".rstrip(), pending.node_id)
-
-
-def add_restart(nodes: Sequence[RestartedNode], pending: PendingRestart) -> list[RestartedNode]:
-    """Return the restarted nodes with this one last, together with the changes of its earlier restarts."""
-    nodes_by_id = {node.node_id: node for node in nodes}
-    earlier = nodes_by_id.pop(pending.node_id, RestartedNode(node_id=pending.node_id, previous_release=None))
-    merged = RestartedNode(
-        node_id=pending.node_id,
-        previous_release=earlier.previous_release if earlier.release else pending.previous_release,
-        release=pending.planned.release or earlier.release,
-        edited_configs=earlier.edited_configs.union(list_edited_configs(pending.planned)),
-    )
-    return [*nodes_by_id.values(), merged]

@@ -5,11 +5,12 @@ from __future__ import annotations
 import trio
 
 from kafkaproto.client import ClientError
+from kafkaproto.client.errors import DeadlineError, NodeUnreachableError
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.planner import waiting
 from mockcontroller.planner.partial_client import is_transient
+from mockcontroller.rollout.change_check import find_deviation
 from mockcontroller.rollout.context import RunContext
-from mockcontroller.rollout.edit_check import list_missing_edits
 from mockcontroller.rollout.events import EventKind
 from mockcontroller.rollout.observation import observe
 from mockcontroller.rollout.restarts import Restarts
@@ -24,28 +25,51 @@ _START_S = 60
 
 async def finish_pending(context: RunContext, restarts: Restarts) -> None:
     """Run COMMAND again where it has not had its effect, and verify the nodes. Raises ``StepError``."""
+    restarts.watch.begin()
     for pending in context.state.progress.pending:
-        if pending.stage is Stage.RETURNED:
-            continue
-        facts = await _wait_for_effect(context, pending)
-        if _has_taken_effect(context, facts, pending):
-            continue
-        if not _is_down(context, facts, pending.node_id):
-            if _is_serving(context, facts, pending.node_id):
-                # Days may have passed since the plan.
-                await observe(context)
-            facts = await pass_stop_gate(context, pending.node_id)
-            pending.old_process = restarts.identify_old_process(facts, pending.planned)
-        await restarts.launch(pending)
+        if await _prepare_repetition(context, restarts, pending):
+            restarts.watch.begin()
+            await restarts.launch(pending)
     await restarts.verify_pending()
 
 
-async def check_pending(context: RunContext) -> None:
-    """Raise ``StepError`` unless `finish_pending` could begin now."""
+async def check_pending(context: RunContext, restarts: Restarts) -> bool:
+    """Raise ``StepError`` unless `finish_pending` could begin now. Returns whether all its nodes serve."""
+    records = context.state.progress.pending
+    repetitions = [await _prepare_repetition(context, restarts, pending) for pending in records]
+    if not any(repetitions):
+        for pending in records:
+            await restarts.verify(pending)
+    return all(_is_serving(context, context.last_facts, pending.node_id) for pending in records)
+
+
+async def can_replan_first(context: RunContext) -> bool:
+    """Return whether a new approval may precede the pending restart. It must not excuse a second node that is down."""
+    gone_ids = context.goal.gone
+    if not gone_ids.isdisjoint(context.state.pending_ids):
+        return True
     facts = await _try_inspection(context)
-    for pending in context.state.progress.pending:
-        if not _has_taken_effect(context, facts, pending) and not _is_down(context, facts, pending.node_id):
-            await pass_stop_gate(context, pending.node_id)
+    if facts is None or facts.quorum.has_leader is not True:
+        return False
+    node_ids = {*context.list_members(facts), *context.state.pending_ids, *context.approval.expected_ids}
+    return all(_is_serving(context, facts, node_id) for node_id in node_ids - gone_ids)
+
+
+async def _prepare_repetition(context: RunContext, restarts: Restarts, pending: PendingRestart) -> bool:
+    """Return whether COMMAND must run again, after passing the gate for that."""
+    if pending.stage is Stage.RETURNED:
+        return False
+    facts = await _wait_for_effect(context, pending)
+    if _has_taken_effect(context, facts, pending):
+        context.emit(EventKind.NOTICE, "It has restarted, so COMMAND is not run again.", pending.node_id)
+        return False
+    if not _is_down(context, facts, pending.node_id):
+        if _is_serving(context, facts, pending.node_id):
+            # Days may have passed since the plan.
+            await observe(context)
+        facts = await pass_stop_gate(context, pending.node_id)
+        pending.old_process = restarts.identify_old_process(facts, pending.planned)
+    return True
 
 
 async def _wait_for_effect(context: RunContext, pending: PendingRestart) -> ClusterFacts | None:
@@ -67,16 +91,22 @@ async def _try_inspection(context: RunContext) -> ClusterFacts | None:
     try:
         return await context.access.inspect_for_gate()
     except ClientError as error:
-        if not is_transient(error):
+        if not is_transient(error) or _is_network_failure(error):
             raise
         return None
+
+
+def _is_network_failure(error: ClientError) -> bool:
+    """Return whether not even the host was reached, which is no evidence that its node is down."""
+    cause = error.last if isinstance(error, DeadlineError) else error
+    return type(cause) is NodeUnreachableError and "refused" not in cause.reason
 
 
 def _has_taken_effect(context: RunContext, facts: ClusterFacts | None, pending: PendingRestart) -> bool:
     """Return whether the node runs as the process that the restart was to start."""
     if facts is None or _is_down(context, facts, pending.node_id):
         return False
-    if pending.stage is Stage.FAILED and list_missing_edits(context, facts, pending.planned):
+    if pending.stage is Stage.FAILED and find_deviation(context, facts, pending):
         return False
     process = context.identify_process(facts, pending.node_id)
     if pending.planned.release is not None and process.release is not None:

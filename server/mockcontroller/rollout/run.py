@@ -23,7 +23,7 @@ from mockcontroller.rollout.errors import RolloutError, StepError
 from mockcontroller.rollout.events import Event, EventKind
 from mockcontroller.rollout.observation import Observation, observe, try_observation
 from mockcontroller.rollout.restarts import Restarts
-from mockcontroller.rollout.resumption import check_pending, finish_pending
+from mockcontroller.rollout.resumption import can_replan_first, check_pending, finish_pending
 from mockcontroller.rollout.run_gates import pass_health_gate, pass_irreversible_gate, pass_stop_gate
 from mockcontroller.rollout.state import Progress
 from mockcontroller.storage.errors import DirectoryError
@@ -63,6 +63,8 @@ class Run:
         try:
             ending = await self._open()
             self._may_have_changed_cluster = True
+            if ending is None and context.state.pending_ids:
+                await finish_pending(context, self._restarts)
             while ending is None:
                 ending = await self._take_first_action(await observe(context))
         except StepError as error:
@@ -84,6 +86,8 @@ class Run:
         opening.validate_resumption(context)
         if state.approval is not None:
             message = f"Resuming from {context.options.state_file}. {' '.join(endings.describe_progress(context))}"
+            if context.goal.restart_all and not state.pending_ids:
+                message += " To restart all nodes again, delete that file."
             context.emit(EventKind.RESUMED, message, doneNodeIds=state.restarted_ids, pendingNodeIds=state.pending_ids)
         # A confirmation in advance, as in a script's fixed options, would confirm nothing.
         if context.options.confirm_snapshots and state.has_requested_snapshots:
@@ -91,25 +95,32 @@ class Run:
             state.has_requested_snapshots = False
             state.progress.used_permits.add(SNAPSHOTS_PERMIT)
 
+        if state.pending_ids and context.options.replan and await can_replan_first(context):
+            return await self._approve_new_plan()
         has_asked = bool(state.pending_ids)
         if state.pending_ids:
             outlook = "The run finishes that restart, and goes on up to the next manual or irreversible step."
             opening.review_pending(context)
             await opening.ask(context, self._confirm, outlook)
             if context.options.dry_run:
-                await check_pending(context)
+                if await check_pending(context, self._restarts):
+                    await self._review_approved_plan()
                 return endings.report_readiness(context, outlook)
             self._may_have_changed_cluster = True
             await finish_pending(context, self._restarts)
 
         if state.approval is None or context.options.replan:
             return await self._approve_new_plan()
-        observation = await observe(context)
-        opening.show_plan(context, observation)
-        opening.review_plan(context, observation, is_approved=True)
+        observation = await self._review_approved_plan()
         if observation.actions and not has_asked:
             await opening.ask(context, self._confirm, opening.describe_outlook(context, observation.actions))
         return await self._begin(observation)
+
+    async def _review_approved_plan(self) -> Observation:
+        observation = await observe(self._context)
+        opening.show_plan(self._context, observation)
+        opening.review_plan(self._context, observation, is_approved=True)
+        return observation
 
     async def _approve_new_plan(self) -> Event | None:
         context = self._context
@@ -123,11 +134,14 @@ class Run:
         # The plan omits a gone node that has been removed, but the same command will name it again.
         proposal.approval.tolerances = replace(proposal.approval.tolerances, gone=frozenset(context.goal.gone))
         opening.review_plan(proposal, observation, is_approved=False)
-        if actions:
+        opening.review_pending(proposal)
+        if actions or proposed_state.pending_ids:
             await opening.ask(context, self._confirm, opening.describe_outlook(proposal, actions))
         await context.aclose()
         context.state = proposed_state
         context.spent_permits.clear()
+        if context.options.dry_run:
+            await check_pending(context, self._restarts)
         return await self._begin(observation)
 
     async def _begin(self, observation: Observation) -> Event | None:

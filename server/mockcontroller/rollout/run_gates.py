@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from functools import partial
 
 from kafkaproto.client.errors import ClientError, ClusterIdError
-from mockcontroller.planner.waiting import describe_probation, list_failures, repeat_check
+from mockcontroller.planner.waiting import describe_stable_time, list_failures, repeat_check
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import StepError
 from mockcontroller.rollout.events import EventKind
@@ -15,6 +15,9 @@ from mockcontroller.rollout.state import PendingRestart
 from mockcontroller.upgrade.assessment import Assessment, Outcome
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.gates import check_health, check_stop
+
+RoundCheck = Callable[[ClusterFacts], Awaitable[None]]
+"""Receives the facts of each round, and raises ``StepError`` at a failure that a gate must not wait out."""
 
 
 async def pass_stop_gate(context: RunContext, node_id: int) -> ClusterFacts:
@@ -34,7 +37,9 @@ async def pass_stop_gate(context: RunContext, node_id: int) -> ClusterFacts:
     return await _pass(context, check, f"Node {node_id} cannot be stopped.", node_id)
 
 
-async def pass_start_gate(context: RunContext, pending: PendingRestart, *, stable_for_s: float = 0) -> ClusterFacts:
+async def pass_start_gate(
+    context: RunContext, pending: PendingRestart, *, stable_for_s: float = 0, on_round: RoundCheck | None = None
+) -> ClusterFacts:
     """Wait until the node is a new process with the planned release, in a healthy cluster."""
     node_id = pending.node_id
     check = partial(
@@ -47,7 +52,8 @@ async def pass_start_gate(context: RunContext, pending: PendingRestart, *, stabl
     )
     message = _describe_stability(stable_for_s) if stable_for_s else "Checking that it is back and in sync."
     context.emit(EventKind.GATE, message, node_id, gate="health")
-    return await _pass(context, check, f"The check after the restart of node {node_id} failed.", node_id, stable_for_s)
+    failure = f"The check after the restart of node {node_id} failed."
+    return await _pass(context, check, failure, node_id, stable_for_s=stable_for_s, on_round=on_round)
 
 
 async def pass_health_gate(context: RunContext, *, stable_for_s: float = 0) -> None:
@@ -76,10 +82,12 @@ async def _pass(
     check: Callable[[ClusterFacts], Assessment],
     failure: str,
     node_id: int | None = None,
+    *,
     stable_for_s: float = 0,
+    on_round: RoundCheck | None = None,
 ) -> ClusterFacts:
     # The gate's own event has said that it must keep passing.
-    last_reason = describe_probation(stable_for_s)
+    last_reason = describe_stable_time(stable_for_s)
 
     def report(reason: str) -> None:
         nonlocal last_reason
@@ -87,7 +95,12 @@ async def _pass(
             last_reason = reason
             context.emit(EventKind.WAITING, reason, node_id)
 
-    inspect = context.access.inspect_for_gate
+    async def inspect() -> ClusterFacts:
+        facts = await context.access.inspect_for_gate()
+        if on_round is not None:
+            await on_round(facts)
+        return facts
+
     try:
         result = await repeat_check(
             inspect, check, wait_s=context.options.wait_s, stable_for_s=stable_for_s, on_wait=report

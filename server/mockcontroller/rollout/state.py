@@ -5,9 +5,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from collections.abc import Iterable
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 
+from mockcontroller.rollout.actions import list_edited_configs
 from mockcontroller.rollout.config_comparison import Setting
 from mockcontroller.upgrade.facts.gate_terms import Tolerances
 from mockcontroller.upgrade.facts.processes import ProcessIdentity
@@ -66,6 +68,15 @@ class PendingRestart:
         """The id of the node."""
         return self.planned.node_id
 
+    def summarize(self) -> RestartedNode:
+        """Return what this restart changes on its node."""
+        return RestartedNode(
+            node_id=self.node_id,
+            previous_release=self.previous_release,
+            release=self.planned.release,
+            edited_configs=set(list_edited_configs(self.planned)),
+        )
+
 
 @dataclass(kw_only=True)
 class RestartedNode:
@@ -76,6 +87,22 @@ class RestartedNode:
     release: str | None = None
     """The release that was installed, if any."""
     edited_configs: set[str] = field(default_factory=set)
+    process: ProcessIdentity = field(default_factory=ProcessIdentity)
+    """The process that was verified."""
+
+
+def merge_restarts(restarts: Iterable[RestartedNode]) -> list[RestartedNode]:
+    """Return each node once, at the place of its last restart, with the changes of all."""
+    nodes_by_id: dict[int, RestartedNode] = {}
+    for node in restarts:
+        earlier = nodes_by_id.pop(node.node_id, node)
+        nodes_by_id[node.node_id] = replace(
+            node,
+            previous_release=earlier.previous_release if earlier.release else node.previous_release,
+            release=node.release or earlier.release,
+            edited_configs=earlier.edited_configs | node.edited_configs,
+        )
+    return list(nodes_by_id.values())
 
 
 @dataclass(kw_only=True)
@@ -86,6 +113,8 @@ class Progress:
     pending: list[PendingRestart] = field(default_factory=list)
     """At most one node, except that all nodes that were down start together."""
     restarted: list[RestartedNode] = field(default_factory=list)
+    unverified: list[RestartedNode] = field(default_factory=list)
+    """Further nodes that COMMAND may have changed, for the way back."""
     taken_steps: list[str] = field(default_factory=list)
     """The headlines of the steps that reinstalling a node does not undo."""
     must_hold: bool = False

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kafkaproto.protocol.releases import METADATA_VERSION
+from mockcontroller.decisions.features.validation import LACKS_IT
 from mockcontroller.rollout.actions import Hold
 from mockcontroller.rollout.context import RunContext
-from mockcontroller.rollout.restarts import add_restart
-from mockcontroller.rollout.state import RestartedNode
+from mockcontroller.rollout.state import RestartedNode, merge_restarts
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.members import find_release_ranges
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.planning.plan_gates import PlanGates
 from mockcontroller.upgrade.planning.steps import Restart
@@ -24,6 +25,12 @@ def describe_way_back(context: RunContext) -> tuple[list[Item], list[Restart]]:
     has_begun_finalization = Hold.FINALIZATION in progress.passed_holds
     if _has_target_level(context) and (has_begun_finalization or any(node.release for node in nodes)):
         return [Item("The target is finalized, so older binaries no longer start. Repair the nodes instead.")], []
+
+    for node in nodes:
+        if node.release and node.previous_release and (feature := _find_unsupported(context, node.previous_release)):
+            return [
+                Item(f"Kafka {node.previous_release} cannot run the present {feature}. Repair the nodes instead.")
+            ], []
 
     items = []
     if has_begun_finalization:
@@ -47,7 +54,7 @@ def _introduce_restarts(nodes: Sequence[RestartedNode]) -> str:
     return (
         f"Restore the previous binaries and configs of {names}{order}. If a disk or a host has failed, repair it "
         "first. A node whose process has ended needs no ok-to-stop, and one that COMMAND has left untouched "
-        "needs no restart."
+        "needs no restart. Run health only once the new process has started, since the old one would pass it."
     )
 
 
@@ -58,12 +65,21 @@ def _has_target_level(context: RunContext) -> bool:
     return facts.levels.get(METADATA_VERSION, 0) >= context.goal.level
 
 
+def _find_unsupported(context: RunContext, release: str) -> str | None:
+    """Return a feature that someone has finalized beyond this release."""
+    facts = context.last_facts
+    if facts is None or isinstance(facts.levels, Unknown):
+        return None
+    ranges = find_release_ranges(release)
+    return next((feature for feature, level in facts.levels.items() if level > ranges.get(feature, LACKS_IT)[1]), None)
+
+
 def _order_nodes(context: RunContext) -> list[RestartedNode]:
     """Return the touched nodes, latest first. A node that is down precedes all, since no gate passes without it."""
-    nodes = context.state.progress.restarted
-    for pending in context.state.progress.pending:
-        nodes = add_restart(nodes, pending)
-    latest_first = reversed(nodes)
+    progress = context.state.progress
+    begun = [pending.summarize() for pending in progress.pending]
+    nodes = merge_restarts([*progress.unverified, *progress.restarted, *begun])
+    latest_first = [node for node in reversed(nodes) if node.node_id not in context.approval.tolerances.gone]
     return sorted(latest_first, key=lambda node: not _is_down(context, context.last_facts, node.node_id))
 
 

@@ -103,7 +103,9 @@ async def _verify_rollout(
                 was_last_kill = len(killer.points) > max(fatal_numbers)
                 if was_last_kill and rollout.state_file.exists() and rng.random() < _DEATH_CHANCE:
                     counts["a node died before the resumption"] += 1
-                    await _verify_death_stops_run(rollout, rng)
+                    dead_id = await _verify_death_stops_run(rollout, rng)
+                    # Its start may have been a rollback.
+                    allowed_launches[dead_id] += scenario.restarts_all
                     allowed_launches.update(_list_unverifiable_restarts(rollout))
 
             assert rollout.events[-1].kind is EventKind.COMPLETED, "the rollout did not complete"
@@ -131,8 +133,8 @@ def _list_unverifiable_restarts(rollout: Rollout) -> list[int]:
     return [event.node_id] if event.kind is EventKind.RESTARTING else []
 
 
-async def _verify_death_stops_run(rollout: Rollout, rng: random.Random) -> None:
-    """Check that a resumed run neither tolerates nor starts a node that has died. Then start that node."""
+async def _verify_death_stops_run(rollout: Rollout, rng: random.Random) -> int:
+    """Check that a resumed run neither tolerates nor starts a node that has died. Then start it, and return its id."""
     hosts = rollout.hosts
     pending_ids = read_state(rollout.state_file).pending_ids
     node_id = rng.choice(sorted(hosts.cluster.nodes.keys() - pending_ids))
@@ -146,3 +148,4 @@ async def _verify_death_stops_run(rollout: Rollout, rng: random.Random) -> None:
     assert node_id in hosts.crashed_ids, f"node {node_id} was started without an approval"
     hosts.start_soon(node_id)
     await hosts.wait_for_launch(node_id)
+    return node_id

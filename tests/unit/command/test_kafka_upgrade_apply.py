@@ -98,9 +98,9 @@ def read_last_event(process):
     return events[-1]
 
 
-def press_ctrl_c(process):
+def interrupt(process, number=signal.SIGINT):
     """Signal the process group as a terminal does, and wait until the run has taken note."""
-    os.killpg(process.pid, signal.SIGINT)
+    os.killpg(process.pid, number)
     assert any("Interrupt again" in line for line in process.stdout)
 
 
@@ -144,10 +144,11 @@ def test_a_failed_command_is_repeated_although_the_bootstrap_node_is_down(operat
     assert read_last_event(process)["doneNodeIds"] == [2, 3, 1]
 
 
-def test_ctrl_c_lets_command_finish(operator):
+@pytest.mark.parametrize("name", ["SIGINT", "SIGHUP"])
+def test_a_signal_lets_command_finish(operator, name):
     process = operator.start()
     with operator.accept_command() as (_, command):
-        press_ctrl_c(process)
+        interrupt(process, signal.Signals[name])
         finish(command)
 
     event = read_last_event(process)
@@ -158,7 +159,7 @@ def test_ctrl_c_lets_command_finish(operator):
 def test_a_repeated_ctrl_c_terminates_command(operator):
     process = operator.start()
     with operator.accept_command() as (_, command):
-        press_ctrl_c(process)
+        interrupt(process)
         os.killpg(process.pid, signal.SIGINT)
         assert command.read() == b""
 

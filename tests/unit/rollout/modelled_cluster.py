@@ -30,6 +30,8 @@ class ModelledCluster:
         self.events = []
         self.settings = {}
         """What each node describes, by node id."""
+        self.error = None
+        """What each inspection raises."""
         self.on_event = lambda event: None
         monkeypatch.setattr(ClusterInspector, "inspect", self._inspect)
         monkeypatch.setattr(ClusterAccess, "read_settings", self._read_settings)
@@ -86,6 +88,8 @@ class ModelledCluster:
 
     async def _inspect(self):
         await trio.lowlevel.checkpoint()
+        if self.error is not None:
+            raise self.error
         return self.facts
 
     async def _read_settings(self, _facts, member):

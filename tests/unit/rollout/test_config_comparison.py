@@ -74,5 +74,6 @@ def test_a_record_reveals_neither_a_url_nor_anything_about_a_password():
         return record("ssl.key.password", DYNAMIC, SENSITIVE, facts)
 
     assert "hunter2" not in repr(record("sasl.oauthbearer.jwks.endpoint.url", STATIC, "https://a:hunter2@b"))
+    assert record("url", STATIC, "https://a:hunter2@b") == record("url", STATIC, "https://a:other@b")
     assert record_password("a") == record_password("b")
     assert list_hidden(record_password("a")) == ["ssl.key.password"]

@@ -4,6 +4,8 @@ from dataclasses import replace
 
 import pytest
 
+from kafkaproto.client.errors import DeadlineError, NodeUnreachableError
+from kafkaproto.protocol.addresses import Address
 from mockcontroller.planner import Goal, Unknown
 from mockcontroller.rollout import Interruption, RolloutError
 from mockcontroller.rollout.config_comparison import Origin, Setting
@@ -20,7 +22,7 @@ def change_after_first_node(cluster, change):
     cluster.on_event = on_event
 
 
-def fail_at_node_3(cluster):
+def fail_at_node_3(cluster, *goal, **options):
     def restart(request):
         if request.node_id == 3:
             cluster.facts = stop(cluster.facts, 3)
@@ -28,7 +30,7 @@ def fail_at_node_3(cluster):
         cluster.start(request.planned)
 
     cluster.restart = restart
-    result = cluster.apply()
+    result = cluster.apply(*goal, **options)
     del cluster.restart
     return result
 
@@ -126,6 +128,8 @@ def test_a_lost_config_stops_each_run_until_it_is_accepted_and_is_then_listed_on
     cluster.restart = restart
 
     assert cluster.apply().fields["accept"] == cluster.apply().fields["accept"] == ["change=num.io.threads"]
+    assert cluster.apply(dry_run=True).kind == "refused"
+    assert cluster.apply(replan=True).kind == "failed"
     assert cluster.restarted_ids == [2]
     assert cluster.apply(accept=["change=num.io.threads"]).kind == "held"
     assert cluster.restarted_ids == [2, 3, 1]
@@ -150,3 +154,52 @@ def test_another_goal_does_not_resume_a_rollout(cluster, goal):
 
     with pytest.raises(RolloutError, match="--replan"):
         cluster.apply(goal)
+
+
+def test_a_new_approval_precedes_the_failed_restart_of_a_node_that_still_serves(cluster):
+    cluster.facts = build_cluster("4.1", brokers=(1, 2, 3))
+    cluster.restart = lambda request: None
+    cluster.apply()
+    del cluster.restart
+    cluster.facts = with_topics(cluster.facts, payments=Topic((2,), 1))
+
+    assert "--replan" in cluster.apply().fields["goOn"]
+    assert cluster.apply(dry_run=True).kind == "refused"
+    assert cluster.apply(replan=True, accept=["offline=payments"]).kind == "held"
+    assert cluster.restarted_ids == [2, 2, 3, 1]
+
+
+def test_command_does_not_run_again_for_a_node_that_is_gone(cluster):
+    cluster.facts = build_cluster("4.1", brokers=(3, 4, 5, 6), voters=(1, 2, 7))
+    fail_at_node_3(cluster)
+
+    result = cluster.apply(Goal(release_version="4.2", gone={3}), replan=True, dry_run=True)
+
+    assert (result.kind, result.fields["pendingNodeIds"]) == ("ready", [])
+    assert cluster.apply(dry_run=True).fields["pendingNodeIds"] == [3]
+
+
+def test_a_rolling_restart_repeats_a_node_that_may_have_been_rolled_back(cluster):
+    cluster.show_processes()
+    fail_at_node_3(cluster, Goal(restart_all=True))
+    cluster.start(Restart(2, None))
+
+    assert cluster.apply(Goal(restart_all=True)).kind == "completed"
+    assert cluster.restarted_ids == [2, 3, 3, 2, 1]
+
+
+@pytest.mark.parametrize(("reason", "call_count"), [("Connection refused", 2), ("No route to host", 1)])
+def test_the_only_voter_is_started_without_a_gate_only_if_its_host_responds(cluster, reason, call_count):
+    cluster.facts = build_cluster("4.1", voters=(3,))
+    fail_at_node_3(cluster, accept=["quorum"])
+    cluster.error = DeadlineError(10, NodeUnreachableError(Address("c1", 9093), reason))
+
+    assert reason in cluster.apply().fields["seen"][0]
+    assert len(cluster.requests) == call_count
+
+
+def test_there_is_no_way_back_to_a_release_that_cannot_run_the_present_levels(cluster):
+    cluster.apply("4.4")
+    cluster.facts = replace(cluster.facts, levels=build_cluster("4.2").levels)
+
+    assert cluster.apply("4.4").fields["goBack"].startswith("Kafka 4.1 cannot run the present")

@@ -149,6 +149,7 @@ def test_a_doubtful_host_must_be_mapped(cluster, hosts, reason):
         ({"wait_s": -1}, "wait_s"),
         ({"command": ["echo", "{hostname}"]}, r"did you mean \{host\}"),
         ({"command": ["echo", "{node-id}"]}, r"did you mean \{node_id\}"),
+        ({"command": ["echo", "{version}"]}, r"did you mean \{release\}"),
         ({"command": ["echo 1"]}, "not an executable program"),
         ({"command": "echo"}, "list of arguments"),
         ({"state_file": "/dev/null/state.json"}, "--state-file /dev/null/state.json"),

@@ -28,6 +28,14 @@ class ProcessIdentity:
         """Whether even a start with the same release can be seen."""
         return self.broker_epoch is not None or self.incarnation_id is not None
 
+    def narrow(self) -> ProcessIdentity:
+        """Return only the fact that shows a start best. The others may change later for the same start."""
+        if self.broker_epoch is not None:
+            return ProcessIdentity(broker_epoch=self.broker_epoch)
+        if self.incarnation_id not in (None, _UNREGISTERED):
+            return ProcessIdentity(incarnation_id=self.incarnation_id)
+        return ProcessIdentity(release=self.release)
+
     def differs_from(self, other: ProcessIdentity) -> bool:
         """Return whether the two are known to be different processes."""
         pairs = zip(astuple(self), astuple(other), strict=True)

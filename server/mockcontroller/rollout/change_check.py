@@ -1,31 +1,47 @@
-"""Verifies that COMMAND has made the planned edits. A node may start without one, and no later plan asks for it."""
+"""Verifies that COMMAND has changed a node as planned. The node may be healthy either way."""
 
 from __future__ import annotations
 
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.constants import STATIC_VOTERS
+from kafkaproto.protocol.releases import is_since
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
+from mockcontroller.rollout.state import PendingRestart
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.node_settings import read_voter_list
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.planning.steps import Restart
 
+_LATER_RELEASE = "later-release"
 
-def verify_edits(context: RunContext, facts: ClusterFacts, planned: Restart) -> None:
-    """Raise ``StepError`` if the restarted node shows that it lacks an edit."""
-    names = list_missing_edits(context, facts, planned)
-    if names:
-        raise StepError(
-            f"Node {planned.node_id} runs without an edit of the plan.",
+
+def find_deviation(context: RunContext, facts: ClusterFacts, pending: PendingRestart) -> StepError | None:
+    """Return the failure if the restarted node shows a later release than planned, or lacks an edit."""
+    node_id = pending.node_id
+    release = context.identify_process(facts, node_id).release
+    planned_release = pending.planned.release or pending.previous_release
+    is_later = release is not None and planned_release is not None and not is_since(planned_release, release)
+    if is_later and _LATER_RELEASE not in context.acceptances.risks:
+        return StepError(
+            f"Node {node_id} runs a later release than planned.",
+            [f"It runs Kafka {release}, but the plan was checked only for {planned_release}."],
+            node_id=node_id,
+            remedy=f"Correct COMMAND, and {RESUME}. If a plan for {release} needs nothing before its restarts, add:",
+            accept=[f"risk={_LATER_RELEASE}"],
+        )
+    if names := _list_missing_edits(context, facts, pending.planned):
+        return StepError(
+            f"Node {node_id} runs without an edit of the plan.",
             [f"{name} is not as planned." for name in names],
-            node_id=planned.node_id,
+            node_id=node_id,
             remedy=f"Correct COMMAND or the node's file, and {RESUME}. If the present values are intended, add:",
             accept=[f"change={','.join(names)}"],
         )
+    return None
 
 
-def list_missing_edits(context: RunContext, facts: ClusterFacts, planned: Restart) -> list[str]:
+def _list_missing_edits(context: RunContext, facts: ClusterFacts, planned: Restart) -> list[str]:
     """Return the configs that the node describes otherwise than planned, unless the operator accepts that."""
     config = facts.get_static_config(planned.node_id)
     if config.is_from_file or isinstance(config.current, Unknown):
