@@ -39,7 +39,7 @@ _VALIDATE_ONLY_VERSION = 1
 
 
 class _OutdatedPlanError(Exception):
-    """A gate is blocked, after a started node has revealed a stopped voter that the plan could not know."""
+    """A gate is blocked, after a started node has revealed a voter list that the plan could not read."""
 
 
 class PlanExecution:
@@ -93,6 +93,13 @@ class PlanExecution:
         discovered_ids = list_visible_voters(cluster) - self._visible_voters - cluster.processes.keys()
         is_unverified = step["safe"] is None
         return is_unverified and bool(discovered_ids)
+
+    def _has_revealed_short_list(self, gate_output: str) -> bool:
+        """Whether the gate reports an incomplete voter list, and a node that was down has one."""
+        cluster = self._cluster
+        voters = list_visible_voters(cluster) - cluster.spec.gone
+        is_short = any(voters - set(cluster.nodes[node_id].voter_list) for node_id in self.started_ids)
+        return is_short and "lacks voter" in " ".join(gate_output.split())
 
     async def _verify_health(self, before: Observation) -> None:
         """Check that a step left no new outage, no unsupported level, and no unrequested dynamic quorum."""
@@ -175,7 +182,7 @@ class PlanExecution:
             self._counts["node: waited for"] += 1
             await cluster.end_lag()
             result = await run_gate(single_round)
-        if not result.passed and self._needs_new_plan(step):
+        if not result.passed and (self._needs_new_plan(step) or self._has_revealed_short_list(result.output)):
             raise _OutdatedPlanError
         assert result.passed or step["safe"] is False, f"a gate would wait forever:\n{result.output}"
         verdict = "passed" if result.passed else "overridden in a step that is not safe"
