@@ -75,6 +75,9 @@ async def propose_plan(context: RunContext) -> tuple[Observation, State]:
         raise RefusalError(obstacles)
     state.cluster_id = str(facts.cluster_id)
     state.approval = build_approval(plan, actions, context.inputs)
+    for node_id in state.pending_ids:
+        # The new plan may lack this restart, although it must be repeated.
+        state.approval.announced.setdefault(node_id, context.approval.announced.get(node_id, []))
     for action in actions:
         if SNAPSHOTS_PERMIT in action.permits:
             # Once the active controller has its snapshot, no plan shows that the other nodes need theirs.

@@ -16,9 +16,10 @@ class ProcessWatch:
     def __init__(self, context: RunContext) -> None:
         self._context = context
         self._watched: dict[int, ProcessIdentity] = {}
-        self._replaced: dict[int, ProcessIdentity] = {}
+        self._replaced: set[tuple[int, ProcessIdentity]] = set()
         """A new controller can pass its gate while its registration still names one of these."""
         self._returned_ids: set[int] = set()
+        self._down_ids: set[int] = set()
 
     def begin(self) -> None:
         """Watch all running nodes but the pending ones, as the latest facts show them."""
@@ -27,10 +28,9 @@ class ProcessWatch:
         self._watched.clear()
         self._returned_ids.clear()
         for pending in context.state.progress.pending:
-            old_process = pending.old_process
-            if old_process is None and facts is not None:
-                old_process = context.identify_process(facts, pending.node_id)
-            self._replaced[pending.node_id] = (old_process or ProcessIdentity()).narrow()
+            present = None if facts is None else context.identify_process(facts, pending.node_id)
+            for process in filter(None, [pending.old_process, present]):
+                self._replaced.add((pending.node_id, process.narrow()))
         if facts is not None:
             self.check(facts)
 
@@ -54,24 +54,29 @@ class ProcessWatch:
             process = identify_process(facts, members[node_id])
             if self.get_process(node_id).differs_from(process):
                 new_processes[node_id] = process
-            elif not members[node_id].has_down_role and process.narrow() != self._replaced.get(node_id):
+            elif not members[node_id].has_down_role and (node_id, process.narrow()) not in self._replaced:
                 self._watched.setdefault(node_id, process)
 
+        # One round may miss the fetches of a running node, as after an election.
+        earlier_down_ids = self._down_ids
+        serving_ids = {node_id for node_id, member in members.items() if not member.has_down_role}
+        self._down_ids = self._returned_ids - serving_ids
         for node_id in self._returned_ids:
-            if node_id in new_processes or node_id not in members or members[node_id].has_down_role:
+            if node_id in new_processes or node_id in self._down_ids & earlier_down_ids:
                 reason = f"Node {node_id} was back, and has stopped or restarted since."
                 raise StepError(f"Node {node_id} is not stable.", [reason], node_id=node_id)
         if new_processes:
-            self._record_new_releases(new_processes)
+            self._record_for_way_back(new_processes)
             raise StepError(
                 "Another node has restarted, without a gate.",
                 [f"A new process was seen: {format_all_nodes(list(new_processes))}."],
-                remedy=f"Check that COMMAND restarts only its own node, and that no node has crashed. Then {RESUME}.",
+                remedy="Find out whether COMMAND or a crash did that. Check the release and the configs of each such "
+                f"node, since no run compares them. Then {RESUME}.",
             )
 
-    def _record_new_releases(self, processes: dict[int, ProcessIdentity]) -> None:
+    def _record_for_way_back(self, processes: dict[int, ProcessIdentity]) -> None:
         for node_id, process in processes.items():
             previous_release = self._watched[node_id].release
-            if process.release != previous_release:
-                node = RestartedNode(node_id=node_id, previous_release=previous_release, release=process.release)
-                self._context.state.progress.unverified.append(node)
+            release = None if process.release == previous_release else process.release
+            node = RestartedNode(node_id=node_id, previous_release=previous_release, release=release)
+            self._context.state.progress.unverified.append(node)

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
 
 import trio
 
+from kafkaproto.client import ClientError
 from mockcontroller.planner.liveness import DETECTION_S
 from mockcontroller.rollout.actions import Action, describe_restart, name_start_permit
 from mockcontroller.rollout.change_check import find_deviation
@@ -25,6 +26,8 @@ from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.processes import ProcessIdentity
 from mockcontroller.upgrade.planning.steps import Restart
+
+_LAST_INSPECTION_S = 10
 
 
 class Restarts:
@@ -57,14 +60,18 @@ class Restarts:
             if pending is records[0] or await self._is_still_down(observation.plan.situation.members[pending.node_id]):
                 await self.launch(pending, position=f"({number} of {total})")
             else:
-                # The next plan gives it a gate.
+                # The next plan decides whether it needs a gate.
                 progress.pending.remove(pending)
                 self._context.save()
         await self.verify_pending()
 
     async def _is_still_down(self, before: Member) -> bool:
-        """Return whether a node has shown no new sign of life while COMMAND ran for another."""
-        now = self._context.find_member(await self._context.access.inspect_for_gate(), before.node_id)
+        """Return whether a node is known to be as down as before COMMAND ran for another."""
+        try:
+            facts = await self._context.access.inspect_for_gate()
+        except ClientError:
+            return False
+        now = self._context.find_member(facts, before.node_id)
         if now is None:
             return True
         return now.has_down_role and (now.is_down, now.is_starting_broker) == (
@@ -88,7 +95,7 @@ class Restarts:
             permits=set(action.permits) - {name_start_permit(planned.node_id)},
             pause_s=action.step.pause_s if is_last else 0,
             previous_release=member.release if isinstance(member.release, str) else None,
-            settings=settings,
+            settings=self._context.state.progress.postponed_settings.get(planned.node_id, settings),
             old_process=old_process,
         )
 
@@ -118,9 +125,22 @@ class Restarts:
             context.save()
             context.emit(EventKind.RESTARTING, message, pending.node_id, command=arguments, restart=request.as_json())
             with self._record_failure(pending):
-                await context.restarter.restart(request)
+                try:
+                    await context.restarter.restart(request)
+                except StepError as error:
+                    error.seen += await self._list_side_effects()
+                    raise
             pending.stage = Stage.RETURNED
             context.save()
+
+    async def _list_side_effects(self) -> list[str]:
+        """Return what a failed COMMAND has done to other nodes, as far as the cluster shows it now."""
+        try:
+            with trio.move_on_after(_LAST_INSPECTION_S), suppress(ClientError):
+                self.watch.check(await self._context.access.inspect_for_gate())
+        except StepError as error:
+            return error.seen
+        return []
 
     async def verify_pending(self) -> None:
         """Verify each node whose COMMAND has run, and record it as done."""
@@ -173,6 +193,7 @@ class Restarts:
         progress.pending.remove(pending)
         node = replace(pending.summarize(), process=self.watch.get_process(pending.node_id))
         progress.restarted = merge_restarts([*progress.restarted, node])
+        progress.postponed_settings.pop(pending.node_id, None)
         progress.used_permits |= pending.permits
         context.spent_permits |= pending.permits
         end_tolerance(context, pending.node_id)

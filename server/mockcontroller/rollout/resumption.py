@@ -11,8 +11,9 @@ from mockcontroller.planner import waiting
 from mockcontroller.planner.partial_client import is_transient
 from mockcontroller.rollout.change_check import find_deviation
 from mockcontroller.rollout.context import RunContext
+from mockcontroller.rollout.errors import RESUME, StepError
 from mockcontroller.rollout.events import EventKind
-from mockcontroller.rollout.observation import observe
+from mockcontroller.rollout.observation import Observation, observe
 from mockcontroller.rollout.restarts import Restarts
 from mockcontroller.rollout.run_gates import pass_stop_gate
 from mockcontroller.rollout.state import PendingRestart, Stage
@@ -26,7 +27,7 @@ _START_S = 60
 async def finish_pending(context: RunContext, restarts: Restarts) -> None:
     """Run COMMAND again where it has not had its effect, and verify the nodes. Raises ``StepError``."""
     restarts.watch.begin()
-    for pending in context.state.progress.pending:
+    for pending in list(context.state.progress.pending):
         if await _prepare_repetition(context, restarts, pending):
             restarts.watch.begin()
             await restarts.launch(pending)
@@ -36,7 +37,7 @@ async def finish_pending(context: RunContext, restarts: Restarts) -> None:
 async def check_pending(context: RunContext, restarts: Restarts) -> bool:
     """Raise ``StepError`` unless `finish_pending` could begin now. Returns whether all its nodes serve."""
     records = context.state.progress.pending
-    repetitions = [await _prepare_repetition(context, restarts, pending) for pending in records]
+    repetitions = [await _prepare_repetition(context, restarts, pending) for pending in list(records)]
     if not any(repetitions):
         for pending in records:
             await restarts.verify(pending)
@@ -64,12 +65,31 @@ async def _prepare_repetition(context: RunContext, restarts: Restarts, pending: 
         context.emit(EventKind.NOTICE, "It has restarted, so COMMAND is not run again.", pending.node_id)
         return False
     if not _is_down(context, facts, pending.node_id):
-        if _is_serving(context, facts, pending.node_id):
-            # Days may have passed since the plan.
-            await observe(context)
+        # Days may have passed since the plan.
+        if _is_serving(context, facts, pending.node_id) and _is_superseded(pending, await observe(context)):
+            _postpone(context, pending)
+            return False
         facts = await pass_stop_gate(context, pending.node_id)
         pending.old_process = restarts.identify_old_process(facts, pending.planned)
     return True
+
+
+def _is_superseded(pending: PendingRestart, observation: Observation) -> bool:
+    """Return whether the plan now restarts the node only after another step, or with further changes."""
+    for action in observation.actions:
+        if action.restart is not None and action.restart.node_id == pending.node_id:
+            return action.step is not observation.actions[0].step or not action.permits <= pending.permits
+    return False
+
+
+def _postpone(context: RunContext, pending: PendingRestart) -> None:
+    """Leave a node that serves to the order of the plan."""
+    progress = context.state.progress
+    progress.pending.remove(pending)
+    progress.unverified.append(pending.summarize())
+    if pending.settings is not None:
+        progress.postponed_settings[pending.node_id] = pending.settings
+    context.save()
 
 
 async def _wait_for_effect(context: RunContext, pending: PendingRestart) -> ClusterFacts | None:
@@ -91,8 +111,11 @@ async def _try_inspection(context: RunContext) -> ClusterFacts | None:
     try:
         return await context.access.inspect_for_gate()
     except ClientError as error:
-        if not is_transient(error) or _is_network_failure(error):
+        if not is_transient(error):
             raise
+        if _is_network_failure(error):
+            remedy = f"Repair the network, or start the node yourself if its host is off. Then {RESUME}."
+            raise StepError("The cluster cannot be reached.", [str(error)], remedy=remedy) from None
         return None
 
 

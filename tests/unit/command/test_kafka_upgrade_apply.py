@@ -146,7 +146,10 @@ def test_a_failed_command_is_repeated_although_the_bootstrap_node_is_down(operat
 
 @pytest.mark.parametrize("name", ["SIGINT", "SIGHUP"])
 def test_a_signal_lets_command_finish(operator, name):
+    # Under nohup, the run would inherit that a hangup is ignored.
+    previous_handler = signal.signal(signal.SIGHUP, signal.SIG_DFL)
     process = operator.start()
+    signal.signal(signal.SIGHUP, previous_handler)
     with operator.accept_command() as (_, command):
         interrupt(process, signal.Signals[name])
         finish(command)

@@ -169,6 +169,30 @@ def test_a_new_approval_precedes_the_failed_restart_of_a_node_that_still_serves(
     assert cluster.restarted_ids == [2, 2, 3, 1]
 
 
+def test_a_failed_restart_follows_the_steps_and_edits_of_a_new_plan(cluster):
+    cluster.facts = build_cluster("3.9", brokers=(1, 2, 3))
+    cluster.restart = lambda request: None
+    cluster.apply()
+    del cluster.restart
+    cluster.facts = with_topic_configs(cluster.facts, a={"segment.bytes": "100"})
+    cluster.facts = configure(cluster.facts, 2, {"log.segment.bytes": "100"})
+    cluster.events.clear()
+
+    assert cluster.apply(replan=True, accept=["edit=segment.bytes,log.segment.bytes"]).kind == "held"
+    assert next(event.kind for event in cluster.events if event.kind in ("step", "restarting")) == "step"
+    assert list(cluster.requests[1].planned.properties) == ["log.segment.bytes"]
+
+
+def test_a_new_approval_keeps_the_accepted_outage_of_the_unfinished_restart(cluster):
+    cluster.facts = with_topics(build_cluster("4.1", brokers=(1, 2, 3)), payments=Topic((2,), 1))
+    cluster.restart = lambda request: cluster.start(replace(request.planned, release="4.4"))
+    cluster.apply(accept=["offline=payments"])
+    del cluster.restart
+
+    assert cluster.apply(replan=True, accept=["offline=payments"]).kind == "held"
+    assert cluster.restarted_ids == [2, 2, 3, 1]
+
+
 def test_command_does_not_run_again_for_a_node_that_is_gone(cluster):
     cluster.facts = build_cluster("4.1", brokers=(3, 4, 5, 6), voters=(1, 2, 7))
     fail_at_node_3(cluster)

@@ -15,36 +15,56 @@ def begins_stable_time(event):
     return "stays healthy" in event.message
 
 
-@pytest.mark.parametrize(("goal", "way_back"), [("4.2", [2, 3]), (Goal(restart_all=True), [2])])
-@pytest.mark.parametrize("node_ids", [[3], [2, 3]])
-def test_a_command_that_restarts_another_node_stops_the_run(cluster, goal, way_back, node_ids):
+@pytest.mark.parametrize("goal", ["4.2", Goal(restart_all=True)])
+@pytest.mark.parametrize(("node_ids", "fails"), [([3], False), ([2, 3], False), ([3], True)])
+def test_a_command_that_restarts_another_node_stops_the_run(cluster, goal, node_ids, fails):
+    def restart(request):
+        for node_id in node_ids:
+            cluster.start(replace(request.planned, node_id=node_id))
+        if fails:
+            raise OSError("wrong host")
+
     cluster.show_processes()
-    cluster.restart = lambda request: [cluster.start(replace(request.planned, node_id=id_)) for id_ in node_ids]
+    cluster.restart = restart
 
     result = cluster.apply(goal)
 
-    assert result.fields["seen"] == ["A new process was seen: node 3."]
-    assert [entry["nodeId"] for entry in result.fields["goBackRestarts"]] == way_back
+    assert result.fields["seen"][-1] == "A new process was seen: node 3."
+    assert [entry["nodeId"] for entry in result.fields["goBackRestarts"]] == [2, 3]
     assert cluster.restarted_ids == [2]
 
 
-@pytest.mark.parametrize("is_seen_down", [False, True])
-def test_a_crash_within_the_stable_time_fails_although_a_supervisor_starts_the_node(cluster, is_seen_down):
+@pytest.mark.parametrize("shows_processes", [False, True])
+def test_a_new_process_within_the_stable_time_is_a_crash_but_one_silent_round_is_not(cluster, shows_processes):
     def on_event(event):
-        if begins_stable_time(event) and is_seen_down:
+        if begins_stable_time(event) and event.node_id == 2:
             cluster.facts = stop(cluster.facts, 2)
-        elif begins_stable_time(event) or event.kind == "waiting":
+        elif event.message == "Down: node 2.":
             cluster.start(Restart(2, "4.2"))
 
-    if not is_seen_down:
+    if shows_processes:
         cluster.show_processes()
     cluster.on_event = on_event
 
-    assert cluster.apply(stable_for_s=2).message == "Node 2 is not stable."
+    assert cluster.apply(stable_for_s=2).kind == ("failed" if shows_processes else "held")
+
+
+def crash_in_stable_time(cluster):
+    def on_event(event):
+        if begins_stable_time(event):
+            cluster.facts = stop(cluster.facts, event.node_id)
+
+    cluster.on_event = on_event
+    return cluster.apply(stable_for_s=2)
+
+
+def test_a_run_does_not_wait_for_a_supervisor_to_start_a_crashed_node(cluster):
+    assert crash_in_stable_time(cluster).message == "Node 2 is not stable."
     assert cluster.restarted_ids == [2]
 
 
-def test_a_late_registration_is_no_crash(cluster):
+@pytest.mark.parametrize("is_second_attempt", [False, True])
+def test_a_late_registration_is_no_crash(cluster, is_second_attempt):
     def restart(request):
         old_id = cluster.facts.controllers[request.node_id].incarnation_id
         cluster.start(request.planned)
@@ -55,6 +75,8 @@ def test_a_late_registration_is_no_crash(cluster):
             cluster.facts = change_controller(cluster.facts, event.node_id, incarnation_id=uuid.uuid4())
 
     cluster.show_processes()
+    if is_second_attempt:
+        crash_in_stable_time(cluster)
     cluster.restart = restart
     cluster.on_event = on_event
 
