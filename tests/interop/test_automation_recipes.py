@@ -109,6 +109,7 @@ def run_playbook(hosts, release, wait_s=120):
         "ansible_pipelining": True,
         "ansible_remote_tmp": str(hosts.directory / "ansible"),
         "kafka_link": "{{ link }}",
+        "kafka_config": str(hosts.directory / "{{ inventory_hostname }}/etc/kafka/server.properties"),
         "release": release,
         "wait": wait_s,
         "stable_for": 0,
@@ -199,6 +200,14 @@ def test_the_play_stops_no_node_while_another_is_down(mock_hosts):
     result = run_playbook(mock_hosts, MIDDLE, wait_s=1)
     assert result.returncode == 2, result.stdout
     assert find_last_task(result) == "Wait until the node can be stopped"
+    assert mock_hosts.actions == []
+
+
+def test_the_play_stops_no_node_on_the_wrong_host(mock_hosts):
+    (mock_hosts.directory / "kafka1/etc/kafka/server.properties").write_text("node.id=11\n")
+    result = run_playbook(mock_hosts, MIDDLE)
+    assert result.returncode == 2, result.stdout
+    assert find_last_task(result).startswith("Verify the node id")
     assert mock_hosts.actions == []
 
 
