@@ -11,6 +11,7 @@ from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 
+from kafkaproto.tools.output_errors import flush_output
 from kafkaproto.tools.runner import visible
 from mockcontroller.planner import Assessment, render_text
 from mockcontroller.rollout import Event, EventKind
@@ -28,6 +29,7 @@ class EventPrinter:
     def __init__(self, form: str, *, verbose: bool) -> None:
         self._form = form
         self._verbose = verbose
+        self._stream = sys.stdout
         self._previous_kind: EventKind | None = None
 
     def __call__(self, event: Event) -> None:
@@ -38,11 +40,14 @@ class EventPrinter:
             text = "\n".join(self._iter_lines(event, now))
         self._previous_kind = event.kind
         try:
-            print(text, flush=True)
+            print(text, file=self._stream, flush=True)
         except OSError:
             # Ctrl-C also ends the reader of a pipe, such as tee. The operator must still learn where the run stands.
+            self._stream = sys.stderr
             with suppress(OSError):
-                print(text, file=sys.stderr, flush=True)
+                print(text, file=self._stream, flush=True)
+                # What stdout has buffered must not replace the run's exit code.
+                flush_output()
 
     def _iter_lines(self, event: Event, now: datetime) -> Iterator[str]:
         if event.plan is not None:

@@ -159,6 +159,15 @@ def test_a_signal_lets_command_finish(operator, name):
     assert "node 2" in event["goBack"]
 
 
+def test_a_run_outlasts_the_reader_of_its_output(operator):
+    process = operator.start()
+    process.stdout.close()
+    operator.serve_restarts(2, 3, 1)
+
+    assert '"event": "completed"' in process.stderr.read()
+    assert process.wait(TIMEOUT_S) == 0
+
+
 def test_a_repeated_ctrl_c_terminates_command(operator):
     process = operator.start()
     with operator.accept_command() as (_, command):
