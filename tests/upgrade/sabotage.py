@@ -113,7 +113,7 @@ def check_crashes(cluster):
                 cluster.nodes[event["nodeId"]].kill()
 
         ending = executor.apply(*_UPGRADE, "--stable-for", "10", on_event=crash_while_watched)
-        _check_first_node_failed(executor, ending, seen=str(ending["nodeId"]))
+        _check_first_node_failed(executor, ending, seen="has stopped or restarted")
         assert not cluster.nodes[ending["nodeId"]].alive
         _go_back(cluster, executor, ending)
 

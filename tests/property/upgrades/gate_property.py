@@ -9,8 +9,10 @@ from functools import partial
 import trio
 
 from mockcontroller.planner import Goal
-from mockcontroller.rollout import EventKind
+from mockcontroller.rollout import Event, EventKind
+from mockcontroller.rollout.state_file import read_state
 from tests.property.upgrades.failures import Failure, FailureInjector
+from tests.property.upgrades.gates import parse_gate
 from tests.property.upgrades.generator import generate_healthy_cluster
 from tests.property.upgrades.reports import build_goal
 from tests.property.upgrades.rollouts import Rollout, describe_ending, open_rollout
@@ -36,6 +38,7 @@ async def verify_gates(failure: Failure, spec: ClusterSpec, rng: random.Random, 
     async with simulate(spec) as cluster, open_rollout(cluster, _draw_goal(failure, cluster, rng), rng) as rollout:
         injector = FailureInjector(failure, rollout.command, rollout.hosts, rng, rollout.nursery)
         rollout.listeners.append(injector.follow)
+        rollout.listeners.append(partial(_verify_printed_gates, rollout))
         rollout.monitor.on_passed_gate = partial(_verify_no_election, injector)
         ending = await _attempt(rollout)
         occurred = Failure.NONE if injector.node_id is None else failure
@@ -70,6 +73,23 @@ async def _attempt(rollout: Rollout) -> str:
     ending = await rollout.advance()
     assert ending.kind is EventKind.COMPLETED or rollout.hosts.has_failure, "the run stopped without a failure"
     return describe_ending(ending)
+
+
+def _verify_printed_gates(rollout: Rollout, event: Event) -> None:
+    """The gate commands of a plan must be as strict as the gates of ``apply``, for this property to cover them."""
+    if event.kind is not EventKind.RESTARTING or rollout.hosts.has_failure or not event.fields["restart"]["okToStop"]:
+        return
+    restart = event.fields["restart"]
+    approval = read_state(rollout.state_file).approval
+    before = parse_gate(restart["okToStop"])
+    after = parse_gate(restart["health"])
+    assert (before.node_id, before.require_healthy) == ([event.node_id], True)
+    assert (after.node_id, after.release_version) == ([event.node_id], restart["release"])
+    assert set(before.announced or ()) <= set(approval.announced.get(event.node_id, ()))
+    for gate in (before, after):
+        assert set(gate.expect_nodes) >= approval.expected_ids
+        assert set(gate.awaiting_repair) <= approval.tolerances.awaiting_repair
+        assert set(gate.accept_unseen) <= approval.tolerances.unseen_nodes
 
 
 def _verify_no_election(injector: FailureInjector, ignored_ids: set[int]) -> None:

@@ -14,7 +14,7 @@ from tests.property.upgrades.convergence_property import deny_log
 from tests.property.upgrades.execution import PlanExecution
 from tests.property.upgrades.generator import generate_cluster
 from tests.property.upgrades.membership import read_membership, verify_removals
-from tests.property.upgrades.reports import build_goal
+from tests.property.upgrades.reports import build_goal, to_json
 from tests.property.upgrades.rollouts import Rollout, asks_for_review, open_rollout
 from tests.property.upgrades.specs import ClusterSpec, Condition
 from tests.property.upgrades.startup import simulate
@@ -66,6 +66,8 @@ async def verify_repairs(spec: ClusterSpec, rng: random.Random, counts: Counter[
             assert ending.kind is not EventKind.FAILED, "the run stopped without a failure"
             if ending.kind is EventKind.REFUSED:
                 assert not rollout.state_file.exists(), "an approved plan was refused"
+                plan = next(event.plan for event in reversed(rollout.events) if event.plan is not None)
+                assert any(step["safe"] is False for step in to_json(plan)["plan"]), "a safe plan was refused"
             verify_removals(cluster, before=members)
             counts["step: review a plan that has grown"] += sum(map(asks_for_review, rollout.events))
             counts[f"{user}: {ending.kind}"] += 1

@@ -32,8 +32,8 @@ _POINTS_PER_RESTART = 15
 class Scenario(StrEnum):
     """The rollouts that differ in what a resumed run can see."""
 
-    RESTART_ALL = "--restart-all"
     ONE_VOTER = "an upgrade with one voter"
+    RESTART_ALL = "--restart-all"
     UPGRADE = "an upgrade"
     ONLY_BROKERS = "an upgrade that reaches only brokers"
     UNSEEN_RESTART_ALL = "--restart-all that reaches only brokers"

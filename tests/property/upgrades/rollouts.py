@@ -73,12 +73,15 @@ class Rollout:
             assert cluster.processes.keys() <= self.command.launch_counts.keys(), "a node was not restarted"
 
     async def run_once(self) -> Event:
+        earlier_count = len(self.events)
         try:
             return await apply_plan_async(
                 self.goal, self.command.run, self._options, on_event=self._publish, **self._connection
             )
         except ClientError as error:
             self.log(repr(error))
+            kinds = {event.kind for event in self.events[earlier_count:]}
+            assert not kinds & {EventKind.RESTARTING, EventKind.STEP}, "a run made a change, and gave no way back"
             return Event(EventKind.FAILED, "The cluster is unreadable.")
 
     def _add_requested_options(self, ending: Event) -> bool:
