@@ -38,11 +38,11 @@ class ConfigCheck:
     async def compare(self, facts: ClusterFacts, pending: PendingRestart) -> None:
         """Raise ``StepError`` if the restarted node has lost a config that neither the plan nor an option names."""
         try:
-            await self._compare_once(facts, pending)
+            await self.compare_once(facts, pending)
         except StepError:
             # A controller fetches the log before it applies it, and the gate explains a node that has just crashed.
             await trio.sleep(waiting.ROUND_PAUSE_S)
-            await self._compare_once(await pass_start_gate(self._context, pending), pending)
+            await self.compare_once(await pass_start_gate(self._context, pending), pending)
 
     async def compare_early(self, facts: ClusterFacts, pending: PendingRestart) -> None:
         """Raise ``StepError`` at a loss of a broker that serves. It may delete records while its gate still waits."""
@@ -58,7 +58,8 @@ class ConfigCheck:
         if settings is not None:
             self._reject_losses(compare_settings(pending.settings, settings, facts, pending.node_id), pending)
 
-    async def _compare_once(self, facts: ClusterFacts, pending: PendingRestart) -> None:
+    async def compare_once(self, facts: ClusterFacts, pending: PendingRestart) -> None:
+        """Do the work of `compare`, without allowing for a node that has only just started."""
         node_id = pending.node_id
         if pending.settings is None:
             reason = f"No config was compared, since node {node_id} did not describe any before its restart."

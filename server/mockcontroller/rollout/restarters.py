@@ -127,6 +127,9 @@ class CommandRestarter:
             raise _build_failure(node, f"COMMAND exited with {exit_code}.")
 
     async def _run(self, node: NodeRestart) -> int:
+        if sys.platform == "win32":
+            # The lock of the run has refused Windows, which mypy cannot know.
+            raise NotImplementedError
         # With pipes in place of these files, COMMAND would die half-way if this process or its reader did.
         with (
             self._locks.hold_for_command() as lock,
@@ -179,13 +182,15 @@ async def _copy_output_until_exit(process: trio.Process, output: IO[bytes]) -> i
 
 def _read_from(file: IO[bytes], position: int) -> bytes:
     """Read the rest of a file without moving the offset, which its writer shares."""
-    assert sys.platform != "win32"
+    if sys.platform == "win32":
+        raise NotImplementedError
     size = os.fstat(file.fileno()).st_size
     return os.pread(file.fileno(), max(0, size - position), position)
 
 
 async def _terminate(process: trio.Process) -> None:
-    assert sys.platform != "win32"
+    if sys.platform == "win32":
+        raise NotImplementedError
     for number in (signal.SIGTERM, signal.SIGKILL):
         with suppress(ProcessLookupError, PermissionError):
             os.killpg(process.pid, number)

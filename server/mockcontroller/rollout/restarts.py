@@ -95,7 +95,7 @@ class Restarts:
             permits=set(action.permits) - {name_start_permit(planned.node_id)},
             pause_s=action.step.pause_s if is_last else 0,
             previous_release=member.release if isinstance(member.release, str) else None,
-            settings=self._context.state.progress.postponed_settings.get(planned.node_id, settings),
+            settings=settings,
             old_process=old_process,
         )
 
@@ -141,6 +141,14 @@ class Restarts:
         except StepError as error:
             return error.seen
         return []
+
+    async def postpone(self, facts: ClusterFacts, pending: PendingRestart) -> None:
+        """Leave a node that serves to the order of the plan, unless its failed restart has lost configs."""
+        await self._config_check.compare_once(facts, pending)
+        progress = self._context.state.progress
+        progress.pending.remove(pending)
+        progress.unverified.append(pending.summarize())
+        self._context.save()
 
     async def verify_pending(self) -> None:
         """Verify each node whose COMMAND has run, and record it as done."""
@@ -193,7 +201,6 @@ class Restarts:
         progress.pending.remove(pending)
         node = replace(pending.summarize(), process=self.watch.get_process(pending.node_id))
         progress.restarted = merge_restarts([*progress.restarted, node])
-        progress.postponed_settings.pop(pending.node_id, None)
         progress.used_permits |= pending.permits
         context.spent_permits |= pending.permits
         end_tolerance(context, pending.node_id)

@@ -65,31 +65,25 @@ async def _prepare_repetition(context: RunContext, restarts: Restarts, pending: 
         context.emit(EventKind.NOTICE, "It has restarted, so COMMAND is not run again.", pending.node_id)
         return False
     if not _is_down(context, facts, pending.node_id):
-        # Days may have passed since the plan.
-        if _is_serving(context, facts, pending.node_id) and _is_superseded(pending, await observe(context)):
-            _postpone(context, pending)
-            return False
+        if _is_serving(context, facts, pending.node_id):
+            # Days may have passed since the plan.
+            observation = await observe(context)
+            if _is_superseded(context, pending, observation):
+                await restarts.postpone(observation.plan.situation.facts, pending)
+                return False
         facts = await pass_stop_gate(context, pending.node_id)
         pending.old_process = restarts.identify_old_process(facts, pending.planned)
     return True
 
 
-def _is_superseded(pending: PendingRestart, observation: Observation) -> bool:
-    """Return whether the plan now restarts the node only after another step, or with further changes."""
-    for action in observation.actions:
-        if action.restart is not None and action.restart.node_id == pending.node_id:
-            return action.step is not observation.actions[0].step or not action.permits <= pending.permits
-    return False
-
-
-def _postpone(context: RunContext, pending: PendingRestart) -> None:
-    """Leave a node that serves to the order of the plan."""
-    progress = context.state.progress
-    progress.pending.remove(pending)
-    progress.unverified.append(pending.summarize())
-    if pending.settings is not None:
-        progress.postponed_settings[pending.node_id] = pending.settings
-    context.save()
+def _is_superseded(context: RunContext, pending: PendingRestart, observation: Observation) -> bool:
+    """Return whether the plan now makes this restart only after another step, or with further changes."""
+    plan, actions = observation
+    if context.identify_process(plan.situation.facts, pending.node_id).release != pending.previous_release:
+        # Only the pending record shows that this release is wrong.
+        return False
+    action = next((action for action in actions if action.permits & pending.permits), None)
+    return action is not None and (action.step is not actions[0].step or not action.permits <= pending.permits)
 
 
 async def _wait_for_effect(context: RunContext, pending: PendingRestart) -> ClusterFacts | None:
@@ -122,7 +116,14 @@ async def _try_inspection(context: RunContext) -> ClusterFacts | None:
 def _is_network_failure(error: ClientError) -> bool:
     """Return whether not even the host was reached, which is no evidence that its node is down."""
     cause = error.last if isinstance(error, DeadlineError) else error
-    return type(cause) is NodeUnreachableError and "refused" not in cause.reason
+    return type(cause) is NodeUnreachableError and not _was_refused(cause)
+
+
+def _was_refused(error: BaseException | None) -> bool:
+    if isinstance(error, BaseExceptionGroup):
+        # trio collects one failure for each address of a host.
+        return any(map(_was_refused, error.exceptions))
+    return error is not None and (isinstance(error, ConnectionRefusedError) or _was_refused(error.__cause__))
 
 
 def _has_taken_effect(context: RunContext, facts: ClusterFacts | None, pending: PendingRestart) -> bool:

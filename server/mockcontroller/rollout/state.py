@@ -115,8 +115,6 @@ class Progress:
     restarted: list[RestartedNode] = field(default_factory=list)
     unverified: list[RestartedNode] = field(default_factory=list)
     """Further nodes that COMMAND may have changed, for the way back."""
-    postponed_settings: dict[int, dict[str, Setting]] = field(default_factory=dict)
-    """The configs from before the first attempt of each restart that a later plan has postponed."""
     taken_steps: list[str] = field(default_factory=list)
     """The headlines of the steps that reinstalling a node does not undo."""
     must_hold: bool = False

@@ -183,6 +183,27 @@ def test_a_failed_restart_follows_the_steps_and_edits_of_a_new_plan(cluster):
     assert list(cluster.requests[1].planned.properties) == ["log.segment.bytes"]
 
 
+def test_a_failed_restart_is_not_postponed_with_a_lost_config(cluster):
+    cluster.facts = build_cluster("3.9", brokers=(1, 2, 3))
+    cluster.settings[2] = {"num.io.threads": Setting(Origin.STATIC, "16")}
+    cluster.restart = lambda request: None
+    cluster.apply()
+    cluster.settings[2] = {"num.io.threads": Setting(Origin.DEFAULT, "8")}
+    cluster.facts = with_topic_configs(cluster.facts, a={"segment.bytes": "100"})
+
+    assert cluster.apply(replan=True, accept=["edit=segment.bytes"]).fields["accept"] == ["change=num.io.threads"]
+    assert (cluster.restarted_ids, cluster.steps) == ([2], [])
+
+
+def test_the_planned_second_restart_of_a_node_does_not_replace_its_failed_first(cluster):
+    cluster.facts = build_cluster("3.7", brokers=(1, 2, 3), dynamic=False)
+    cluster.show_processes()
+    cluster.restart = lambda request: cluster.start(replace(request.planned, release="4.4"))
+
+    assert cluster.apply().kind == cluster.apply().kind == "failed"
+    assert cluster.restarted_ids == [2, 2]
+
+
 def test_a_new_approval_keeps_the_accepted_outage_of_the_unfinished_restart(cluster):
     cluster.facts = with_topics(build_cluster("4.1", brokers=(1, 2, 3)), payments=Topic((2,), 1))
     cluster.restart = lambda request: cluster.start(replace(request.planned, release="4.4"))
@@ -212,13 +233,14 @@ def test_a_rolling_restart_repeats_a_node_that_may_have_been_rolled_back(cluster
     assert cluster.restarted_ids == [2, 3, 3, 2, 1]
 
 
-@pytest.mark.parametrize(("reason", "call_count"), [("Connection refused", 2), ("No route to host", 1)])
-def test_the_only_voter_is_started_without_a_gate_only_if_its_host_responds(cluster, reason, call_count):
+@pytest.mark.parametrize(("cause", "call_count"), [(ConnectionRefusedError(), 2), (TimeoutError(), 1)])
+def test_the_only_voter_is_started_without_a_gate_only_if_its_host_responds(cluster, cause, call_count):
     cluster.facts = build_cluster("4.1", voters=(3,))
     fail_at_node_3(cluster, accept=["quorum"])
-    cluster.error = DeadlineError(10, NodeUnreachableError(Address("c1", 9093), reason))
+    cluster.error = DeadlineError(10, NodeUnreachableError(Address("c1", 9093), "no connection"))
+    cluster.error.last.__cause__ = ExceptionGroup("all attempts failed", [cause])
 
-    assert reason in cluster.apply().fields["seen"][0]
+    assert "c1:9093" in cluster.apply().fields["seen"][0]
     assert len(cluster.requests) == call_count
 
 

@@ -45,8 +45,9 @@ class Goal:
     """The nodes for which ``restart_all`` has been carried out."""
 
     def __post_init__(self) -> None:
-        # The set is copied, so that a later change to the caller's set does not change the goal.
+        # The sets are copied, so that a later change to the caller's sets does not change the goal.
         object.__setattr__(self, "gone", frozenset(self.gone))
+        object.__setattr__(self, "restarted", frozenset(self.restarted))
         if self.release_version is None or self.explicit_updates is not None:
             return
 
