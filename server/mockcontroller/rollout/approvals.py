@@ -16,8 +16,10 @@ from mockcontroller.rollout.hosts import choose_hosts
 from mockcontroller.rollout.state import Approval, State
 from mockcontroller.upgrade.assessment import Assessment
 from mockcontroller.upgrade.checks.findings import Finding
+from mockcontroller.upgrade.checks.rule_sets import may_exist
 from mockcontroller.upgrade.checks.rules.features import kafka_accepts_dry_run
 from mockcontroller.upgrade.checks.rules.startup import log_has_no_legacy_level
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.goal import Goal
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.planning.announcements import Announcements, format_announcement
@@ -57,6 +59,18 @@ def build_approval(plan: Assessment, actions: Sequence[Action], inputs: Inputs) 
         spare_addresses=list_spare_addresses(situation.facts, inputs),
         down_ids={node_id for node_id, member in situation.members.items() if member.has_down_role},
     )
+
+
+def carry_over(earlier: State, approval: Approval, facts: ClusterFacts) -> None:
+    """Add to a new approval what only the earlier one knows."""
+    if earlier.approval is None:
+        return
+    for node_id in earlier.pending_ids:
+        # The new plan may lack this restart, although it must be repeated.
+        approval.announced.setdefault(node_id, earlier.approval.announced.get(node_id, []))
+    # Without the log, a broker that has died is not listed before Kafka 4.0.
+    unlisted_ids = earlier.approval.expected_ids.difference(facts.brokers, facts.controllers, approval.tolerances.gone)
+    approval.expected_ids.update(node_id for node_id in unlisted_ids if may_exist(facts, node_id))
 
 
 def _name_permit(finding: Finding) -> str:

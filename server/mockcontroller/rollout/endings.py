@@ -6,11 +6,13 @@ import shlex
 from collections.abc import Sequence
 from typing import Any
 
+from kafkaproto.protocol.releases import KRAFT_VERSION
 from mockcontroller.rollout.actions import Action
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, RefusalError, StepError
 from mockcontroller.rollout.events import Event, EventKind
 from mockcontroller.rollout.way_back import describe_way_back
+from mockcontroller.upgrade.assessment import Assessment
 from mockcontroller.upgrade.planning.restart_steps import NEEDS_SNAPSHOT
 from mockcontroller.upgrade.planning.steps import Step
 from mockcontroller.upgrade.rendering.step_items import build_step_item
@@ -20,10 +22,17 @@ from mockcontroller.upgrade.text.wording import capitalize, format_all_nodes
 _MAX_PRINTED_REASONS = 20
 
 
-def report_completion(context: RunContext, *, is_complete: bool) -> Event:
-    """Report that no step remains. ``is_complete`` is whether the last plan could check everything."""
-    limit = "" if is_complete else ", as far as it could be checked"
-    return _build(context, EventKind.COMPLETED, f"No step remains, and the cluster is healthy{limit}.")
+def report_completion(context: RunContext, plan: Assessment) -> Event:
+    """Report that no step remains of this plan, and which features of the goal it has left out."""
+    limit = "" if plan.is_complete else ", as far as it could be checked"
+    message = f"No step remains, and the cluster is healthy{limit}."
+    features = {update.feature for update in context.goal.updates}
+    if not context.goal.dynamic_quorum:
+        features.discard(KRAFT_VERSION)
+    omitted = sorted(filter(plan.situation.raises, features))
+    if omitted:
+        message += f" Not finalized: {', '.join(omitted)}. kafka-upgrade plan says why."
+    return _build(context, EventKind.COMPLETED, message, omittedFeatures=omitted)
 
 
 def report_readiness(context: RunContext, outlook: str) -> Event:

@@ -12,7 +12,7 @@ import trio
 
 from mockcontroller.planner import inspect_cluster_async
 from mockcontroller.rollout.actions import SNAPSHOTS_PERMIT, Action, Hold, describe_restart
-from mockcontroller.rollout.approvals import build_approval, format_goal, iter_obstacles
+from mockcontroller.rollout.approvals import build_approval, carry_over, format_goal, iter_obstacles
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RefusalError, RolloutError
 from mockcontroller.rollout.events import Event, EventKind
@@ -75,9 +75,7 @@ async def propose_plan(context: RunContext) -> tuple[Observation, State]:
         raise RefusalError(obstacles)
     state.cluster_id = str(facts.cluster_id)
     state.approval = build_approval(plan, actions, context.inputs)
-    for node_id in state.pending_ids:
-        # The new plan may lack this restart, although it must be repeated.
-        state.approval.announced.setdefault(node_id, context.approval.announced.get(node_id, []))
+    carry_over(context.state, state.approval, facts)
     for action in actions:
         if SNAPSHOTS_PERMIT in action.permits:
             # Once the active controller has its snapshot, no plan shows that the other nodes need theirs.

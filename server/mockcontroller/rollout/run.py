@@ -249,4 +249,4 @@ class Run:
         # A node that cannot read the new levels exits only once it has fetched them.
         has_finalized = Hold.FINALIZATION in context.state.progress.passed_holds
         await pass_health_gate(context, stable_for_s=min(context.options.stable_for_s, WATCH_S) if has_finalized else 0)
-        return endings.report_completion(context, is_complete=observation.plan.is_complete)
+        return endings.report_completion(context, observation.plan)

@@ -14,6 +14,7 @@ from mockcontroller.rollout.state_file import read_state
 from tests.property.upgrades.failures import Failure, FailureInjector
 from tests.property.upgrades.gates import parse_gate
 from tests.property.upgrades.generator import generate_healthy_cluster
+from tests.property.upgrades.observer import iter_partitions
 from tests.property.upgrades.reports import build_goal
 from tests.property.upgrades.rollouts import Rollout, describe_ending, open_rollout
 from tests.property.upgrades.simulation import SESSION_S, SimulatedCluster
@@ -59,6 +60,7 @@ async def verify_gates(failure: Failure, spec: ClusterSpec, rng: random.Random, 
             rollout.set_options(replan=True)
         elif manner == "without the state file":
             rollout.state_file.unlink(missing_ok=True)
+            rollout.monitor.exempt_ids |= _find_unlisted_brokers(cluster)
         counts[f"second attempt, {manner}: {await _attempt(rollout)}"] += 1
 
 
@@ -101,3 +103,11 @@ def _find_forgotten_nodes(cluster: SimulatedCluster) -> set[int]:
     """Return the stopped controllers that are neither voters nor brokers. A new plan sees only a stale registration."""
     stopped_ids = cluster.nodes.keys() - cluster.processes.keys()
     return stopped_ids - cluster.image.brokers.keys() - set(cluster.spec.voters)
+
+
+def _find_unlisted_brokers(cluster: SimulatedCluster) -> set[int]:
+    """Return the stopped brokers without replicas, if a new plan may have to ask a 3.9 broker, which omits them."""
+    if not cluster.spec.hides_controllers or all(node.release != "3.9" for node in cluster.nodes.values()):
+        return set()
+    replica_ids = {node_id for _, partition in iter_partitions(cluster.image) for node_id in partition.replicas}
+    return cluster.image.brokers.keys() - cluster.processes.keys() - replica_ids - set(cluster.spec.voters)

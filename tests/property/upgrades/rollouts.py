@@ -67,8 +67,9 @@ class Rollout:
         assert not list(self.state_file.parent.iterdir()), "the state file or a lock remains"
         if self.goal.release_version is not None:
             assert has_target_level(cluster), "the rollout ends before the target"
-        if self.goal.dynamic_quorum:
-            assert cluster.image.quorum.kraft_version == 1, "the quorum is still static"
+        if self.goal.dynamic_quorum and cluster.image.quorum.kraft_version == 0:
+            assert cluster.spec.hides_controllers, "the quorum is still static, although its voters could be verified"
+            assert "kraft.version" in self.events[-1].fields["omittedFeatures"]
         if self.goal.restart_all:
             assert cluster.processes.keys() <= self.command.launch_counts.keys(), "a node was not restarted"
 

@@ -214,6 +214,16 @@ def test_a_new_approval_keeps_the_accepted_outage_of_the_unfinished_restart(clus
     assert cluster.restarted_ids == [2, 2, 3, 1]
 
 
+def test_a_new_approval_does_not_forget_a_broker_that_is_no_longer_listed(cluster):
+    cluster.facts = replace(build_cluster("3.9", brokers=(4, 5)), log=Unknown("no permission"))
+    change_after_first_node(cluster, lambda facts: replace(facts, brokers={4: facts.brokers[4]}))
+    cluster.apply(accept=["incomplete"])
+
+    assert cluster.apply(replan=True, accept=["incomplete"]).kind == "failed"
+    assert cluster.restarted_ids == [2]
+    assert cluster.apply(Goal(release_version="4.2", gone={5}), replan=True, accept=["incomplete"]).kind == "held"
+
+
 def test_command_does_not_run_again_for_a_node_that_is_gone(cluster):
     cluster.facts = build_cluster("4.1", brokers=(3, 4, 5, 6), voters=(1, 2, 7))
     fail_at_node_3(cluster)

@@ -5,8 +5,9 @@ from dataclasses import replace
 
 import pytest
 
-from mockcontroller.planner import Goal
+from mockcontroller.planner import Goal, Unknown
 from mockcontroller.rollout.config_comparison import Origin, Setting
+from mockcontroller.upgrade.facts.cluster import StaticConfig
 from mockcontroller.upgrade.planning.steps import Restart
 from tests.unit.upgrade.clusters import build_cluster, change_controller, stop
 
@@ -120,3 +121,14 @@ def test_a_node_that_returns_by_itself_is_not_restarted_without_a_gate(cluster):
     assert cluster.apply().kind == "held"
     (request,) = [request for request in cluster.requests if request.node_id == 5]
     assert request.planned.ok_to_stop is not None
+
+
+@pytest.mark.parametrize(("dynamic_quorum", "omitted"), [(True, ["kraft.version"]), (False, [])])
+def test_a_completion_names_a_requested_conversion_that_the_plan_has_left_out(cluster, dynamic_quorum, omitted):
+    unread = StaticConfig(current=Unknown("unreachable"), next=Unknown("unreachable"))
+    cluster.facts = build_cluster("4.2", dynamic=False).with_static_configs({2: unread})
+
+    result = cluster.apply(Goal(release_version="4.2", dynamic_quorum=dynamic_quorum), accept=["incomplete"])
+
+    assert result.fields["omittedFeatures"] == omitted
+    assert ("Not finalized" in result.message) == dynamic_quorum
