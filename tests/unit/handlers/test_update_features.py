@@ -11,6 +11,7 @@ import pytest
 import trio
 import trio.testing
 
+from kafkaproto.client import AdminClient, AdminError
 from kafkaproto.messages import (
     ConfigRecord,
     FeatureLevelRecord,
@@ -18,6 +19,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller import arunning_cluster
 from mockcontroller.state.committer import HeldCommitter
 from tests.unit.controller.harness import Peer, running_controller
 from tests.unit.handlers.feature_requests import (
@@ -160,6 +162,14 @@ async def test_inactive_controller_rejects_update_and_names_the_leader() -> None
 
     assert response.error_code == ErrorCode.NOT_CONTROLLER
     assert "3001" in response.error_message
+
+
+async def test_a_later_broker_reports_the_rejection_of_a_3_9_controller() -> None:
+    async with arunning_cluster(nodes="1=3.9,2=4.4", metadata_version="3.9", broker_listen="127.0.0.1:0") as cluster:
+        later_broker = cluster.bootstrap_server.split(",")[1]
+        async with AdminClient(bootstrap_servers=later_broker) as admin:
+            with pytest.raises(AdminError, match="INVALID_UPDATE_VERSION"):
+                await admin.update_features({"metadata.version": 25})
 
 
 async def test_release_3_9_decides_on_each_feature_separately() -> None:
