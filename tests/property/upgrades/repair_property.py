@@ -60,6 +60,10 @@ async def verify_repairs(spec: ClusterSpec, rng: random.Random, counts: Counter[
                 rollout.hosts.respond = Controller.answer
                 rollout.set_options(replan=True)
                 ending = await _advance_with_manual_steps(rollout, rng, counts)
+            if _needs_longer_voter_lists(spec, ending):
+                counts["a new leader with another voter list needs a new plan"] += 1
+                rollout.set_options(replan=True)
+                ending = await _advance_with_manual_steps(rollout, rng, counts)
             if is_admin and _names_hidden_broker(rollout, ending):
                 counts["an admin: stops at a dead broker that Kafka 3.9 did not list"] += 1
                 return
@@ -87,6 +91,13 @@ async def _advance_with_manual_steps(rollout: Rollout, rng: random.Random, count
         await actions[step["kind"]](step)
         rollout.set_options(replan="--replan" in ending.fields["goOn"])
     raise AssertionError("the manual steps do not end")
+
+
+def _needs_longer_voter_lists(spec: ClusterSpec, ending: Event) -> bool:
+    """Return whether the run stops at edits that no plan foresees, since each completes lists by the present leader."""
+    lists = {frozenset(node.voter_list) for node in spec.nodes if node.node_id in spec.voters}
+    reasons = [reason for reason in ending.fields.get("seen", ()) if reason.startswith("Not approved:")]
+    return len(lists) > 1 and any("controller.quorum.voters" in reason for reason in reasons)
 
 
 def _names_hidden_broker(rollout: Rollout, ending: Event) -> bool:
