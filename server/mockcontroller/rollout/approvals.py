@@ -53,6 +53,7 @@ def build_approval(plan: Assessment, actions: Sequence[Action], inputs: Inputs) 
         permits=permits,
         announced=announced,
         expected_ids=set(list_expected_nodes(situation)),
+        voter_ids={node_id for node_id, member in situation.members.items() if member.is_voter},
         tolerances=choose_tolerances(situation),
         hosts={node_id: host for node_id, host in choose_hosts(situation).items() if isinstance(host, str)},
         bootstrap=get_bootstrap(inputs),

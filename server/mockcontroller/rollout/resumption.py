@@ -108,8 +108,7 @@ async def _try_inspection(context: RunContext) -> ClusterFacts | None:
         if not is_transient(error):
             raise
         if _is_network_failure(error):
-            remedy = f"Repair the network, or start the node yourself if its host is off. Then {RESUME}."
-            raise StepError("The cluster cannot be reached.", [str(error)], remedy=remedy) from None
+            raise _build_doubt(str(error)) from None
         return None
 
 
@@ -128,7 +127,7 @@ def _was_refused(error: BaseException | None) -> bool:
 
 def _has_taken_effect(context: RunContext, facts: ClusterFacts | None, pending: PendingRestart) -> bool:
     """Return whether the node runs as the process that the restart was to start."""
-    if facts is None or _is_down(context, facts, pending.node_id):
+    if facts is None or _is_unseen(context, facts, pending.node_id) or _is_down(context, facts, pending.node_id):
         return False
     if pending.stage is Stage.FAILED and find_deviation(context, facts, pending):
         return False
@@ -143,18 +142,38 @@ def _has_taken_effect(context: RunContext, facts: ClusterFacts | None, pending: 
 
 
 def _is_down(context: RunContext, facts: ClusterFacts | None, node_id: int) -> bool:
-    """Return whether COMMAND can only start the node, and so needs no gate."""
+    """Return whether COMMAND can only start the node, and so needs no gate. Raises ``StepError`` if in doubt."""
     member = None if facts is None else context.find_member(facts, node_id)
     if facts is not None and facts.quorum.has_leader is True:
         return member is None or (member.is_down and not member.is_starting_broker)
-    if member is not None and any(role.address is not None for role in member.roles):
+    if _responds(context, facts, node_id):
         return False
     if member is not None and member.is_down:
         return True
     # No gate can pass until a node is back without which there is no leader.
     approval = context.approval
     loses_quorum = OutageKind.QUORUM in approval.announced.get(node_id, ())
-    return loses_quorum and context.access.has_approved_bootstrap
+    other_ids = approval.voter_ids - approval.tolerances.awaiting_repair - {node_id}
+    other_voters_run = all(_responds(context, facts, other_id) for other_id in other_ids)
+    if loses_quorum and other_voters_run and context.access.has_approved_bootstrap:
+        return True
+    if loses_quorum or facts is None:
+        raise _build_doubt(f"No leader responds, so nothing shows whether node {node_id} or another is down.")
+    return False
+
+
+def _build_doubt(reason: str) -> StepError:
+    remedy = f"Check the network, and start each node that is down yourself. Then {RESUME}."
+    return StepError("The state of the unfinished node is unknown.", [reason], remedy=remedy)
+
+
+def _is_unseen(context: RunContext, facts: ClusterFacts, node_id: int) -> bool:
+    return facts.quorum.has_leader is not True and not _responds(context, facts, node_id)
+
+
+def _responds(context: RunContext, facts: ClusterFacts | None, node_id: int) -> bool:
+    member = None if facts is None else context.find_member(facts, node_id)
+    return member is not None and any(role.address is not None for role in member.roles)
 
 
 def _is_serving(context: RunContext, facts: ClusterFacts | None, node_id: int) -> bool:

@@ -26,6 +26,7 @@ class Approval:
     announced: dict[int, list[str]]
     """The values of ``ok-to-stop --announced``, by node id."""
     expected_ids: set[int]
+    voter_ids: set[int]
     tolerances: Tolerances
     hosts: dict[int, str]
     bootstrap: str

@@ -11,7 +11,7 @@ import trio
 
 from mockcontroller.planner import Goal
 from mockcontroller.planner.liveness import DETECTION_S
-from mockcontroller.rollout import EventKind
+from mockcontroller.rollout import Event, EventKind
 from mockcontroller.rollout.state_file import read_state
 from tests.property.upgrades.generator import generate_healthy_cluster
 from tests.property.upgrades.kills import Killer
@@ -96,7 +96,7 @@ async def _verify_rollout(
             # A script may always pass --finalize, and must still get the hold.
             rollout.set_options(finalize=True)
             killer = Killer(rollout, fatal_numbers)
-            while await killer.advance() is None and not _has_ended(rollout):
+            while await _advance(killer, rollout, counts) is None and not _has_ended(rollout):
                 counts[f"killed at {killer.points[-1]}"] += 1
                 allowed_launches.update(_list_unverifiable_restarts(rollout))
                 await trio.sleep(rng.choice(_PAUSES_S))
@@ -115,6 +115,23 @@ async def _verify_rollout(
             if not scenario.restarts_all:
                 assert not replace(spec, nodes=tuple(cluster.nodes.values())).list_outdated_ids(), "a node was skipped"
     return killer.points
+
+
+async def _advance(killer: Killer, rollout: Rollout, counts: Counter[str]) -> Event | None:
+    """Advance the rollout, and start its unfinished node by hand if no run can tell that it is down."""
+    ending = await killer.advance()
+    if ending is None or "start each node that is down" not in (ending.fields.get("goOn") or ""):
+        return ending
+    spec = rollout.hosts.cluster.spec
+    assert spec.through_broker or spec.drops_packets, "the controllers show which node is down"
+    counts["the operator started a node that the run could not see"] += 1
+    await rollout.hosts.wait_for_launch(ending.node_id)
+    if ending.node_id not in rollout.hosts.cluster.processes:
+        # A start that the run can see completes the node's rolling restart.
+        rollout.command.launch_counts[ending.node_id] += rollout.goal.restart_all and not rollout.command.waits
+        rollout.hosts.start_soon(ending.node_id)
+        await rollout.hosts.wait_for_launch(ending.node_id)
+    return await killer.advance()
 
 
 def _has_ended(rollout: Rollout) -> bool:

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from kafkaproto.client.errors import DeadlineError, NodeUnreachableError
+from kafkaproto.client.errors import DeadlineError, NodeUnreachableError, NotReadyError
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.planner import Goal, Unknown
 from mockcontroller.rollout import Interruption, RolloutError
@@ -252,6 +252,15 @@ def test_the_only_voter_is_started_without_a_gate_only_if_its_host_responds(clus
 
     assert "c1:9093" in cluster.apply().fields["seen"][0]
     assert len(cluster.requests) == call_count
+
+
+def test_one_of_two_voters_is_not_started_without_a_gate_if_the_other_may_be_down(cluster):
+    cluster.facts = build_cluster("4.1", voters=(1, 3))
+    fail_at_node_3(cluster, accept=["quorum"])
+    cluster.error = DeadlineError(10, NotReadyError(Address("c1", 9093), "no leader"))
+
+    assert "start each node that is down" in cluster.apply().fields["goOn"]
+    assert cluster.restarted_ids == [3]
 
 
 def test_there_is_no_way_back_to_a_release_that_cannot_run_the_present_levels(cluster):
