@@ -6,8 +6,10 @@ docs/upgrading.md describes the JSON fields of a step.
 from __future__ import annotations
 
 import random
+import re
 import shlex
 from collections import Counter
+from collections.abc import Collection
 
 from kafkaproto import messages
 from kafkaproto.client import AdminClient
@@ -40,6 +42,10 @@ _VALIDATE_ONLY_VERSION = 1
 
 class _OutdatedPlanError(Exception):
     """A gate is blocked, after a started node has revealed a voter list that the plan could not read."""
+
+
+class VoterListConflictError(AssertionError):
+    """A gate is blocked because the voters' own lists disagree. A plan does not foresee that for each later leader."""
 
 
 class PlanExecution:
@@ -88,18 +94,20 @@ class PlanExecution:
         return None
 
     def _needs_new_plan(self, step: Json) -> bool:
-        """Whether a step is marked as unverified, and a started voter lists an id that no other voter listed."""
-        cluster = self._cluster
-        discovered_ids = list_visible_voters(cluster) - self._visible_voters - cluster.processes.keys()
         is_unverified = step["safe"] is None
-        return is_unverified and bool(discovered_ids)
+        return is_unverified and self._has_revealed_voter()
+
+    def _has_revealed_voter(self) -> bool:
+        """Whether a started voter lists a stopped one that no other voter listed."""
+        cluster = self._cluster
+        return bool(list_visible_voters(cluster) - self._visible_voters - cluster.processes.keys())
 
     def _has_revealed_short_list(self, gate_output: str) -> bool:
-        """Whether the gate reports an incomplete voter list, and a node that was down has one."""
+        """Whether the gate reports the incomplete voter list of a node that was down."""
         cluster = self._cluster
         voters = list_visible_voters(cluster) - cluster.spec.gone
-        is_short = any(voters - set(cluster.nodes[node_id].voter_list) for node_id in self.started_ids)
-        return is_short and "lacks voter" in " ".join(gate_output.split())
+        short_ids = [node_id for node_id in self.started_ids if voters - set(cluster.nodes[node_id].voter_list)]
+        return _names_voter_list(gate_output, short_ids)
 
     async def _verify_health(self, before: Observation) -> None:
         """Check that a step left no new outage, no unsupported level, and no unrequested dynamic quorum."""
@@ -182,8 +190,10 @@ class PlanExecution:
             self._counts["node: waited for"] += 1
             await cluster.end_lag()
             result = await run_gate(single_round)
-        if not result.passed and (self._needs_new_plan(step) or self._has_revealed_short_list(result.output)):
+        if not result.passed and (self._has_revealed_voter() or self._has_revealed_short_list(result.output)):
             raise _OutdatedPlanError
+        if not result.passed and step["safe"] is None and _names_voter_list(result.output, cluster.spec.voters):
+            raise VoterListConflictError(result.output)
         assert result.passed or step["safe"] is False, f"a gate would wait forever:\n{result.output}"
         verdict = "passed" if result.passed else "overridden in a step that is not safe"
         self._counts[f"gate: {options.command} {verdict}"] += 1
@@ -270,3 +280,9 @@ def _name_command(command: str) -> str:
     tool, *arguments = shlex.split(command)
     verbs = {"upgrade", "unregister", "unregister-controller", "decommission-controller", "remove-controller"}
     return " ".join([tool, *(argument for argument in arguments if argument in verbs)])
+
+
+def _names_voter_list(gate_output: str, node_ids: Collection[int]) -> bool:
+    """Whether the gate reports an incomplete voter list of one of these nodes."""
+    named = re.findall(r"of nodes? ([\d, ]+) lacks voter", " ".join(gate_output.split()))
+    return any(int(node_id) in node_ids for names in named for node_id in names.split(","))

@@ -11,7 +11,7 @@ from dataclasses import replace
 from enum import StrEnum
 
 from mockcontroller.planner import Assessment, check_cluster, plan_upgrade, render_text
-from tests.property.upgrades.execution import PlanExecution
+from tests.property.upgrades.execution import PlanExecution, VoterListConflictError
 from tests.property.upgrades.membership import find_only_copies
 from tests.property.upgrades.observer import Observation, has_target_level, observe
 from tests.property.upgrades.orders import count_necessary_losses
@@ -99,6 +99,10 @@ async def _execute(cluster: SimulatedCluster, plan: Assessment, rng: random.Rand
         if ending is Ending.ONLY_COPY_IS_GONE:
             assert find_only_copies(cluster.image, spec.gone), f"the plan gives up needlessly: {final_step['about']}"
         counts[f"plan: {ending}"] += 1
+    except VoterListConflictError:
+        assert _lists_disagree(spec), "a gate reports a conflict of equal voter lists"
+        counts["plan: a gate stops at voter lists that disagree"] += 1
+        return Ending.VOTER_LISTS_DISAGREE
     except AssertionError as error:
         error.add_note(render_text(plan))
         raise
