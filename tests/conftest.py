@@ -23,6 +23,8 @@ browser = _browser.browser
 EXTENDED = (
     "tests/differential/",
     "tests/interop/",
+    "tests/property/upgrades/test_repairs.py",
+    "tests/property/upgrades/test_resumption.py",
     "tests/soak/",
     "tests/unit/docs/test_pages.py",
     "tests/unit/client/test_item_calls_under_every_fault.py",
@@ -32,6 +34,7 @@ EXTENDED = (
     "tests/unit/config/test_canary_errors.py",
     "tests/unit/docs/test_scenarios.py",
     "tests/unit/failure_points/test_plugin.py",
+    "tests/unit/rollout/",
     "tests/unit/test_native_build.py",
     "tests/unit/test_platforms.py::test_the_code_type_checks",
     "tests/unit/test_type_checkers.py",
