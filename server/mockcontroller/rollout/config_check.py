@@ -13,7 +13,7 @@ from mockcontroller.rollout.config_comparison import Change, Setting, compare_se
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
 from mockcontroller.rollout.events import Event, EventKind
-from mockcontroller.rollout.run_gates import pass_start_gate
+from mockcontroller.rollout.run_gates import RoundCheck, pass_start_gate
 from mockcontroller.rollout.state import PendingRestart
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.planning.restart_steps import SNAPSHOT_INTERVAL_CONFIG
@@ -35,14 +35,15 @@ class ConfigCheck:
         except ClientError as error:
             raise StepError(f"The configs of node {node_id} cannot be read.", [str(error)], node_id=node_id) from None
 
-    async def compare(self, facts: ClusterFacts, pending: PendingRestart) -> None:
+    async def compare(self, facts: ClusterFacts, pending: PendingRestart, on_round: RoundCheck) -> None:
         """Raise ``StepError`` if the restarted node has lost a config that neither the plan nor an option names."""
         try:
             await self.compare_once(facts, pending)
         except StepError:
             # A controller fetches the log before it applies it, and the gate explains a node that has just crashed.
             await trio.sleep(waiting.ROUND_PAUSE_S)
-            await self.compare_once(await pass_start_gate(self._context, pending), pending)
+            facts = await pass_start_gate(self._context, pending, on_round=on_round)
+            await self.compare_once(facts, pending)
 
     async def compare_early(self, facts: ClusterFacts, pending: PendingRestart) -> None:
         """Raise ``StepError`` at a loss of a broker that serves. It may delete records while its gate still waits."""

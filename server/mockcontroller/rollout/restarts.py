@@ -62,22 +62,23 @@ class Restarts:
             else:
                 # The next plan decides whether it needs a gate.
                 progress.pending.remove(pending)
+                progress.pending[-1].pause_s += pending.pause_s
                 self._context.save()
         await self.verify_pending()
 
     async def _is_still_down(self, before: Member) -> bool:
-        """Return whether a node is known to be as down as before COMMAND ran for another."""
+        """Return whether a node is known not to have begun a start while COMMAND ran for another."""
         try:
             facts = await self._context.access.inspect_for_gate()
         except ClientError:
             return False
         now = self._context.find_member(facts, before.node_id)
         if now is None:
-            return True
-        return now.has_down_role and (now.is_down, now.is_starting_broker) == (
-            before.is_down,
-            before.is_starting_broker,
-        )
+            # Only a leader would list a node that has started.
+            return facts.quorum.has_leader is True
+        if not now.has_down_role or now.is_down != before.is_down:
+            return False
+        return now.is_starting_broker == before.is_starting_broker
 
     async def _prepare(self, observation: Observation, action: Action, *, is_last: bool) -> PendingRestart:
         """Pass the gate of a running node, and record the node as it is."""
@@ -137,10 +138,13 @@ class Restarts:
         """Return what a failed COMMAND has done to other nodes, as far as the cluster shows it now."""
         try:
             with trio.move_on_after(_LAST_INSPECTION_S), suppress(ClientError):
-                self.watch.check(await self._context.access.inspect_for_gate())
+                facts = await self._context.access.inspect_for_gate()
+                self.watch.check(facts)
+                if facts.quorum.has_leader is True:
+                    return []
         except StepError as error:
             return error.seen
-        return []
+        return ["The other nodes could not be checked, since no leader responded."]
 
     async def postpone(self, facts: ClusterFacts, pending: PendingRestart) -> None:
         """Leave a node that serves to the order of the plan, unless its failed restart has lost configs."""
@@ -176,12 +180,12 @@ class Restarts:
 
         facts = await pass_start_gate(context, pending, on_round=check_round)
         self.watch.add_returned(facts, pending.node_id)
-        await self._config_check.compare(facts, pending)
+        await self._config_check.compare(facts, pending, check_round)
         if deviation := find_deviation(context, facts, pending):
             raise deviation
         if stable_for_s:
             facts = await pass_start_gate(context, pending, stable_for_s=stable_for_s, on_round=check_round)
-            await self._config_check.compare(facts, pending)
+            await self._config_check.compare(facts, pending, check_round)
 
     @contextmanager
     def _record_failure(self, pending: PendingRestart) -> Iterator[None]:

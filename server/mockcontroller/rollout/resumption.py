@@ -163,7 +163,7 @@ def _is_down(context: RunContext, facts: ClusterFacts | None, node_id: int) -> b
 
 
 def _build_doubt(reason: str) -> StepError:
-    remedy = f"Check the network, and start each node that is down yourself. Then {RESUME}."
+    remedy = f"Check the network, and start each node that is down, with the changes of COMMAND. Then {RESUME}."
     return StepError("The state of the unfinished node is unknown.", [reason], remedy=remedy)
 
 

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 
+from kafkaproto.client import ClientError
 from mockcontroller.planner import Goal, Unknown
 from mockcontroller.rollout.config_comparison import Origin, Setting
 from mockcontroller.upgrade.facts.cluster import StaticConfig
@@ -48,6 +49,33 @@ def test_a_new_process_within_the_stable_time_is_a_crash_but_one_silent_round_is
     cluster.on_event = on_event
 
     assert cluster.apply(stable_for_s=2).kind == ("failed" if shows_processes else "held")
+
+
+def test_a_failed_command_says_if_the_other_nodes_cannot_be_checked(cluster):
+    def restart(request):
+        cluster.error = ClientError("no response")
+        raise OSError("wrong host")
+
+    cluster.restart = restart
+
+    assert "could not be checked" in cluster.apply().fields["seen"][-1]
+
+
+def test_a_crash_during_the_comparison_is_not_waited_out(cluster):
+    def restart(request):
+        cluster.start(request.planned)
+        cluster.settings[2] = None
+
+    def on_event(event):
+        if event.kind == "gate" and len(cluster.list_events("gate")) == 3:
+            cluster.start(Restart(2, "4.2"))
+            cluster.settings[2] = {}
+
+    cluster.show_processes()
+    cluster.restart = restart
+    cluster.on_event = on_event
+
+    assert cluster.apply().message == "Node 2 is not stable."
 
 
 def crash_in_stable_time(cluster):
