@@ -101,6 +101,7 @@ def _digest_stored(facts: ClusterFacts, node_id: int, name: str) -> str | None:
 
 
 def _digest(text: str) -> str:
+    # A digest would help to guess the password in a URL.
     text = _URL_CREDENTIALS.sub("", text)
     return _DIGEST_PREFIX + hashlib.sha256(text.encode(errors="backslashreplace")).hexdigest()[:_DIGEST_LENGTH]
 

@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterable
 from kafkaproto.errors import KafkaProtoError
 
 RESUME = "run the same command again"
+UNSUPPORTED_PLATFORM = "apply needs the file locks and process groups of Linux or macOS"
 
 
 class RolloutError(KafkaProtoError):

@@ -14,7 +14,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from kafkaproto.records.files import open_private
-from mockcontroller.rollout.errors import RolloutError
+from mockcontroller.rollout.errors import UNSUPPORTED_PLATFORM, RolloutError
 
 
 class StateLocks:
@@ -101,7 +101,7 @@ def _is_zombie(pid: str) -> bool:
 def _try_lock(descriptor: int) -> bool:
     """Take a lock that child processes inherit, unlike the record lock of a data directory."""
     if sys.platform == "win32":
-        raise RolloutError("apply needs the file locks of Linux or macOS")
+        raise RolloutError(UNSUPPORTED_PLATFORM)
     else:  # noqa: RET506, since mypy skips only a branch on other platforms
         import fcntl
 

@@ -19,7 +19,7 @@ from typing import IO, Protocol
 
 import trio
 
-from mockcontroller.rollout.errors import RESUME, RolloutError, StepError
+from mockcontroller.rollout.errors import RESUME, UNSUPPORTED_PLATFORM, RolloutError, StepError
 from mockcontroller.rollout.locks import StateLocks, record_owner
 from mockcontroller.upgrade.planning.steps import Restart
 
@@ -129,7 +129,7 @@ class CommandRestarter:
     async def _run(self, node: NodeRestart) -> int:
         if sys.platform == "win32":
             # The lock of the run has refused Windows, which mypy cannot know.
-            raise NotImplementedError
+            raise RolloutError(UNSUPPORTED_PLATFORM)
         # With pipes in place of these files, COMMAND would die half-way if this process or its reader did.
         with (
             self._locks.hold_for_command() as lock,
@@ -183,14 +183,14 @@ async def _copy_output_until_exit(process: trio.Process, output: IO[bytes]) -> i
 def _read_from(file: IO[bytes], position: int) -> bytes:
     """Read the rest of a file without moving the offset, which its writer shares."""
     if sys.platform == "win32":
-        raise NotImplementedError
+        raise RolloutError(UNSUPPORTED_PLATFORM)
     size = os.fstat(file.fileno()).st_size
     return os.pread(file.fileno(), max(0, size - position), position)
 
 
 async def _terminate(process: trio.Process) -> None:
     if sys.platform == "win32":
-        raise NotImplementedError
+        raise RolloutError(UNSUPPORTED_PLATFORM)
     for number in (signal.SIGTERM, signal.SIGKILL):
         with suppress(ProcessLookupError, PermissionError):
             os.killpg(process.pid, number)

@@ -4,20 +4,16 @@ from __future__ import annotations
 
 import trio
 
-from kafkaproto.client import ClientError
-from kafkaproto.client.errors import DeadlineError, NodeUnreachableError
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.planner import waiting
-from mockcontroller.planner.partial_client import is_transient
 from mockcontroller.rollout.change_check import find_deviation
 from mockcontroller.rollout.context import RunContext
-from mockcontroller.rollout.errors import RESUME, StepError
 from mockcontroller.rollout.events import EventKind
+from mockcontroller.rollout.node_states import is_down, is_serving, is_unseen, try_inspection
 from mockcontroller.rollout.observation import Observation, observe
 from mockcontroller.rollout.restarts import Restarts
 from mockcontroller.rollout.run_gates import pass_stop_gate
 from mockcontroller.rollout.state import PendingRestart, Stage
-from mockcontroller.upgrade.checks.findings import OutageKind
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 
 _START_S = 60
@@ -41,7 +37,7 @@ async def check_pending(context: RunContext, restarts: Restarts) -> bool:
     if not any(repetitions):
         for pending in records:
             await restarts.verify(pending)
-    return all(_is_serving(context, context.last_facts, pending.node_id) for pending in records)
+    return all(is_serving(context, context.last_facts, pending.node_id) for pending in records)
 
 
 async def can_replan_first(context: RunContext) -> bool:
@@ -49,11 +45,11 @@ async def can_replan_first(context: RunContext) -> bool:
     gone_ids = context.goal.gone
     if not gone_ids.isdisjoint(context.state.pending_ids):
         return True
-    facts = await _try_inspection(context)
+    facts = await try_inspection(context)
     if facts is None or facts.quorum.has_leader is not True:
         return False
     node_ids = {*context.list_members(facts), *context.state.pending_ids, *context.approval.expected_ids}
-    return all(_is_serving(context, facts, node_id) for node_id in node_ids - gone_ids)
+    return all(is_serving(context, facts, node_id) for node_id in node_ids - gone_ids)
 
 
 async def _prepare_repetition(context: RunContext, restarts: Restarts, pending: PendingRestart) -> bool:
@@ -64,8 +60,8 @@ async def _prepare_repetition(context: RunContext, restarts: Restarts, pending: 
     if _has_taken_effect(context, facts, pending):
         context.emit(EventKind.NOTICE, "It has restarted, so COMMAND is not run again.", pending.node_id)
         return False
-    if not _is_down(context, facts, pending.node_id):
-        if _is_serving(context, facts, pending.node_id):
+    if not is_down(context, facts, pending.node_id):
+        if is_serving(context, facts, pending.node_id):
             # Days may have passed since the plan.
             observation = await observe(context)
             if _is_superseded(context, pending, observation):
@@ -83,11 +79,14 @@ def _is_superseded(context: RunContext, pending: PendingRestart, observation: Ob
         # Only the pending record shows that this release is wrong.
         return False
     action = next((action for action in actions if action.permits & pending.permits), None)
-    return action is not None and (action.step is not actions[0].step or not action.permits <= pending.permits)
+    if action is None:
+        return False
+    follows_another_step = action.step is not actions[0].step
+    return follows_another_step or not action.permits <= pending.permits
 
 
 async def _wait_for_effect(context: RunContext, pending: PendingRestart) -> ClusterFacts | None:
-    facts = await _try_inspection(context)
+    facts = await try_inspection(context)
     if pending.stage is not Stage.LAUNCHED or _has_taken_effect(context, facts, pending):
         return facts
     wait_s = min(context.options.wait_s, _START_S)
@@ -96,38 +95,13 @@ async def _wait_for_effect(context: RunContext, pending: PendingRestart) -> Clus
     deadline = trio.current_time() + wait_s
     while trio.current_time() < deadline and not _has_taken_effect(context, facts, pending):
         await trio.sleep(waiting.ROUND_PAUSE_S)
-        facts = await _try_inspection(context)
+        facts = await try_inspection(context)
     return facts
-
-
-async def _try_inspection(context: RunContext) -> ClusterFacts | None:
-    """Return the facts, or ``None`` if no node responds, which may be due to the pending node."""
-    try:
-        return await context.access.inspect_for_gate()
-    except ClientError as error:
-        if not is_transient(error):
-            raise
-        if _is_network_failure(error):
-            raise _build_doubt(str(error)) from None
-        return None
-
-
-def _is_network_failure(error: ClientError) -> bool:
-    """Return whether not even the host was reached, which is no evidence that its node is down."""
-    cause = error.last if isinstance(error, DeadlineError) else error
-    return type(cause) is NodeUnreachableError and not _was_refused(cause)
-
-
-def _was_refused(error: BaseException | None) -> bool:
-    if isinstance(error, BaseExceptionGroup):
-        # trio collects one failure for each address of a host.
-        return any(map(_was_refused, error.exceptions))
-    return error is not None and (isinstance(error, ConnectionRefusedError) or _was_refused(error.__cause__))
 
 
 def _has_taken_effect(context: RunContext, facts: ClusterFacts | None, pending: PendingRestart) -> bool:
     """Return whether the node runs as the process that the restart was to start."""
-    if facts is None or _is_unseen(context, facts, pending.node_id) or _is_down(context, facts, pending.node_id):
+    if facts is None or is_unseen(context, facts, pending.node_id) or is_down(context, facts, pending.node_id):
         return False
     if pending.stage is Stage.FAILED and find_deviation(context, facts, pending):
         return False
@@ -139,43 +113,3 @@ def _has_taken_effect(context: RunContext, facts: ClusterFacts | None, pending: 
     # After a failure, a further process may come from the operator's rollback, which no release reveals here.
     is_from_command = pending.stage is Stage.LAUNCHED or process == pending.failed_process
     return is_from_command and process.differs_from(pending.old_process)
-
-
-def _is_down(context: RunContext, facts: ClusterFacts | None, node_id: int) -> bool:
-    """Return whether COMMAND can only start the node, and so needs no gate. Raises ``StepError`` if in doubt."""
-    member = None if facts is None else context.find_member(facts, node_id)
-    if facts is not None and facts.quorum.has_leader is True:
-        return member is None or (member.is_down and not member.is_starting_broker)
-    if _responds(context, facts, node_id):
-        return False
-    if member is not None and member.is_down:
-        return True
-    # No gate can pass until a node is back without which there is no leader.
-    approval = context.approval
-    loses_quorum = OutageKind.QUORUM in approval.announced.get(node_id, ())
-    other_ids = approval.voter_ids - approval.tolerances.awaiting_repair - {node_id}
-    other_voters_run = all(_responds(context, facts, other_id) for other_id in other_ids)
-    if loses_quorum and other_voters_run and context.access.has_approved_bootstrap:
-        return True
-    if loses_quorum or facts is None:
-        raise _build_doubt(f"No leader responds, so nothing shows whether node {node_id} or another is down.")
-    return False
-
-
-def _build_doubt(reason: str) -> StepError:
-    remedy = f"Check the network, and start each node that is down, with the changes of COMMAND. Then {RESUME}."
-    return StepError("The state of the unfinished node is unknown.", [reason], remedy=remedy)
-
-
-def _is_unseen(context: RunContext, facts: ClusterFacts, node_id: int) -> bool:
-    return facts.quorum.has_leader is not True and not _responds(context, facts, node_id)
-
-
-def _responds(context: RunContext, facts: ClusterFacts | None, node_id: int) -> bool:
-    member = None if facts is None else context.find_member(facts, node_id)
-    return member is not None and any(role.address is not None for role in member.roles)
-
-
-def _is_serving(context: RunContext, facts: ClusterFacts | None, node_id: int) -> bool:
-    member = None if facts is None else context.find_member(facts, node_id)
-    return member is not None and not member.has_down_role

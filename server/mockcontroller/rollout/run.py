@@ -63,6 +63,7 @@ class Run:
         try:
             ending = await self._open()
             self._may_have_changed_cluster = True
+            # A restart is still pending if a new approval had to precede it.
             if ending is None and context.state.pending_ids:
                 await finish_pending(context, self._restarts)
             while ending is None:

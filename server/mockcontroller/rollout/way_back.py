@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kafkaproto.protocol.releases import METADATA_VERSION
-from mockcontroller.decisions.features.validation import LACKS_IT
+from mockcontroller.decisions.features.validation import Update
 from mockcontroller.rollout.actions import Hold
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.state import RestartedNode, merge_restarts
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
-from mockcontroller.upgrade.facts.members import find_release_ranges
+from mockcontroller.upgrade.facts.members import find_release_ranges, supports
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.planning.plan_gates import PlanGates
 from mockcontroller.upgrade.planning.steps import Restart
@@ -26,11 +26,10 @@ def describe_way_back(context: RunContext) -> tuple[list[Item], list[Restart]]:
     if _has_target_level(context) and (has_begun_finalization or any(node.release for node in nodes)):
         return [Item("The target is finalized, so older binaries no longer start. Repair the nodes instead.")], []
 
-    for node in nodes:
-        if node.release and node.previous_release and (feature := _find_unsupported(context, node.previous_release)):
-            return [
-                Item(f"Kafka {node.previous_release} cannot run the present {feature}. Repair the nodes instead.")
-            ], []
+    previous_releases = [node.previous_release for node in nodes if node.release and node.previous_release]
+    for release in previous_releases:
+        if feature := _find_unsupported(context, release):
+            return [Item(f"Kafka {release} cannot run the present {feature}. Repair the nodes instead.")], []
 
     items = []
     if has_begun_finalization:
@@ -71,7 +70,8 @@ def _find_unsupported(context: RunContext, release: str) -> str | None:
     if facts is None or isinstance(facts.levels, Unknown):
         return None
     ranges = find_release_ranges(release)
-    return next((feature for feature, level in facts.levels.items() if level > ranges.get(feature, LACKS_IT)[1]), None)
+    updates = (Update(feature, level) for feature, level in facts.levels.items())
+    return next((update.feature for update in updates if not supports(ranges, update)), None)
 
 
 def _order_nodes(context: RunContext) -> list[RestartedNode]:
