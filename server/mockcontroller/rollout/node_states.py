@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from kafkaproto.client import ClientError
+from kafkaproto.client.address_book import BROKER
 from kafkaproto.client.errors import DeadlineError, NodeUnreachableError
 from mockcontroller.planner.partial_client import is_transient
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
+from mockcontroller.rollout.state import PendingRestart
 from mockcontroller.upgrade.checks.findings import OutageKind
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 
@@ -39,8 +41,9 @@ def _was_refused(error: BaseException | None) -> bool:
     return error is not None and (isinstance(error, ConnectionRefusedError) or _was_refused(error.__cause__))
 
 
-def is_down(context: RunContext, facts: ClusterFacts | None, node_id: int) -> bool:
+def is_down(context: RunContext, facts: ClusterFacts | None, pending: PendingRestart) -> bool:
     """Return whether COMMAND can only start the node, and so needs no gate. Raises ``StepError`` if in doubt."""
+    node_id = pending.node_id
     member = None if facts is None else context.find_member(facts, node_id)
     if facts is not None and facts.quorum.has_leader is True:
         return member is None or (member.is_down and not member.is_starting_broker)
@@ -53,13 +56,22 @@ def is_down(context: RunContext, facts: ClusterFacts | None, node_id: int) -> bo
     loses_quorum = OutageKind.QUORUM in approval.announced.get(node_id, ())
     other_ids = approval.voter_ids - approval.tolerances.awaiting_repair - {node_id}
     other_voters_run = all(_responds(context, facts, other_id) for other_id in other_ids)
-    if loses_quorum and other_voters_run and context.access.has_approved_bootstrap:
+    # A broker that is down or cut off shows no leader either, so some voter must have been asked.
+    has_asked_voter = bool(other_ids) or _is_asked_directly(context, pending)
+    if loses_quorum and other_voters_run and has_asked_voter and context.access.has_approved_bootstrap:
         return True
     if loses_quorum or facts is None:
         raise _build_unknown_state_error(
             f"No leader responds, so nothing shows whether node {node_id} or another is down."
         )
     return False
+
+
+def _is_asked_directly(context: RunContext, pending: PendingRestart) -> bool:
+    """Return whether a voter has the role of the bootstrap list, and so would respond without another node's help."""
+    if context.inputs.bootstrap_controllers is not None:
+        return True
+    return BROKER in pending.roles.split(",") and pending.node_id not in context.approval.tolerances.unseen_nodes
 
 
 def _build_unknown_state_error(reason: str) -> StepError:

@@ -60,7 +60,7 @@ async def _prepare_repetition(context: RunContext, restarts: Restarts, pending: 
     if _has_taken_effect(context, facts, pending):
         context.emit(EventKind.NOTICE, "It has restarted, so COMMAND is not run again.", pending.node_id)
         return False
-    if not is_down(context, facts, pending.node_id):
+    if not is_down(context, facts, pending):
         if is_serving(context, facts, pending.node_id):
             # Days may have passed since the plan.
             observation = await observe(context)
@@ -101,7 +101,7 @@ async def _wait_for_effect(context: RunContext, pending: PendingRestart) -> Clus
 
 def _has_taken_effect(context: RunContext, facts: ClusterFacts | None, pending: PendingRestart) -> bool:
     """Return whether the node runs as the process that the restart was to start."""
-    if facts is None or is_unseen(context, facts, pending.node_id) or is_down(context, facts, pending.node_id):
+    if facts is None or is_unseen(context, facts, pending.node_id) or is_down(context, facts, pending):
         return False
     if pending.stage is Stage.FAILED and find_deviation(context, facts, pending):
         return False

@@ -25,6 +25,7 @@ class ModelledCluster:
     def __init__(self, monkeypatch, state_file):
         self.facts = build_cluster("4.1")
         self.state_file = state_file
+        self.connection = {"bootstrap_controllers": "c1:9093"}
         self.requests = []
         self.steps = []
         self.events = []
@@ -70,7 +71,7 @@ class ModelledCluster:
                 on_event=self._record_event,
                 confirm=confirm,
                 interruption=interruption,
-                bootstrap_controllers="c1:9093",
+                **self.connection,
             )
 
         return trio.run(run, clock=trio.testing.MockClock(autojump_threshold=0))

@@ -151,6 +151,18 @@ def test_a_node_that_returns_by_itself_is_not_restarted_without_a_gate(cluster):
     assert request.planned.ok_to_stop is not None
 
 
+@pytest.mark.parametrize(("has_leader", "started_ids"), [(True, [4, 5]), (False, [4])])
+def test_only_a_leader_shows_that_an_unlisted_node_is_still_down(cluster, has_leader, started_ids):
+    def restart(request):
+        cluster.facts = replace(cluster.facts, brokers={}, quorum=replace(cluster.facts.quorum, has_leader=has_leader))
+
+    cluster.facts = stop(build_cluster("4.1", brokers=(4, 5, 6)), 4, 5)
+    cluster.restart = restart
+
+    assert cluster.apply().kind == "failed"
+    assert cluster.restarted_ids == started_ids
+
+
 @pytest.mark.parametrize(("dynamic_quorum", "omitted"), [(True, ["kraft.version"]), (False, [])])
 def test_a_completion_names_a_requested_conversion_that_the_plan_has_left_out(cluster, dynamic_quorum, omitted):
     unread = StaticConfig(current=Unknown("unreachable"), next=Unknown("unreachable"))
