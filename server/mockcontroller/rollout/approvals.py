@@ -15,7 +15,7 @@ from mockcontroller.rollout.cluster_access import get_bootstrap, list_spare_addr
 from mockcontroller.rollout.hosts import choose_hosts
 from mockcontroller.rollout.state import Approval, State
 from mockcontroller.upgrade.assessment import Assessment
-from mockcontroller.upgrade.checks.findings import Finding
+from mockcontroller.upgrade.checks.findings import Finding, OutageKind
 from mockcontroller.upgrade.checks.rule_sets import may_exist
 from mockcontroller.upgrade.checks.rules.features import kafka_accepts_dry_run
 from mockcontroller.upgrade.checks.rules.startup import log_has_no_legacy_level
@@ -89,6 +89,15 @@ def _iter_stop_outages(actions: Sequence[Action]) -> Iterator[tuple[int, Finding
                 yield action.restart.node_id, finding
 
 
+def _iter_unannounced(actions: Sequence[Action], approval: Approval) -> Iterator[Finding]:
+    for node_id, finding in _iter_stop_outages(actions):
+        assert finding.outage is not None
+        announcements = Announcements(approval.announced.get(node_id, ()))
+        announcements.expand_digests([finding.outage])
+        if announcements.find_unannounced(finding.outage) is not None:
+            yield finding
+
+
 def iter_obstacles(plan: Assessment) -> Iterator[str]:
     """Yield the reasons against carrying out a plan that no option overrides."""
     if plan.situation.is_strimzi:
@@ -107,13 +116,20 @@ def iter_obstacles(plan: Assessment) -> Iterator[str]:
 
 def list_additions(plan: Assessment, actions: Sequence[Action], approval: Approval) -> list[Action]:
     """Return the unapproved actions that follow from facts which the approved plan could not read."""
-    unapproved = [action for action in actions if not action.permits <= approval.permits]
     known_ids = approval.expected_ids.union(plan.situation.members)
-    return [
-        action
-        for action in unapproved
-        if _depends_on_unread_configs(action, approval) or _concerns_hidden_registration(action, known_ids)
-    ]
+
+    def is_addition(action: Action) -> bool:
+        if action.permits <= approval.permits:
+            return _depends_on_unread_min_isr(action, approval, plan.situation.facts)
+        return _depends_on_unread_configs(action, approval) or _concerns_hidden_registration(action, known_ids)
+
+    return list(filter(is_addition, actions))
+
+
+def _depends_on_unread_min_isr(action: Action, approval: Approval, facts: ClusterFacts) -> bool:
+    """A broker that was down may turn out to have a higher min.insync.replicas, which widens the outages of others."""
+    kinds = {finding.outage.kind for finding in _iter_unannounced([action], approval) if finding.outage is not None}
+    return kinds == {OutageKind.UNDER_MIN_ISR} and not approval.down_ids.isdisjoint(facts.brokers)
 
 
 def _depends_on_unread_configs(action: Action, approval: Approval) -> bool:
@@ -145,12 +161,8 @@ def iter_deviations(
         elif not action.permits <= approval.permits:
             yield f"Not approved: {action.describe()}"
 
-    for node_id, finding in _iter_stop_outages(actions):
-        assert finding.outage is not None
-        announcements = Announcements(approval.announced.get(node_id, ()))
-        announcements.expand_digests([finding.outage])
-        if announcements.find_unannounced(finding.outage) is not None:
-            yield f"Not announced: {finding.text}"
+    for finding in _iter_unannounced(actions, approval):
+        yield f"Not announced: {finding.text}"
 
     for finding in [*list_risks(plan), *plan.triage.unchecked]:
         if _name_permit(finding) in approval.permits or _asks_for_known_releases(finding, state):

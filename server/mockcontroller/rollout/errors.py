@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterable
 from kafkaproto.errors import KafkaProtoError
 
 RESUME = "run the same command again"
+REPAIR = f"Repair the cause, and {RESUME}."
 UNSUPPORTED_PLATFORM = "apply needs the file locks and process groups of Linux or macOS"
 
 
@@ -23,7 +24,7 @@ class StepError(Exception):
         seen: Iterable[str] = (),
         *,
         node_id: int | None = None,
-        remedy: str = f"Repair the cause, and {RESUME}.",
+        remedy: str = REPAIR,
         accept: Iterable[str] = (),
     ) -> None:
         super().__init__(message)

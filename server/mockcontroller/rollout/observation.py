@@ -17,7 +17,7 @@ from mockcontroller.planner.partial_client import is_transient
 from mockcontroller.rollout.actions import Action, Hold, list_actions, name_start_permit
 from mockcontroller.rollout.approvals import iter_deviations, iter_obstacles, list_additions
 from mockcontroller.rollout.context import RunContext
-from mockcontroller.rollout.errors import RESUME, StepError
+from mockcontroller.rollout.errors import REPAIR, StepError
 from mockcontroller.rollout.events import EventKind
 from mockcontroller.rollout.run_gates import pass_health_gate
 from mockcontroller.rollout.state import State
@@ -88,7 +88,7 @@ async def observe(context: RunContext) -> Observation:
     reported_reason = None
     while not isinstance(result := await try_observation(context), Observation):
         if trio.current_time() >= deadline:
-            remedy = f"Repair the cause, and {RESUME}. To approve a new plan instead, add --replan."
+            remedy = f"{REPAIR} To approve a new plan instead, add --replan."
             raise StepError("The approved plan no longer fits the cluster.", result, remedy=remedy)
         if result[0] != reported_reason:
             reported_reason = result[0]

@@ -9,12 +9,13 @@ from functools import partial
 from kafkaproto.client.errors import ClientError, ClusterIdError
 from mockcontroller.planner.waiting import describe_stable_time, list_failures, repeat_check
 from mockcontroller.rollout.context import RunContext
-from mockcontroller.rollout.errors import StepError
+from mockcontroller.rollout.errors import REPAIR, RESUME, StepError
 from mockcontroller.rollout.events import EventKind
 from mockcontroller.rollout.state import PendingRestart
 from mockcontroller.upgrade.assessment import Assessment, Outcome
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.gates import check_health, check_stop
+from mockcontroller.upgrade.text.wording import format_all_nodes
 
 RoundCheck = Callable[[ClusterFacts], Awaitable[None]]
 """Receives the facts of each round, and raises ``StepError`` at a failure that a gate must not wait out."""
@@ -112,5 +113,19 @@ async def _pass(
     if result.outcome is not Outcome.PASSED:
         if node_id is None:
             node_id = next((finding.node_ids[0] for finding in result.blockers if finding.node_ids), None)
-        raise StepError(failure, list_failures(result), node_id=node_id)
+        raise StepError(failure, list_failures(result), node_id=node_id, remedy=_choose_remedy(context, result))
     return result.situation.facts
+
+
+def _choose_remedy(context: RunContext, result: Assessment) -> str:
+    """Explain a dead voter that the plan did not know, as from the static list of a node that was down."""
+    known_ids = context.approval.voter_ids.union(context.approval.expected_ids, context.state.pending_ids)
+    members = context.list_members(result.situation.facts).values()
+    dead_ids = {member.node_id for member in members if member.is_voter and member.is_down and member.broker is None}
+    unknown_ids = sorted(dead_ids - known_ids)
+    if not unknown_ids:
+        return REPAIR
+    return (
+        f"The approved plan did not count {format_all_nodes(unknown_ids)} among the voters. "
+        f"Start each, or add --gone ID if it is permanently gone. Then {RESUME} with --replan."
+    )

@@ -60,6 +60,13 @@ async def verify_repairs(spec: ClusterSpec, rng: random.Random, counts: Counter[
                 rollout.hosts.respond = Controller.answer
                 rollout.set_options(replan=True)
                 ending = await _advance_with_manual_steps(rollout, rng, counts)
+            if dead_ids := _list_unforeseen_voters(ending):
+                counts["a voter list that was not read names a dead voter"] += 1
+                assert dead_ids.isdisjoint(cluster.processes), "a running node is said to be down"
+                cluster.spec = replace(cluster.spec, gone=spec.gone | dead_ids)
+                rollout.goal = build_goal(cluster)
+                rollout.set_options(replan=True)
+                ending = await _advance_with_manual_steps(rollout, rng, counts)
             if _needs_longer_voter_lists(spec, ending):
                 counts["a new leader with another voter list needs a new plan"] += 1
                 rollout.set_options(replan=True)
@@ -91,6 +98,12 @@ async def _advance_with_manual_steps(rollout: Rollout, rng: random.Random, count
         await actions[step["kind"]](step)
         rollout.set_options(replan="--replan" in ending.fields["goOn"])
     raise AssertionError("the manual steps do not end")
+
+
+def _list_unforeseen_voters(ending: Event) -> set[int]:
+    """Return the nodes that a failure asks the operator to start or to declare gone."""
+    match = re.match(r"The approved plan did not count (.*?) among the voters", ending.fields.get("goOn") or "")
+    return set(map(int, re.findall(r"\d+", match[1]))) if match else set()
 
 
 def _needs_longer_voter_lists(spec: ClusterSpec, ending: Event) -> bool:

@@ -11,7 +11,16 @@ from mockcontroller.rollout import Interruption, RolloutError
 from mockcontroller.rollout.config_comparison import Origin, Setting
 from mockcontroller.upgrade.facts.cluster import Gap
 from mockcontroller.upgrade.planning.steps import Restart
-from tests.unit.upgrade.clusters import Topic, build_cluster, configure, stop, with_topic_configs, with_topics
+from tests.unit.upgrade.clusters import (
+    VOTERS,
+    Topic,
+    build_cluster,
+    build_static_cluster,
+    configure,
+    stop,
+    with_topic_configs,
+    with_topics,
+)
 
 
 def change_after_first_node(cluster, change):
@@ -252,6 +261,46 @@ def test_the_only_voter_is_started_without_a_gate_only_if_its_host_responds(clus
 
     assert "c1:9093" in cluster.apply().fields["seen"][0]
     assert len(cluster.requests) == call_count
+
+
+@pytest.mark.parametrize(("broker_id", "call_count"), [(3, 2), (4, 1)], ids=["combined", "separate"])
+def test_a_silent_broker_shows_that_the_only_voter_is_down_only_if_it_is_that_node(cluster, broker_id, call_count):
+    cluster.connection = {"bootstrap_servers": "b:9092"}
+    cluster.facts = build_cluster("4.1", voters=(3,), brokers=(broker_id,))
+    fail_at_node_3(cluster, accept=["quorum"])
+    cluster.error = DeadlineError(10, NodeUnreachableError(Address("b", 9092), "no connection"))
+    cluster.error.last.__cause__ = ConnectionRefusedError()
+
+    assert cluster.apply().kind == "failed"
+    assert cluster.restarted_ids == [3] * call_count
+
+
+def test_a_dead_voter_that_a_started_node_reveals_can_be_declared_gone(cluster):
+    def restart(request):
+        cluster.facts = build_static_cluster({1: {1, 2, 3}, 2: {1, 2, 3, 9}, 3: {1, 2, 3}})
+        cluster.start(request.planned)
+        cluster.show_processes()
+
+    cluster.facts = stop(build_cluster("4.1", dynamic=False), 2)
+    cluster.restart = restart
+
+    assert "did not count node 9 among the voters" in cluster.apply().fields["goOn"]
+    result = cluster.apply(Goal(release_version="4.2", gone={9}), replan=True)
+    assert f"edit={VOTERS}" in result.fields["accept"]
+
+
+def test_a_wider_outage_that_a_started_broker_reveals_needs_a_review(cluster):
+    def restart(request):
+        cluster.facts = configure(cluster.facts, request.node_id, {"min.insync.replicas": "2"})
+        cluster.start(request.planned)
+        cluster.facts = with_topics(cluster.facts, payments=Topic((4, 5), None))
+
+    cluster.facts = with_topics(stop(build_cluster("4.1", brokers=(4, 5)), 4), payments=Topic((4, 5), None))
+    cluster.restart = restart
+
+    assert "Review the new plan" in cluster.apply().fields["goOn"]
+    assert cluster.apply(replan=True).fields["accept"] == ["under-min-isr=payments"]
+    assert cluster.restarted_ids == [4]
 
 
 def test_one_of_two_voters_is_not_started_without_a_gate_if_the_other_may_be_down(cluster):
