@@ -35,7 +35,7 @@ def exit_if_output_is_full() -> Iterator[None]:
         try:
             sys.stdout.flush()
         except OSError:
-            _redirect_to_devnull(sys.stdout)
+            redirect_to_devnull(sys.stdout)
 
         program = Path(sys.argv[0]).name
         # stderr may be on the same full disk.
@@ -51,7 +51,7 @@ def flush_output() -> None:
         try:
             stream.flush()
         except BrokenPipeError:
-            _redirect_to_devnull(stream)
+            redirect_to_devnull(stream)
 
 
 def _find_first_error(error: Exception) -> Exception:
@@ -65,6 +65,6 @@ def _is_out_of_space(error: BaseException) -> TypeGuard[OSError]:
     return isinstance(error, OSError) and error.errno in _NO_SPACE and error.filename is None
 
 
-def _redirect_to_devnull(stream: TextIO) -> None:
+def redirect_to_devnull(stream: TextIO) -> None:
     """Discard the stream's output, since Python flushes it again at exit and would report the same error."""
     os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())

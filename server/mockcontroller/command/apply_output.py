@@ -7,11 +7,10 @@ import os
 import shlex
 import sys
 from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 
-from kafkaproto.tools.output_errors import flush_output
+from kafkaproto.tools.output_errors import redirect_to_devnull
 from kafkaproto.tools.runner import visible
 from mockcontroller.planner import Assessment, render_text
 from mockcontroller.rollout import Event, EventKind
@@ -29,7 +28,7 @@ class EventPrinter:
     def __init__(self, form: str, *, verbose: bool) -> None:
         self._form = form
         self._verbose = verbose
-        self._stream = sys.stdout
+        self._streams = [sys.stdout, sys.stderr]
         self._previous_kind: EventKind | None = None
 
     def __call__(self, event: Event) -> None:
@@ -39,15 +38,16 @@ class EventPrinter:
         else:
             text = "\n".join(self._iter_lines(event, now))
         self._previous_kind = event.kind
-        try:
-            print(text, file=self._stream, flush=True)
-        except OSError:
-            # Ctrl-C also ends the reader of a pipe, such as tee. The operator must still learn where the run stands.
-            self._stream = sys.stderr
-            with suppress(OSError):
-                print(text, file=self._stream, flush=True)
-                # What stdout has buffered must not replace the run's exit code.
-                flush_output()
+        self._print(text)
+
+    def _print(self, text: str) -> None:
+        """Use stderr once stdout has failed, as when Ctrl-C ends tee. No lost output may abort a restart."""
+        while self._streams:
+            try:
+                print(text, file=self._streams[0], flush=True)
+                return
+            except OSError:
+                redirect_to_devnull(self._streams.pop(0))
 
     def _iter_lines(self, event: Event, now: datetime) -> Iterator[str]:
         if event.plan is not None:

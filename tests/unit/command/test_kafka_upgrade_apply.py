@@ -9,12 +9,14 @@ import signal
 import socket
 import subprocess
 import sys
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, redirect_stdout
 from pathlib import Path
 
 import pytest
 
 from mockcontroller import running_cluster
+from mockcontroller.command.apply_output import EventPrinter
+from mockcontroller.rollout import Event, EventKind
 
 PROGRAM = Path(sys.executable).with_name("kafka-upgrade")
 TIMEOUT_S = 60
@@ -166,6 +168,23 @@ def test_a_run_outlasts_the_reader_of_its_output(operator):
 
     assert '"event": "completed"' in process.stderr.read()
     assert process.wait(TIMEOUT_S) == 0
+
+
+def test_a_run_keeps_its_exit_code_without_any_reader(operator):
+    process = operator.start()
+    process.stdout.close()
+    process.stderr.close()
+    operator.serve_restarts(2, 3, 1)
+
+    assert process.wait(TIMEOUT_S) == 0
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has /dev/full")
+def test_events_go_to_stderr_if_the_disk_is_full(capsys):
+    with Path("/dev/full").open("w") as full, redirect_stdout(full):
+        EventPrinter("json", verbose=False)(Event(EventKind.NOTICE, "Still running."))
+
+    assert "Still running." in capsys.readouterr().err
 
 
 def test_a_repeated_ctrl_c_terminates_command(operator):
