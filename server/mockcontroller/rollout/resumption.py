@@ -6,6 +6,7 @@ import trio
 
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.planner import waiting
+from mockcontroller.rollout.actions import Action
 from mockcontroller.rollout.change_check import find_deviation
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.events import EventKind
@@ -78,11 +79,18 @@ def _is_superseded(context: RunContext, pending: PendingRestart, observation: Ob
     if context.identify_process(plan.situation.facts, pending.node_id).release != pending.previous_release:
         # Only the pending record shows that this release is wrong.
         return False
-    action = next((action for action in actions if action.permits & pending.permits), None)
+    action = next((action for action in actions if _includes_restart(action, pending)), None)
     if action is None:
-        return False
+        # A plan that ends at a decision does not show what must precede the restart.
+        return any(action.step.needs_decision for action in actions)
     follows_another_step = action.step is not actions[0].step
     return follows_another_step or not action.permits <= pending.permits
+
+
+def _includes_restart(action: Action, pending: PendingRestart) -> bool:
+    if pending.planned.changes_node:
+        return not action.permits.isdisjoint(pending.permits)
+    return action.restart is not None and action.restart.node_id == pending.node_id
 
 
 async def _wait_for_effect(context: RunContext, pending: PendingRestart) -> ClusterFacts | None:

@@ -105,7 +105,9 @@ class Run:
             await opening.ask(context, self._confirm, outlook)
             if context.options.dry_run:
                 if await check_pending(context, self._restarts):
-                    await self._review_approved_plan()
+                    observation = await self._review_approved_plan()
+                    if not state.pending_ids:
+                        return await self._begin(observation)
                 return endings.report_readiness(context, outlook)
             self._may_have_changed_cluster = True
             await finish_pending(context, self._restarts)

@@ -118,14 +118,20 @@ async def _pass(
 
 
 def _choose_remedy(context: RunContext, result: Assessment) -> str:
-    """Explain a dead voter that the plan did not know, as from the static list of a node that was down."""
-    known_ids = context.approval.voter_ids.union(context.approval.expected_ids, context.state.pending_ids)
-    members = context.list_members(result.situation.facts).values()
-    dead_ids = {member.node_id for member in members if member.is_voter and member.is_down and member.broker is None}
-    unknown_ids = sorted(dead_ids - known_ids)
-    if not unknown_ids:
-        return REPAIR
-    return (
-        f"The approved plan did not count {format_all_nodes(unknown_ids)} among the voters. "
-        f"Start each, or add --gone ID if it is permanently gone. Then {RESUME} with --replan."
-    )
+    """Name ``--gone`` for a node that may have left for good, since no repair would then let the run go on."""
+    approval = context.approval
+    members = context.list_members(result.situation.facts)
+    controllers = [member for member in members.values() if member.broker is None]
+    dead_voter_ids = {member.node_id for member in controllers if member.is_voter and member.is_down}
+    # Such a voter may come from the static list of a node that was down.
+    unknown_ids = dead_voter_ids.difference(approval.voter_ids, approval.expected_ids, context.state.pending_ids)
+    blocking_ids = {node_id for finding in result.blockers for node_id in finding.node_ids}
+    missing_ids = (blocking_ids & approval.expected_ids).difference(members, context.state.pending_ids)
+    if unknown_ids:
+        return (
+            f"The approved plan did not count {format_all_nodes(sorted(unknown_ids))} among the voters. "
+            f"Start each, or add --gone ID if it is permanently gone. Then {RESUME} with --replan."
+        )
+    if missing_ids:
+        return f"{REPAIR} For a node that is permanently gone, add --gone ID --replan."
+    return REPAIR

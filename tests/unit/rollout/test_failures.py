@@ -1,6 +1,7 @@
 """A run stops at the first failure or unapproved change, and the next run goes on from there."""
 
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
@@ -17,6 +18,7 @@ from tests.unit.upgrade.clusters import (
     build_cluster,
     build_static_cluster,
     configure,
+    format_voter_list,
     stop,
     with_topic_configs,
     with_topics,
@@ -192,6 +194,28 @@ def test_a_failed_restart_follows_the_steps_and_edits_of_a_new_plan(cluster):
     assert list(cluster.requests[1].planned.properties) == ["log.segment.bytes"]
 
 
+def test_a_failed_restart_waits_for_the_review_of_a_plan_that_has_grown(cluster):
+    cluster.facts = stop(build_cluster("3.9", brokers=(4, 5, 6)), 4)
+    cluster.restart = lambda request: request.node_id == 5 or cluster.start(request.planned)
+    cluster.apply()
+    cluster.facts = with_topic_configs(cluster.facts, a={"segment.bytes": "100"})
+
+    assert cluster.apply(dry_run=True).kind == cluster.apply().kind == "manual"
+    assert cluster.restarted_ids.count(5) == 1
+
+
+def test_a_failed_rolling_restart_is_repeated_with_a_newly_approved_edit(cluster):
+    cluster.facts = build_cluster("4.1", brokers=(4,), dynamic=False)
+    cluster.restart = Mock(side_effect=[None, None, None, OSError("no route")])
+    cluster.apply(Goal(restart_all=True), command_waits=True)
+    del cluster.restart
+    cluster.facts = configure(cluster.facts, 4, {VOTERS: format_voter_list([1, 3])})
+
+    cluster.apply(Goal(restart_all=True), command_waits=True, replan=True, accept=[f"edit={VOTERS}"])
+
+    assert [list(request.planned.properties) for request in cluster.requests[3:]] == [[], [VOTERS]]
+
+
 def test_a_failed_restart_is_not_postponed_with_a_lost_config(cluster):
     cluster.facts = build_cluster("3.9", brokers=(1, 2, 3))
     cluster.settings[2] = {"num.io.threads": Setting(Origin.STATIC, "16")}
@@ -228,7 +252,7 @@ def test_a_new_approval_does_not_forget_a_broker_that_is_no_longer_listed(cluste
     change_after_first_node(cluster, lambda facts: replace(facts, brokers={4: facts.brokers[4]}))
     cluster.apply(accept=["incomplete"])
 
-    assert cluster.apply(replan=True, accept=["incomplete"]).kind == "failed"
+    assert "--gone ID --replan" in cluster.apply(replan=True, accept=["incomplete"]).fields["goOn"]
     assert cluster.restarted_ids == [2]
     assert cluster.apply(Goal(release_version="4.2", gone={5}), replan=True, accept=["incomplete"]).kind == "held"
 
