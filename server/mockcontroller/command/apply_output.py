@@ -39,6 +39,11 @@ class EventPrinter:
             text = "\n".join(self._iter_lines(event, now))
         self._previous_kind = event.kind
         self._print(text)
+        try:
+            # Output of COMMAND that cannot be written would otherwise replace the run's exit code.
+            sys.stderr.flush()
+        except OSError:
+            redirect_to_devnull(sys.stderr)
 
     def _print(self, text: str) -> None:
         """Use stderr once stdout has failed, as when Ctrl-C ends tee. No lost output may abort a restart."""

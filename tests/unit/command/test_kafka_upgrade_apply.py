@@ -170,10 +170,12 @@ def test_a_run_outlasts_the_reader_of_its_output(operator):
     assert process.wait(TIMEOUT_S) == 0
 
 
-def test_a_run_keeps_its_exit_code_without_any_reader(operator):
+@pytest.mark.parametrize("closed_streams", [["stderr"], ["stdout", "stderr"]], ids=" and ".join)
+def test_a_run_keeps_its_exit_code_without_a_reader(operator, monkeypatch, closed_streams):
+    monkeypatch.delenv("PYTHONUNBUFFERED", raising=False)
     process = operator.start()
-    process.stdout.close()
-    process.stderr.close()
+    for name in closed_streams:
+        getattr(process, name).close()
     operator.serve_restarts(2, 3, 1)
 
     assert process.wait(TIMEOUT_S) == 0
