@@ -121,6 +121,9 @@ def list_additions(plan: Assessment, actions: Sequence[Action], approval: Approv
     def is_addition(action: Action) -> bool:
         if action.permits <= approval.permits:
             return _depends_on_unread_min_isr(action, approval, plan.situation.facts)
+        if action.step.removal is not None and action.step.removal.node_id in approval.tolerances.gone:
+            # Without the log, a broker that is gone is not listed before Kafka 4.0.
+            return True
         return _depends_on_unread_configs(action, approval) or _concerns_hidden_registration(action, known_ids)
 
     return list(filter(is_addition, actions))

@@ -3,6 +3,8 @@
 import random
 from collections import Counter
 
+import pytest
+
 from tests.property.upgrades.repair_property import generate_damaged_cluster, verify_repairs
 from tests.property.upgrades.reports import build_goal
 from tests.property.upgrades.rollouts import open_rollout
@@ -20,6 +22,11 @@ def describe_cluster_with_a_stopped_broker(**options):
 def test_apply_does_not_fail_an_approved_plan_on_a_damaged_cluster(seed):
     numbers = list_cluster_numbers(default_count=1)
     verify_clusters(verify_repairs, seed, numbers, generate=generate_damaged_cluster, make_target="gate-test")
+
+
+@pytest.mark.parametrize("number", [14, 185], ids=["a voter outside the leader's list", "a gone broker that 3.9 hides"])
+def test_an_admin_does_not_fail_at_a_node_that_the_first_plan_could_not_read(number):
+    verify_clusters(verify_repairs, 2638904535, [number], generate=generate_damaged_cluster, make_target="gate-test")
 
 
 def test_apply_asks_for_a_review_if_a_started_node_permits_another_feature():

@@ -19,7 +19,7 @@ from mockcontroller.upgrade.text.wording import format_names
 
 def list_unseen_nodes(situation: Situation) -> list[int]:
     """Return the ids of the nodes that are out of reach."""
-    node_ids: list[int] = []
+    node_ids = _list_unprobed_voters(situation)
     for peers in _group_peers(situation):
         fetching = [member for member in peers if _is_fetching(member)]
         # A port-forward may lead to the active controller alone. No broker has such a special place.
@@ -27,8 +27,17 @@ def list_unseen_nodes(situation: Situation) -> list[int]:
         witnesses = [member for member in fetching if member.node_id != leader_id or member.broker is not None]
         if fetching and all(map(_has_unknown_state, witnesses or fetching)):
             # A peer that is down now will be out of reach too.
-            node_ids += [member.node_id for member in peers]
+            node_ids.update(member.node_id for member in peers)
     return sorted(node_ids)
+
+
+def _list_unprobed_voters(situation: Situation) -> set[int]:
+    """Return the controllers that only another voter's list names. Without the log, only the leader's are asked."""
+    facts = situation.facts
+    if not isinstance(facts.log, Unknown) or facts.quorum.has_leader is not True:
+        return set()
+    controller_ids = {member.node_id for member in situation.voting_members if member.broker is None}
+    return controller_ids.difference(situation.voters)
 
 
 def _group_peers(situation: Situation) -> list[list[Member]]:
