@@ -140,14 +140,13 @@ def _has_ended(rollout: Rollout) -> bool:
 
 
 def _list_unverifiable_restarts(rollout: Rollout) -> list[int]:
-    """Return the node whose restart the last run left in doubt, if Kafka cannot show a new process."""
-    if not rollout.command.waits:
-        return []
+    """Return the node whose restart the last run left in doubt, since it could not see a new process."""
     event = rollout.events[-1]
     if event.kind is EventKind.FAILED:
+        saw_no_process = rollout.goal.restart_all and any("can't reach" in reason for reason in event.fields["seen"])
         # The failure tells the operator how to roll this node back, and the next run could not see that.
-        return event.fields["pendingNodeIds"]
-    return [event.node_id] if event.kind is EventKind.RESTARTING else []
+        return event.fields["pendingNodeIds"] if rollout.command.waits or saw_no_process else []
+    return [event.node_id] if event.kind is EventKind.RESTARTING and rollout.command.waits else []
 
 
 async def _verify_death_stops_run(rollout: Rollout, rng: random.Random) -> int:
