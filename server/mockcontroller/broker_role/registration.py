@@ -5,7 +5,7 @@ are empty, so they join the ISR at once, which also completes reassignments.
 
 Once a real broker is unfenced, it takes over the replicas of the mock nodes, which are unregistered. Otherwise they
 would get new partitions, on which producers and consumers would wait forever. They register again when no real broker
-is left.
+is left, except with ``--real-brokers``.
 
 A killed mock leaves its registration in the log. The next mock recognizes it by the incarnation id, and removes it.
 
@@ -52,7 +52,7 @@ def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
     if mock_ids and real_ids:
         return [data_batch(node, *_hand_over_replicas(node, mock_ids, real_ids))]
 
-    if not real_ids:
+    if not real_ids and not broker_state.is_replaced:
         for broker_id, endpoints in broker_state.endpoints.items():
             records = list(_register_or_unfence(node, broker_id, endpoints))
             if records:

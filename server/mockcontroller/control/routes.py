@@ -166,15 +166,23 @@ async def elect_node(clusters: Clusters, number: int, node_id: int) -> ClusterSh
 
 @_route("POST", "/clusters/{number}/nodes/{node_id}/kill")
 async def kill_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
-    """Crash the node."""
+    """Crash the node or real broker."""
     mock = _require_mock(clusters, number)
     await mock.kill(node_id)
     return cluster_shape(number, mock.cluster)
 
 
+@_route("POST", "/clusters/{number}/nodes/{node_id}/stop")
+async def stop_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
+    """Take a real broker through a controlled shutdown, and return once it has exited."""
+    mock = _require_mock(clusters, number)
+    await mock.stop(node_id)
+    return cluster_shape(number, mock.cluster)
+
+
 @_route("POST", "/clusters/{number}/nodes/{node_id}/start")
 async def start_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
-    """Restart a killed node at its address."""
+    """Start a node or real broker that is down, at its address. A real broker is unfenced on return."""
     mock = _require_mock(clusters, number)
     await mock.start(node_id)
     return cluster_shape(number, mock.cluster)

@@ -6,14 +6,14 @@ nodes.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping
-from concurrent.futures import Future
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Generic, TypeVar
 
 import trio
 
-from mockcontroller.embedded.handle import _AsyncHandle, _Handle, _SyncHandle
+from mockcontroller.embedded.handle import _Handle
 from mockcontroller.embedded.node import AsyncMockController, MockController, MockNode, bootstrap_server_of
+from mockcontroller.embedded.node_control import _AsyncNodeControl, _SyncNodeControl
 from mockcontroller.embedded.portal import call_directly, open_portal
 from mockcontroller.embedded.request_history import ReceivedRequests
 from mockcontroller.node.cluster import Cluster
@@ -27,7 +27,6 @@ if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
 
 N = TypeVar("N", bound=MockNode)
-T = TypeVar("T")
 
 
 class Nodes(_Handle, Generic[N]):
@@ -149,7 +148,7 @@ class Nodes(_Handle, Generic[N]):
         self._cluster.changes.notify()
 
 
-class AsyncMockCluster(Nodes[AsyncMockController], _AsyncHandle):
+class AsyncMockCluster(Nodes[AsyncMockController], _AsyncNodeControl):
     """A cluster in the trio run that uses it."""
 
     _node_type = AsyncMockController
@@ -171,18 +170,6 @@ class AsyncMockCluster(Nodes[AsyncMockController], _AsyncHandle):
         """
         return await self._cluster.resign()
 
-    async def kill(self, node_id: int) -> int:
-        """Crash a node. It stays registered and a voter, but neither leads nor acknowledges until `start`.
-
-        Returns the leader's id, or -1 if this node was the leader. The others still report it as the leader for
-        ``controller_quorum_fetch_timeout_ms``, then elect another one.
-        """
-        return await self._cluster.kill(node_id)
-
-    async def start(self, node_id: int) -> None:
-        """Restart a killed node at its address. It registers again, and leads if it restores the majority."""
-        await self._cluster.start(node_id)
-
     async def reset(self) -> None:
         """Restore the cluster's initial state, with the same addresses and cluster id.
 
@@ -203,7 +190,7 @@ class AsyncMockCluster(Nodes[AsyncMockController], _AsyncHandle):
         return forked
 
 
-class MockCluster(Nodes[MockController], _SyncHandle):
+class MockCluster(Nodes[MockController], _SyncNodeControl):
     """A cluster in a thread of its own. Its methods may be called from any other thread."""
 
     _node_type = MockController
@@ -221,14 +208,6 @@ class MockCluster(Nodes[MockController], _SyncHandle):
         """Let the leader resign, and return its successor's id. See `AsyncMockCluster.resign`."""
         return self._run_task(self._cluster.resign)
 
-    def kill(self, node_id: int) -> int:
-        """Crash a node. See `AsyncMockCluster.kill`."""
-        return self._run_task(lambda: self._cluster.kill(node_id))
-
-    def start(self, node_id: int) -> None:
-        """Restart a killed node. See `AsyncMockCluster.start`."""
-        self._run_task(lambda: self._cluster.start(node_id))
-
     def reset(self) -> None:
         """Restore the initial state. See `AsyncMockCluster.reset`."""
         self._prepare_reset()
@@ -243,19 +222,3 @@ class MockCluster(Nodes[MockController], _SyncHandle):
             return forked
 
         return self._run_task(fork)
-
-    def _run_task(self, function: Callable[[], Awaitable[T]]) -> T:
-        """Run an async function in the cluster's nursery, and block until it returns."""
-        result: Future[T] = Future()
-
-        async def run() -> None:
-            try:
-                result.set_result(await function())
-            except trio.Cancelled:
-                result.set_exception(trio.RunFinishedError("the cluster has ended"))
-                raise
-            except Exception as error:
-                result.set_exception(error)
-
-        self._token.run_sync_soon(self._nursery.start_soon, run)
-        return result.result()

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, TypedDict
 
 from kafkaproto.config.secrets import hide_in_form
 from kafkaproto.errors import KafkaProtoError
+from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.removed_versions import schemas_for
 from kafkaproto.sets import SchemaSet
@@ -123,6 +124,14 @@ class NodeShape(TypedDict):
     runs: bool
 
 
+class RealBrokerShape(TypedDict):
+    """A real broker. ``status`` is starting, running, stopping or down."""
+
+    id: int
+    address: str
+    status: str
+
+
 class UpgradeShape(TypedDict):
     """The upgrade report. ``lines`` is the report as text, and ``sections`` its layout after the verdict."""
 
@@ -138,6 +147,7 @@ class StateShape(TypedDict):
     active_id: int
     epoch: int
     nodes: list[NodeShape]
+    real_brokers: list[RealBrokerShape]
     voters: list[int]
     metadata: Mapping[str, list[Mapping[str, Any]]]
 
@@ -194,9 +204,10 @@ def summarize_activity(cluster: Cluster, history: ReceivedRequests, limit: int) 
     raft = cluster.raft
     first_index = max(len(history) - limit, 0)
     newest_requests = enumerate(history[first_index:], start=history.evicted + first_index)
-    incarnations = hash(tuple(node.controller.state.incarnation_id for node in cluster.nodes.values()))
+    incarnations = [node.controller.state.incarnation_id for node in cluster.nodes.values()]
+    processes = hash((*incarnations, *(runner.status for runner in cluster.real_brokers.values())))
     return {
-        "revision": f"{raft.high_watermark}/{raft.epoch}/{cluster.active_id}/{incarnations}",
+        "revision": f"{raft.high_watermark}/{raft.epoch}/{cluster.active_id}/{processes}",
         "evicted_requests": history.evicted,
         "requests": [_summarize_request(offset, request) for offset, request in newest_requests],
     }
@@ -292,6 +303,14 @@ def _build_state(cluster: Cluster, metadata: Mapping[str, list[Mapping[str, Any]
         "nodes": [
             {"id": node_id, "address": str(address), "runs": node_id in running}
             for node_id, address in cluster.addresses().items()
+        ],
+        "real_brokers": [
+            {
+                "id": node_id,
+                "address": str(Address(runner.broker.host, runner.broker.port)),
+                "status": runner.status.value,
+            }
+            for node_id, runner in cluster.real_brokers.items()
         ],
         "voters": sorted(cluster.state.voter_ids),
         "metadata": metadata,

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
-from mockcontroller.embedded.handle import _AsyncHandle, _Handle, _SyncHandle
+from mockcontroller.embedded.handle import _Handle
+from mockcontroller.embedded.node_control import _AsyncNodeControl, _SyncNodeControl
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -13,6 +14,7 @@ if TYPE_CHECKING:
     from kafkaproto.messages import RegisterControllerRecord
     from kafkaproto.messages.base import Message
     from kafkaproto.protocol.addresses import Address
+    from mockcontroller.controller.controller import Controller
     from mockcontroller.embedded.portal import Portal
     from mockcontroller.embedded.request_history import ReceivedRequests
     from mockcontroller.node.cluster import Cluster
@@ -85,7 +87,7 @@ class MockNode(_Handle):
     @property
     def registrations(self) -> Mapping[int, RegisterControllerRecord]:
         """The records of the committed controller registrations, by id in ascending order."""
-        state = self._node.controller.state
+        state = self._find_controller().state
         return self._portal(
             lambda: {node_id: registration.record() for node_id, registration in state.committed.registrations.items()}
         )
@@ -93,10 +95,15 @@ class MockNode(_Handle):
     @property
     def records(self) -> list[Message]:
         """Every committed record of the metadata log, in order. Control records are among them."""
-        controller = self._node.controller
+        controller = self._find_controller()
         return self._portal(
             lambda: [record.message for batch in controller.committed_batches() for record in batch.records]
         )
+
+    def _find_controller(self) -> Controller:
+        """Return the node's controller, which a restart replaces."""
+        self._node = self._portal(lambda: self._cluster.nodes.get(self.node_id, self._node))
+        return self._node.controller
 
     def clear(self) -> None:
         """Forget the requests received. The cluster's state stays. For a fresh state, start a new mock."""
@@ -130,9 +137,9 @@ class MockNode(_Handle):
         return None if store is None else self._portal(store.snapshot)
 
 
-class MockController(MockNode, _SyncHandle):
+class MockController(MockNode, _SyncNodeControl):
     """A mock controller in a thread of its own."""
 
 
-class AsyncMockController(MockNode, _AsyncHandle):
+class AsyncMockController(MockNode, _AsyncNodeControl):
     """A mock controller in the trio run that uses it."""

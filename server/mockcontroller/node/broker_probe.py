@@ -1,16 +1,19 @@
-"""Asks a real broker how far it has applied the metadata log.
+"""Asks a real broker whether it listens, and how far it has applied the metadata log.
 
-Its next heartbeat reports the same, but up to an interval later. A shorter interval is no alternative, because a 4.4
-broker also uses it as the timeout of its registration and heartbeats.
+Its next heartbeat reports that offset too, but up to an interval later. A shorter interval is no alternative, because
+a 4.4 broker also uses it as the timeout of its registration and heartbeats.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
+
+import trio
 
 from kafkaproto.messages import ListOffsetsRequest, ListOffsetsResponse
 from kafkaproto.messages.list_offsets_request import ListOffsetsPartition, ListOffsetsTopic
+from kafkaproto.protocol.addresses import Address
 from mockcontroller.node.peer_client import probe_api_versions, send_request
 from mockcontroller.node.real_broker_security import INTER_BROKER
 
@@ -22,6 +25,17 @@ _TIMEOUT_S = 0.5
 """The timeout of a probe. It can be short, since the broker's next heartbeat reports the same offset."""
 _CONSUMER_REPLICA_ID = -1
 _EARLIEST_TIMESTAMP = -2
+
+
+async def accepts_connections(addresses: Iterable[Address]) -> bool:
+    """Return whether a broker listens at all these addresses. Kafka binds a fixed port at the very end of its start."""
+    for address in addresses:
+        try:
+            stream = await trio.open_tcp_stream(*address)
+        except OSError:
+            return False
+        await stream.aclose()
+    return True
 
 
 async def has_applied(settings: Mapping[str, str], broker: BrokerRegistration, offset: int, topics: Topics) -> bool:

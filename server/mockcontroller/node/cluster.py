@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from mockcontroller.exchange.requests import RequestContext
     from mockcontroller.faults.registry import FaultRegistry
     from mockcontroller.listener.server import OpenListener
+    from mockcontroller.node.broker_runner import BrokerRunner
     from mockcontroller.node.cluster_faults import ClusterFaults
     from mockcontroller.node.node import Node
     from mockcontroller.node.notifier import Notifier
@@ -66,6 +67,7 @@ class Cluster:
         self._running = RunningNodes(plan, on_request=on_request, on_start=self._apply_faults_to_nodes)
         self._faults: ClusterFaults | None = None
         self._real_brokers: RealBrokers | None = None
+        self._nursery: trio.Nursery | None = None
         self._stopping = trio.Event()
         self._ended = trio.Event()
         self._restart_lock = trio.Lock()
@@ -104,6 +106,19 @@ class Cluster:
     def nodes(self) -> Mapping[int, Node]:
         """The running nodes by id, in the order of their starts."""
         return self._running.by_id
+
+    @property
+    def real_brokers(self) -> Mapping[int, BrokerRunner]:
+        """The brokers of ``--real-brokers`` by id, including those that are down."""
+        return {} if self._real_brokers is None else self._real_brokers.runners
+
+    @property
+    def nursery(self) -> trio.Nursery:
+        """The nursery that the cluster was started in. Raises ``trio.RunFinishedError`` once the cluster has ended."""
+        assert self._nursery is not None, "start the cluster first"
+        if self._ended.is_set():
+            raise trio.RunFinishedError("the cluster has ended")
+        return self._nursery
 
     @property
     def active_id(self) -> int:
@@ -165,6 +180,7 @@ class Cluster:
 
         Raises `ListenError` if an address cannot be bound, or `RealBrokerError`. Nothing is left open then.
         """
+        self._nursery = nursery
         node_ids = [node.node_id for node in self.plan.nodes]
         try:
             open_listeners = await listen_for(node_ids, self.plan.listeners)
@@ -185,6 +201,8 @@ class Cluster:
 
         Raises `ClusterStateError` for a node that does not run, is not a voter, or has no majority.
         """
+        if node_id in self.real_brokers:
+            raise ClusterStateError(f"node {node_id} is a broker, so it can't lead")
         self._check_running(node_id)
         controller = self.nodes[node_id].controller
         if not controller.state.may_lead:
@@ -201,20 +219,35 @@ class Cluster:
         return await self._wait_for_active_leader()
 
     async def kill(self, node_id: int) -> int:
-        """End a node at once, as a crash would. Its registration stays.
+        """End a node or a real broker at once, as a crash would. Its registration stays.
 
         Returns the leader's id, or -1 if this node led. Raises `ClusterStateError` if the node does not run.
         """
-        self._check_running(node_id)
-        self.raft.kill(node_id)
-        await self._running.cancel(node_id)
+        if node_id in self.real_brokers:
+            await self.real_brokers[node_id].kill()
+        else:
+            self._check_running(node_id)
+            self.raft.kill(node_id)
+            await self._running.cancel(node_id)
         return self.active_id
 
+    async def shut_down(self, node_id: int) -> None:
+        """Take a real broker through a controlled shutdown. Raises `ClusterStateError` for any other node."""
+        if node_id not in self.real_brokers:
+            broker_ids = ", ".join(map(str, self.real_brokers)) or "none"
+            raise ClusterStateError(
+                f"node {node_id} is not one of the real brokers ({broker_ids}); to end a mock node, use kill"
+            )
+        await self.real_brokers[node_id].stop()
+
     async def start(self, node_id: int) -> None:
-        """Restart a killed node at its address. It registers as a new incarnation.
+        """Restart a killed node, or a real broker that is down, at its address. It registers as a new incarnation.
 
         It leads if it restores the majority. Raises `ClusterStateError` for a running or unknown node.
         """
+        if node_id in self.real_brokers:
+            await self.real_brokers[node_id].start()
+            return
         async with self._restart_lock:
             config = next((node for node in self.plan.nodes if node.node_id == node_id), None)
             if config is None:

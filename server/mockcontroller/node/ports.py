@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import os
 import socket
+import sys
 from collections.abc import Iterable, Sequence
+from contextlib import ExitStack
 
 import trio
 
@@ -53,6 +55,24 @@ async def close_listeners(listeners_of_nodes: Iterable[Iterable[OpenListener]]) 
         for listeners in listeners_of_nodes:
             for listener in listeners:
                 await listener.aclose()
+
+
+def hold_ports(ports: Iterable[int]) -> ExitStack:
+    """Keep the system from assigning these loopback ports to other sockets, until the result is closed.
+
+    They refuse connections, and a server with SO_REUSEADDR can still bind them. Only Linux behaves so, and elsewhere
+    nothing is held. Raises `ListenError` if a port is taken.
+    """
+    with ExitStack() as sockets:
+        for port in ports if sys.platform == "linux" else ():
+            address = Address("127.0.0.1", port)
+            try:
+                holder = sockets.enter_context(socket.socket())
+                holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+                holder.bind(address)
+            except OSError as error:
+                raise ListenError(address, error) from error
+        return sockets.pop_all()
 
 
 async def _open_in_range(config: ListenerConfig, first_port: int, last_port: int) -> OpenListener:

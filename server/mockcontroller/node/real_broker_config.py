@@ -42,8 +42,6 @@ if TYPE_CHECKING:
 _log = logging.getLogger("mockcontroller.options")
 
 _FETCH_SESSION_SLOTS = "max.incremental.fetch.session.cache.slots"
-_MAX_HEARTBEAT_INTERVAL_MS = 500
-"""This is shorter than Kafka's default, since a broker is unfenced only by a heartbeat."""
 _CLEANER_BUFFER_BYTES = 16 * 2**20
 """The size of the log cleaner's buffer, for which Kafka's default is 128 MiB."""
 
@@ -72,16 +70,16 @@ class RealBrokerConfig(NamedTuple):
     proxies: tuple[ListenerConfig, ...] = ()
     """The listeners of ``--proxy-brokers``, which clients use instead of the brokers' own."""
 
-    def build_properties(self, proxied: Mapping[str, BrokerAddresses]) -> Settings:
-        """Build the properties of one broker, given the addresses of its proxied listeners by name.
+    def build_properties(self, fixed: Mapping[str, BrokerAddresses]) -> Settings:
+        """Build the properties of one broker, given the addresses of some of its listeners by name.
 
-        A listener without a proxy binds any free port, and registers that port.
+        Each other listener binds any free port, and registers that port.
         """
         bound_listeners = []
         advertised_listeners = []
         for name, host in self.hosts.items():
             any_port = Address(host, port=0)
-            addresses = proxied.get(name, BrokerAddresses(bound=any_port, advertised=any_port))
+            addresses = fixed.get(name, BrokerAddresses(bound=any_port, advertised=any_port))
             bound_listeners.append(f"{name}://{addresses.bound}")
             advertised_listeners.append(f"{name}://{addresses.advertised}")
 
@@ -160,7 +158,8 @@ def _build_general_properties(
         **size_internal_topics(broker_count),
         "inter.broker.listener.name": INTER_BROKER,
         "listener.security.protocol.map": ",".join(f"{listener.name}:{listener.protocol}" for listener in listeners),
-        "broker.heartbeat.interval.ms": str(min(heartbeat_ms, _MAX_HEARTBEAT_INTERVAL_MS)),
+        # This is also the timeout of a heartbeat, so a shorter interval would let a slow controller fence the broker.
+        "broker.heartbeat.interval.ms": str(heartbeat_ms),
         "num.partitions": str(node.values["num_partitions"]),
         "default.replication.factor": str(node.values["default_replication_factor"]),
         "log.cleaner.dedupe.buffer.size": str(_CLEANER_BUFFER_BYTES),

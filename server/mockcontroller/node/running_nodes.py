@@ -60,7 +60,7 @@ class RunningNodes:
 
     @property
     def latest(self) -> Node:
-        """The node that was started last, even if it has ended."""
+        """The running node that was started last, or else the last one that has ended."""
         assert self._latest is not None, "start the cluster first"
         return self._latest
 
@@ -166,4 +166,7 @@ class RunningNodes:
                 await node.run(listeners, task_status=task_status)
         finally:
             del self._tasks[node_id]
+            if node is self._latest and self._tasks:
+                # The image of a killed node no longer follows the log.
+                self._latest = next(reversed(self._tasks.values())).node
             task.ended.set()

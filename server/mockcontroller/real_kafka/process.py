@@ -185,6 +185,9 @@ class RealNode:
         self.folder.mkdir(parents=True, exist_ok=True)
         # Ignore the log of earlier attempts.
         self.log_file.unlink(missing_ok=True)
+        self._write_properties()
+
+    def _write_properties(self) -> None:
         config = self.folder / "server.properties"
         config.write_text("".join(f"{join_key_value(key, value)}\n" for key, value in self.properties().items()))
 

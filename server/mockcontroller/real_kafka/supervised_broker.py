@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import signal
 import subprocess
 import sys
 from collections.abc import Mapping
@@ -11,6 +12,8 @@ from typing import Any
 from mockcontroller.real_kafka import supervisor
 from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, kill_group
 from mockcontroller.real_kafka.quorum_member import JoiningNode, Quorum
+
+_MAX_EXCERPT_LINE_LENGTH = 400
 
 
 class SupervisedBroker(JoiningNode):
@@ -24,6 +27,8 @@ class SupervisedBroker(JoiningNode):
     def __init__(self, version: str, quorum: Quorum, node_id: int, overrides: Mapping[str, str]) -> None:
         super().__init__(version, "broker", quorum, node_id)
         self._overrides = overrides
+        self._log_start = 0
+        """The position in the log file at which the last launch began."""
 
     def properties(self) -> dict[str, str]:
         return {**super().properties(), **self._overrides}
@@ -36,6 +41,26 @@ class SupervisedBroker(JoiningNode):
         # In its own session, the supervisor survives a signal to our process group, and cleans up.
         return super()._spawn(supervised, **IN_NEW_GROUP, **options)
 
+    def relaunch(self, overrides: Mapping[str, str]) -> None:
+        """Start another process on the same data, and return at once. It appends to the same log."""
+        self._overrides = overrides
+        self._write_properties()
+        self._log_start = self.log_file.stat().st_size
+        self.launch()
+
+    def begin_shutdown(self) -> None:
+        """Ask for a controlled shutdown through the supervisor, and return at once. Windows cannot do that."""
+        if self._process is not None:
+            self._process.send_signal(signal.SIGINT)
+
+    def describe_failure(self, event: str) -> str:
+        """Describe a failure of the last launch in one line. It quotes the log, which is deleted with the broker."""
+        with self.log_file.open("rb") as log:
+            log.seek(self._log_start)
+            excerpt = _select_excerpt(log.read().decode(errors="replace"))
+        cause = "; ".join(line[:_MAX_EXCERPT_LINE_LENGTH] for line in excerpt)
+        return f"broker {self.node_id} {event}: {cause}"
+
     def kill(self) -> None:
         """Kill the broker through its supervisor, which does that on SIGTERM."""
         self.terminate()
@@ -44,3 +69,17 @@ class SupervisedBroker(JoiningNode):
             kill_group(self._process)
         self._remove_from_running()
         self._process = None
+
+
+def _select_excerpt(log: str) -> list[str]:
+    """Return the first errors of a log, or else the last warning, or else the last lines."""
+    # Indented lines belong to stack traces, or list the configs.
+    lines = [line for line in log.splitlines() if line and not line[0].isspace()]
+    errors = [line for line in lines if _is_error_line(line)]
+    warnings = [line for line in lines if " WARN " in line]
+    return errors[:2] or warnings[-1:] or lines[-2:] or ["its log is empty"]
+
+
+def _is_error_line(line: str) -> bool:
+    first_token, _, _ = line.partition(" ")
+    return " ERROR " in line or "Exception" in first_token

@@ -29,6 +29,8 @@ class BrokerState:
         """The release of each broker. A broker without an entry has the leader's release."""
         self.lagging: set[int] = set()
         """The brokers whose replicas do not catch up, so that they join no ISR."""
+        self.is_replaced = False
+        """Whether real brokers have taken over for good, so that no node stands in while all of them are down."""
         self.group_offsets: dict[str, GroupOffsets] = {}
         """The committed offsets by group id."""
         self.on_missing_internal_topic: Callable[[int, str], None] = lambda key_type, key: None

@@ -52,8 +52,16 @@ function setChildren(parent, children) {
 
 const setRows = (id, rows) => setChildren(byId(id).tBodies[0], rows);
 
+const nodeButton = (id, text) => button(text, "POST", `/nodes/${id}/${text.toLowerCase()}`);
+
+function renderRealBroker({ id, address, status }) {
+  if (status === "running") return row(id, address, "broker", [nodeButton(id, "Kill"), " ", nodeButton(id, "Stop")]);
+  if (status === "down") return row(id, address, span("bad", "broker, down"), nodeButton(id, "Start"));
+  return row(id, address, span("warning", `broker, ${status}`), nodeButton(id, "Kill"));
+}
+
 function renderNode({ id, address, runs }, state) {
-  const action = (text) => button(text, "POST", `/nodes/${id}/${text.toLowerCase()}`);
+  const action = (text) => nodeButton(id, text);
   if (!runs) return row(id, address, span("bad", "killed"), action("Start"));
   const kill = state.nodes.length > 1 ? action("Kill") : "";
   if (id === state.active_id) return row(id, address, element("span", "leader", { title: `epoch ${state.epoch}` }), kill);
@@ -150,7 +158,7 @@ async function refreshTopics() {
 async function refreshState() {
   const state = await callCluster("GET", `/state?types=${RECORD_TYPES}`);
   const [controllers, brokers, features] = RECORD_TYPES.map((type) => state.metadata[type] ?? []);
-  setRows("nodes", state.nodes.map((node) => renderNode(node, state)));
+  setRows("nodes", [...state.nodes.map((node) => renderNode(node, state)), ...state.real_brokers.map(renderRealBroker)]);
   setRows("registrations", controllers.map((controller) => renderController(controller, state)));
   setRows("brokers", brokers.map(renderBroker));
   byId("broker-count").textContent = brokers.length || "none";

@@ -1,0 +1,74 @@
+"""The methods with which any handle kills, stops and starts the nodes and real brokers of its cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from concurrent.futures import Future
+from typing import TypeVar
+
+import trio
+
+from mockcontroller.embedded.handle import _AsyncHandle, _SyncHandle
+
+T = TypeVar("T")
+
+
+class _AsyncNodeControl(_AsyncHandle):
+    """Each method raises ValueError for an unknown node, or one in the wrong state."""
+
+    async def kill(self, node_id: int) -> int:
+        """Crash a node or a real broker, which stays registered.
+
+        A voter neither leads nor acknowledges until `start`. A broker is fenced after ``broker_session_timeout_ms``.
+
+        Returns the id of the quorum's leader, or -1 if this node was the leader. The others still report it as the
+        leader for ``controller_quorum_fetch_timeout_ms``, then elect another one.
+        """
+        return await self._cluster.kill(node_id)
+
+    async def stop(self, node_id: int) -> None:
+        """Take a real broker through a controlled shutdown, which moves its leaders first. Returns once it has exited.
+
+        If that takes more than a minute, this kills the broker and raises TimeoutError.
+        """
+        await self._cluster.shut_down(node_id)
+
+    async def start(self, node_id: int) -> None:
+        """Start a node or a real broker that is down, at its address. Raises OSError if that is taken.
+
+        A node registers again, and leads if it restores the majority. A real broker keeps its data. This returns once
+        it is unfenced, or raises ``RealBrokerError`` and leaves it down.
+        """
+        await self._cluster.start(node_id)
+
+
+class _SyncNodeControl(_SyncHandle):
+    """The blocking forms of `_AsyncNodeControl`."""
+
+    def kill(self, node_id: int) -> int:
+        """Crash a node or a real broker. See `AsyncMockCluster.kill`."""
+        return self._run_task(lambda: self._cluster.kill(node_id))
+
+    def stop(self, node_id: int) -> None:
+        """Take a real broker through a controlled shutdown. See `AsyncMockCluster.stop`."""
+        self._run_task(lambda: self._cluster.shut_down(node_id))
+
+    def start(self, node_id: int) -> None:
+        """Start a node or a real broker that is down. See `AsyncMockCluster.start`."""
+        self._run_task(lambda: self._cluster.start(node_id))
+
+    def _run_task(self, function: Callable[[], Awaitable[T]]) -> T:
+        """Run an async function in the cluster's nursery, and block until it returns."""
+        result: Future[T] = Future()
+
+        async def run() -> None:
+            try:
+                result.set_result(await function())
+            except trio.Cancelled:
+                result.set_exception(trio.RunFinishedError("the cluster has ended"))
+                raise
+            except Exception as error:
+                result.set_exception(error)
+
+        self._portal(lambda: self._cluster.nursery.start_soon(run))
+        return result.result()
