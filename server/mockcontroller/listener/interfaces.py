@@ -44,7 +44,7 @@ class Session(Protocol):
         """Whether the client has neither authenticated nor sent a request."""
 
     async def run(self) -> None:
-        """Serve until either side ends the session, then close the stream. Raises nothing but trio.Cancelled."""
+        """Serve until either side ends the session, then close the stream, even after an exception."""
 
     def stop(self) -> None:
         """Stop after responding to the received requests."""

@@ -1,8 +1,8 @@
 """Accepts connections within the limits, serves each in a task of its own, and stops gracefully.
 
 `Server.serve` accepts connections on listeners. `Server.serve_stream` serves a single stream, for instance a memory
-stream of a test. An error in one connection doesn't affect the others. If the system has no file descriptor left,
-accepting is tried again.
+stream of a test. Any exception in creating or running a session is logged here, and closes only that connection. If the
+system has no file descriptor left, accepting is tried again.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ import logging
 import os
 import socket
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Generic, NamedTuple, TypeVar
 
@@ -152,7 +153,7 @@ class SessionServer(Generic[S]):
         listener: ListenerConfig,
         background_nursery: trio.Nursery | None = None,
     ) -> S | None:
-        """Create and register a session, or return ``None`` if the connection must be rejected at a limit."""
+        """Create and register a session, or return ``None`` if that fails or a limit rejects the connection."""
         reached_limit = self._describe_reached_limit(stream)
         if reached_limit is not None:
             if not await self._evict_unused_session(reached_limit):
@@ -161,7 +162,13 @@ class SessionServer(Generic[S]):
             if isinstance(stream, trio.SocketStream):
                 stream = _move_to_lowest_descriptor(stream)
 
-        session = self._create_session(stream, peer, listener, background_nursery)
+        try:
+            session = self._create_session(stream, peer, listener, background_nursery)
+        except Exception as error:
+            _log_failure(peer, error)
+            # The caller cannot close a stream that has moved to another descriptor.
+            await trio.aclose_forcefully(stream)
+            return None
         self._sessions.add(session)
         self._eviction_candidates[session] = None
         return session
@@ -187,6 +194,8 @@ class SessionServer(Generic[S]):
     async def _run_session(self, session: S) -> None:
         try:
             await session.run()
+        except Exception as error:
+            _log_failure(session.peer, error)
         finally:
             self._sessions.discard(session)
             self._session_ended.unpark_all()
@@ -336,6 +345,12 @@ class Server(SessionServer["ClientSession"]):
     # Released names.
     answer_by = set_request_handler
     hang_up = close_connections
+
+
+def _log_failure(peer: str, error: Exception) -> None:
+    # The failure may come from a log handler of the embedding program, which would then raise again.
+    with suppress(Exception):
+        logger.error("%s: closed: the connection could not be served", peer, exc_info=error)
 
 
 def _accept_nowait(listener: trio.abc.Listener[trio.abc.Stream]) -> trio.SocketStream | None:

@@ -133,7 +133,7 @@ class ClientSession:
             self._descriptor = stream.socket.fileno()
         self._parking_lot = trio.lowlevel.ParkingLot()
         """Where the session's task sleeps while the watch serves the socket."""
-        self._wake_reason: _Pause | PeerGoneError = None
+        self._wake_reason: _Pause | Exception = None
         """Why the watch last woke the session's task."""
 
     async def run(self) -> None:
@@ -147,9 +147,12 @@ class ClientSession:
             # The error arrives in a group, since the background sender may raise it.
             logger.info("%s: closed: %s", self.peer, group.exceptions[0])
         finally:
-            await close_stream(self._stream)
-            if self._closed_event is not None:
-                self._closed_event.set()
+            try:
+                await close_stream(self._stream)
+            finally:
+                # The task that accepts connections may be waiting in `make_room`.
+                if self._closed_event is not None:
+                    self._closed_event.set()
 
     @property
     def kind(self) -> ListenerKind:
@@ -401,11 +404,11 @@ class ClientSession:
         finally:
             watch.unwatch(self._descriptor)
 
-        if isinstance(self._wake_reason, PeerGoneError):
+        if isinstance(self._wake_reason, Exception):
             raise self._wake_reason
         return self._wake_reason
 
-    def _wake(self, reason: _Pause | PeerGoneError) -> None:
+    def _wake(self, reason: _Pause | Exception) -> None:
         """Take the socket back from the watch, and wake the session's task."""
         assert self._watch is not None
         self._watch.unwatch(self._descriptor)
@@ -432,6 +435,10 @@ class ClientSession:
         # If `read` woke the session's task, that task sends the responses.
         if self._listening and not self._responses.write(self._descriptor):
             self._wake(NEED_DATA)
+
+    def fail(self, error: Exception) -> None:
+        """Raise an exception of `read` or `write` in the session's task, since the watch's task serves all clients."""
+        self._wake(error)
 
 
 def _build_peer_gone_error(error: Exception) -> PeerGoneError:

@@ -25,7 +25,7 @@ TURN_S = 0.002
 class WatchedSocket(Protocol):
     """Reads from a socket and writes to it while the connection's own task sleeps.
 
-    The methods must not raise. They are called only while the socket is watched.
+    The methods are called only while the socket is watched.
     """
 
     def read(self, now: float) -> None:
@@ -34,6 +34,10 @@ class WatchedSocket(Protocol):
 
     def write(self) -> None:
         """Send the responses."""
+        ...
+
+    def fail(self, error: Exception) -> None:
+        """Hand an exception of `read` or `write` to the connection's own task. This must not raise."""
         ...
 
 
@@ -86,8 +90,11 @@ class SocketWatch:
                     if not unflushed:
                         flush_deadline = now + TURN_S
                     watched = self._watched[descriptor]
-                    watched.read(now)
-                    unflushed.append(watched)
+                    try:
+                        watched.read(now)
+                        unflushed.append(watched)
+                    except Exception as error:
+                        watched.fail(error)
                 _send_responses(unflushed)
 
     # Released names.
@@ -99,4 +106,7 @@ def _send_responses(sockets: list[WatchedSocket]) -> None:
     # Flush the log first, so that a client with a response finds its request there.
     flush_requests()
     for watched in sockets:
-        watched.write()
+        try:
+            watched.write()
+        except Exception as error:
+            watched.fail(error)

@@ -374,10 +374,10 @@ class _BufferingHandler(logging.StreamHandler["TextIO | Output"]):
             self._buffered_lines = []
             try:
                 self.stream.write("\n".join(lines) + "\n")
-            except (OSError, ValueError):
-                # The log's reader is gone. `configure` makes the logging library ignore that too.
+            except Exception:
+                # Usually the log's reader is gone. `configure` makes the logging library ignore any failed write too.
                 return
-        with contextlib.suppress(OSError, ValueError):
+        with contextlib.suppress(Exception):
             super().flush()
 
     def emit(self, record: logging.LogRecord) -> None:
