@@ -21,6 +21,7 @@ from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.node import NodeState
 
 if TYPE_CHECKING:
+    from mockcontroller.metadata.image import Image
     from mockcontroller.state.committer import Committer
 
 logger = logging.getLogger("mockcontroller.controller")
@@ -100,8 +101,7 @@ class CommitPipeline:
             # The pending image may hold part of a batch, so it is rebuilt from the committed image.
             self.log.truncate(base_offset)
             self._state.pending = self._state.committed.clone()
-            for batch in self.log.between(self._state.committed.end_offset, base_offset):
-                self._state.pending.replay(batch)
+            self._replay_until(base_offset, self._state.pending)
             raise
         return base_offset
 
@@ -131,9 +131,7 @@ class CommitPipeline:
 
     def follow(self, high_watermark: int) -> None:
         """Replay the records that another leader has committed. On a follower both images are equal."""
-        for batch in self.log.between(self._state.committed.end_offset, high_watermark):
-            self._state.committed.replay(batch)
-            self._state.pending.replay(batch)
+        self._replay_until(high_watermark, self._state.committed, self._state.pending)
         self._queue.notify_commit()
 
     def commit_acknowledged(self) -> None:
@@ -155,8 +153,7 @@ class CommitPipeline:
 
     def _advance_high_watermark(self, high_watermark: int) -> None:
         previous_end_offset = self._state.committed.end_offset
-        for batch in self.log.between(previous_end_offset, high_watermark):
-            self._state.committed.replay(batch)
+        self._replay_until(high_watermark, self._state.committed)
 
         if self._state.committed.end_offset > previous_end_offset:
             self._state.raft.record_commit(self._state.committed.end_offset)
@@ -165,6 +162,20 @@ class CommitPipeline:
         while self._waiters and self._waiters[0].end_offset <= self._state.committed.end_offset:
             waiter = self._waiters.popleft()
             waiter.on_committed()
+
+    def _replay_until(self, end_offset: int, *images: Image) -> None:
+        """Replay the batches between the committed image and ``end_offset``, and stop the controller if that fails.
+
+        The log has already accepted these batches, so a failure means that it and the images disagree for good.
+        """
+        try:
+            for batch in self.log.between(self._state.committed.end_offset, end_offset):
+                for image in images:
+                    image.replay(batch)
+        except Exception as error:
+            # Raising is not enough: the caller may be a request, whose exceptions are contained.
+            self._queue.abort(error)
+            raise
 
     def _apply_if_current(self, term: int, apply_result: Callable[[], None]) -> None:
         """Apply the result of a commit, unless leadership was lost since the commit began in ``term``."""

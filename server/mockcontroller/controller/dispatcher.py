@@ -2,6 +2,9 @@
 
 It runs in the controller's task, or in another task while the controller's is idle (see ``event_queue``).
 
+An exception in a handler becomes UNKNOWN_SERVER_ERROR, as in Kafka. If even that response cannot be built, the
+exception goes to the request's connection, and never to the controller's task.
+
 The module is imported at the first request, to keep handlers and error codes out of start-up.
 """
 
@@ -52,7 +55,10 @@ class _WrappingPromise(Promise[Reply]):
         self._wrap = wrap
 
     def set_result(self, value: Reply) -> None:
-        self._outer.set_result(self._wrap(value))
+        self.run_guarded(lambda: self._outer.set_result(self._wrap(value)))
+
+    def fail(self, error: Exception) -> None:
+        self._outer.fail(error)
 
 
 class RequestDispatcher:
@@ -65,15 +71,18 @@ class RequestDispatcher:
 
     def answer_to(self, context: RequestContext, promise: Promise[Reply]) -> None:
         """Handle a request, and resolve the promise with the response once it may be sent."""
-        response = self.answer(context, promise)
-        if isinstance(response, Reply):
-            promise.set_result(response)
+
+        def respond() -> None:
+            response = self.answer(context, promise)
+            if isinstance(response, Reply):
+                promise.set_result(response)
+
+        promise.run_guarded(respond)
 
     def answer(self, context: RequestContext, promise: Promise[Reply] | None = None) -> Reply | Promise[Reply]:
         """Handle a request, and return its response, or a promise if the response must wait.
 
-        If the caller passes a ``promise``, no new promise is created. This never raises: an exception in a handler is
-        logged and becomes UNKNOWN_SERVER_ERROR.
+        If the caller passes a ``promise``, no new promise is created.
         """
         # The common case avoids the call, because this runs for every request.
         state = self._state if context.stale_image is None else self._build_state(context)
@@ -150,7 +159,12 @@ class RequestDispatcher:
         outer_version = context.request.api_version
 
         def wrap(inner_reply: Reply) -> Reply:
-            body = forwarded.wrap(inner_reply.body, inner_reply.version)
+            try:
+                body = forwarded.wrap(inner_reply.body, inner_reply.version)
+            except Exception as error:
+                # The connection carries the requests of all the broker's clients, so only the inner request fails.
+                inner_reply = self._report_crash(forwarded.context, error)
+                body = forwarded.wrap(inner_reply.body, inner_reply.version)
             return Reply(body, outer_version, forwarded=(forwarded.context, inner_reply))
 
         response = self.answer(forwarded.context, _WrappingPromise(promise, wrap))
@@ -160,7 +174,11 @@ class RequestDispatcher:
 
     async def _send_in_background(self, context: RequestContext) -> None:
         """Send a request to the active controller. No client waits for the response, so an error is only logged."""
-        reply = await send_to_leader(self._state, context)
+        try:
+            reply = await send_to_leader(self._state, context)
+        except Exception:
+            logger.exception("%s for %s failed", context.api_name, context.client.peer)
+            return
         if reply.outcome != "NONE":
             logger.info("%s for %s: %s", context.api_name, context.client.peer, reply.outcome)
 
@@ -176,6 +194,9 @@ class RequestDispatcher:
         if isinstance(local_response, Reply) and not is_not_leader_response(local_response):
             return wrap(local_response)
 
+        def respond_to_crash(error: Exception) -> None:
+            promise.set_result(self._report_crash(forwarded.context, error))
+
         async def wait_for_response() -> None:
             """Wait for the local write, if any, and send the request to the leader if this node is not active."""
             try:
@@ -187,7 +208,7 @@ class RequestDispatcher:
                 reply = await send_to_leader(self._state, forwarded.context)
                 promise.set_result(wrap(reply))
             except Exception as error:
-                promise.set_result(self._report_crash(forwarded.context, error))
+                promise.run_guarded(partial(respond_to_crash, error))
 
         self._queue.start_soon(wait_for_response)
         return promise
@@ -207,7 +228,7 @@ class RequestDispatcher:
                 step_promise.set_result(await deferred.step())
             except Exception as error:
                 step_promise.fail(error)
-            self._queue.put(finish_request)
+            self._queue.put(partial(reply_promise.run_guarded, finish_request))
 
         def finish_request() -> None:
             # ``voter_change_epoch`` is left alone if a voter change of a later epoch has replaced it.
@@ -252,7 +273,7 @@ class RequestDispatcher:
             promise = promise or Promise()
             on_committed = partial(promise.set_result, reply)
             on_lost = partial(self._respond_after_lost_leadership, result.lost, context, promise)
-            self._pipeline.commit(on_committed, on_lost)
+            self._pipeline.commit(on_committed, partial(promise.run_guarded, on_lost))
             return promise
 
         if batches:

@@ -78,6 +78,16 @@ class EventQueue:
         self._events.append(event)
         self._parking_lot.unpark()
 
+    def abort(self, error: Exception) -> None:
+        """Make `run` raise ``error`` before any further event, whichever task calls this."""
+
+        def raise_error() -> None:
+            raise error
+
+        self.idle = False
+        self._events.appendleft(raise_error)
+        self._parking_lot.unpark()
+
     async def put_and_wait(self, event: Callable[[], None]) -> None:
         """Append an event, and return once it has run."""
         has_run = trio.Event()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Generic, TypeVar
 
 import trio
@@ -50,6 +51,13 @@ class Promise(Generic[V]):
         if not self.settled:
             self._error = error
             self._settle()
+
+    def run_guarded(self, step: Callable[[], None]) -> None:
+        """Run a step towards the result. Its exception goes to the task that waits, and not to the calling task."""
+        try:
+            step()
+        except Exception as error:
+            self.fail(error)
 
     def _settle(self) -> None:
         self.settled = True
