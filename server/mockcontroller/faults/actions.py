@@ -14,6 +14,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.exchange.requests import NoResponse, Reply, RequestContext
 from mockcontroller.faults.error_placement import needs_broker_response
 from mockcontroller.faults.error_responses import InjectedErrorBuilder, carries_error
+from mockcontroller.faults.failures import attribute_failure
 from mockcontroller.faults.item_errors import ItemErrors
 from mockcontroller.faults.response_edits import edit_response
 from mockcontroller.faults.response_faults import apply_response_fault
@@ -66,6 +67,14 @@ class FaultActions:
 
     async def apply(self, fault: Fault, context: RequestContext) -> Reply:
         """Return the response to a request that has triggered the fault."""
+        with attribute_failure(fault):
+            reply = await self._run_actions(fault, context)
+            if _sets_response_fields(fault):
+                # The listener that encodes the response could not attribute a failure to the fault.
+                self._controller.schema_set.encode(reply.body, reply.version)
+            return reply
+
+    async def _run_actions(self, fault: Fault, context: RequestContext) -> Reply:
         if fault["delay"]:
             await trio.sleep(fault["delay"])
         if fault["hold"]:
@@ -193,6 +202,11 @@ class FaultActions:
         # Every client can read version 0, which KIP-511 prescribes for a request of an unsupported version.
         version = 0 if context.unsupported_version else request.api_version
         return Reply(builder.build(), version)
+
+
+def _sets_response_fields(fault: Fault) -> bool:
+    """Whether the fault builds or changes a response body, other than by an edit, which checks its own result."""
+    return fault["error"] is not None or fault["throttle_time_ms"] is not None or fault["drop"] == "before"
 
 
 def _report_missing_error(fault: Fault, context: RequestContext) -> None:

@@ -10,6 +10,7 @@ import trio
 
 from kafkaproto._compat import alias_attribute
 from mockcontroller.exchange.received import ReceivedRequest
+from mockcontroller.faults.failures import call_user_function
 from mockcontroller.faults.patterns import TopicLookup, add_topic_names, find_batch, find_no_topic, matches
 from mockcontroller.metadata.image import Image
 from mockcontroller.options.api_names import api_keys
@@ -134,7 +135,7 @@ class Fault:
         self, request: ReceivedRequest, where: Mapping[str, object] | Callable[[ReceivedRequest], object]
     ) -> bool:
         if callable(where):
-            return bool(where(request))
+            return bool(call_user_function(where, request))
         return matches(self._build_form(request), where)
 
     def _build_form(self, request: ReceivedRequest) -> Any:

@@ -17,6 +17,7 @@ from mockcontroller.exchange.requests import Reply, RequestContext
 from mockcontroller.faults.actions import FaultActions, Quorum, Responder
 from mockcontroller.faults.envelopes import wrap_response
 from mockcontroller.faults.error_responses import can_deliver_error
+from mockcontroller.faults.failures import attribute_failure
 from mockcontroller.faults.registry import Layer
 from mockcontroller.faults.routes import Route, is_broker_client_id
 from mockcontroller.handlers.envelope import find_forwarded
@@ -89,7 +90,8 @@ class FaultInjector:
         if fault is None:
             return context
         if fault.image is None:
-            fault.image = self._quorum.state.committed.clone()
+            with attribute_failure(fault):
+                fault.image = self._quorum.state.committed.clone()
         stale_context = replace(context, stale_image=fault.image)
         fault.hit()
         return stale_context
@@ -120,4 +122,5 @@ class FaultInjector:
     async def _apply_inside_envelope(self, fault: Fault, context: RequestContext, forwarded: ForwardedRequest) -> Reply:
         assert self._envelope_reader is not None
         inner = await FaultActions(self._envelope_reader, self._quorum).apply(fault, forwarded.context)
-        return wrap_response(forwarded, inner, context.request.api_version)
+        with attribute_failure(fault):
+            return wrap_response(forwarded, inner, context.request.api_version)

@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from mockcontroller.exchange.received import ReceivedRequest
+from mockcontroller.faults.failures import attribute_failure
 from mockcontroller.faults.fault import Fault
 from mockcontroller.faults.routes import Route
 from mockcontroller.options.fault_syntax import check_nodes
@@ -23,7 +24,8 @@ class Layer(NamedTuple):
 
     def matches(self, fault: Fault) -> bool:
         """Whether the fault counts this request."""
-        return self.route.admits(fault) and fault.matches(self.request) and self.can_apply(fault)
+        with attribute_failure(fault):
+            return self.route.admits(fault) and fault.matches(self.request) and self.can_apply(fault)
 
 
 class Trigger(NamedTuple):

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.schema.model import ArrayType, FieldSpec, StructSpec
+from mockcontroller.faults.failures import call_user_function
 from mockcontroller.faults.patterns import TopicLookup, add_topic_names, find_no_topic, matches
 
 if TYPE_CHECKING:
@@ -36,7 +37,7 @@ def edit_response(
     if callable(edit):
         # The function may change its argument in place, or return another response.
         copy = codec.from_json(response_type, version, form)
-        returned = edit(copy)
+        returned = call_user_function(edit, copy)
         edited = returned if isinstance(returned, response_type) else copy
     else:
         editor = _FormEditor(response, version, find_topic)

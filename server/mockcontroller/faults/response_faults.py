@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import copy
-from functools import partial
 from typing import TYPE_CHECKING
 
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from mockcontroller.exchange.requests import FaultyResponse, Reply
+from mockcontroller.faults.failures import attribute_failure
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
@@ -30,12 +30,17 @@ def apply_response_fault(reply: Reply, fault: Fault) -> Reply:
         body = _add_throttle_time(body, reply.version, throttle_time_ms)
         mute_s = throttle_time_ms / 1000
     close_reason = "" if fault["drop"] is None else f"a fault: drop={fault['drop']}"
+
+    def spoil(frame: bytes) -> bytes:
+        with attribute_failure(fault):
+            return _alter_frame(fault, frame)
+
     return FaultyResponse(
         body,
         reply.version,
         records=reply.records,
         forwarded=reply.forwarded,
-        spoil=partial(_alter_frame, fault),
+        spoil=spoil,
         reason=close_reason,
         mute_s=mute_s,
     )

@@ -153,4 +153,5 @@ def _format_parameter(name: str, value: object) -> str:
         return f"{name}={getattr(value, '__name__', 'function')}"
     if _PLAIN_VALUE.fullmatch(str(value)):
         return f"{name}={value}"
-    return f"{name}={json.dumps(value)}"
+    # A pattern from Python may hold objects that JSON lacks.
+    return f"{name}={json.dumps(value, default=repr, skipkeys=True)}"

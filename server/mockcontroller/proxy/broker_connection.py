@@ -13,7 +13,7 @@ _MAX_RESPONSE_BYTES = 2**31 - 1
 """The client's request limits the size of a response, not the proxy."""
 
 
-class BrokerGoneError(Exception):
+class BrokerGoneError(trio.BrokenResourceError):
     """The broker has closed the connection."""
 
 
