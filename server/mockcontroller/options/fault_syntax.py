@@ -62,7 +62,7 @@ def _parse_values(raw_parameters: Mapping[str, object]) -> dict[str, object]:
         try:
             parameters[name] = definition.read(value)
         except ValueError as error:
-            may_be_long = "JSON" in definition.metavar or name == "message"
+            may_be_long = "JSON" in definition.metavar or name in ("message", "client_id")
             subject = name if may_be_long else f"{name}={value}"
             raise OptionError(f"fault: {subject}: {error}") from None
     return parameters

@@ -14,6 +14,7 @@ from mockcontroller.options.table import suggest_name
 
 _STRING_MAX_BYTES = 32_767
 """The longest string that the protocol can carry."""
+_MAX_API_VERSION = 2**15 - 1
 
 
 def parse_text(value: object) -> str:
@@ -21,6 +22,14 @@ def parse_text(value: object) -> str:
     if not isinstance(value, str) or not value:
         raise ValueError("expected a string")
     return value
+
+
+def parse_client_id(value: object) -> str:
+    """Parse a string that is not empty, and fits a request header."""
+    client_id = parse_text(value)
+    if len(client_id.encode(errors="replace")) > _STRING_MAX_BYTES:
+        raise ValueError(f"expected a string of at most {_STRING_MAX_BYTES:,} bytes")
+    return client_id
 
 
 def parse_boolean(value: object) -> bool:
@@ -44,6 +53,14 @@ def parse_integer(value: object, *, minimum: int = 0) -> int:
 def parse_positive_integer(value: object) -> int:
     """Parse an integer of at least 1."""
     return parse_integer(value, minimum=1)
+
+
+def parse_version(value: object) -> int:
+    """Parse an API version that fits a request header."""
+    version = parse_integer(value)
+    if version > _MAX_API_VERSION:
+        raise ValueError(f"expected at most {_MAX_API_VERSION}, since a version is an int16")
+    return version
 
 
 def parse_times(value: object) -> int | None:
