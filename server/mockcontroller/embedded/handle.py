@@ -37,7 +37,7 @@ class FaultNotTriggeredError(AssertionError):
 
 
 class FaultFailedError(AssertionError):
-    """A fault triggered, but its action failed, so the client did not get the intended response."""
+    """A fault's action failed, or the fault caused an exception, so the client did not get the intended response."""
 
 
 class _Expectation(NamedTuple):
@@ -269,7 +269,7 @@ class _FaultHandle:
         self._portal(self._fault.release)
 
     def remove(self) -> None:
-        """Remove the fault, and release the requests that it holds."""
+        """Remove the fault, release the requests that it holds or delays, and unmute its connections."""
         self._portal(self._fault.remove)
 
     def _build_hit_condition(self, hits: int) -> Callable[[], bool]:

@@ -76,7 +76,8 @@ class FaultActions:
 
     async def _run_actions(self, fault: Fault, context: RequestContext) -> Reply:
         if fault["delay"]:
-            await trio.sleep(fault["delay"])
+            with trio.move_on_after(fault["delay"]):
+                await fault.removed.wait()
         if fault["hold"]:
             await fault.wait_until_released()
         await self._change_leader(fault)

@@ -42,6 +42,8 @@ class Fault:
         """Why its action first failed, if it did."""
         self.warning: str | None = None
         """Why it cannot reach some requests that it selects, if that is so."""
+        self.removed = trio.Event()
+        """Set when it is removed, which ends its delays and mutes."""
         self._match_count = 0
         self._api_key = api_keys().get(self["api"])
         self._released = trio.Event()
@@ -102,7 +104,8 @@ class Fault:
         self.image = None
 
     def remove(self) -> None:
-        """Remove the fault, and release the requests that it holds."""
+        """Remove the fault, release the requests that it holds or delays, and unmute its connections."""
+        self.removed.set()
         self.release()
         self.on_end()
 

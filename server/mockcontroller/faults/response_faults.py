@@ -6,8 +6,9 @@ import copy
 from typing import TYPE_CHECKING
 
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
-from mockcontroller.exchange.requests import FaultyResponse, Reply
+from mockcontroller.exchange.requests import Reply
 from mockcontroller.faults.failures import attribute_failure
+from mockcontroller.listener.muting import MutingResponse
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
@@ -35,7 +36,7 @@ def apply_response_fault(reply: Reply, fault: Fault) -> Reply:
         with attribute_failure(fault):
             return _alter_frame(fault, frame)
 
-    return FaultyResponse(
+    return MutingResponse(
         body,
         reply.version,
         records=reply.records,
@@ -43,6 +44,7 @@ def apply_response_fault(reply: Reply, fault: Fault) -> Reply:
         spoil=spoil,
         reason=close_reason,
         mute_s=mute_s,
+        unmuted=fault.removed,
     )
 
 

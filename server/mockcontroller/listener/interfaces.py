@@ -43,6 +43,10 @@ class Session(Protocol):
     def is_new(self) -> bool:
         """Whether the client has neither authenticated nor sent a request."""
 
+    @property
+    def is_abandoned(self) -> bool:
+        """Whether the client has closed the connection while a request is pending or the connection is muted."""
+
     async def run(self) -> None:
         """Serve until either side ends the session, then close the stream, even after an exception."""
 
@@ -52,7 +56,7 @@ class Session(Protocol):
     async def make_room(self, why: str) -> None:
         """Close the connection to make room for a new one, and return once it is closed.
 
-        ``why`` describes the limit that was reached, for the log.
+        ``why`` is the reason, for the log.
         """
 
     def close_if_idle(self, now: float) -> float:

@@ -133,8 +133,8 @@ class SessionServer(Generic[S]):
 
         ``peer`` is the client's name in logs, such as ``127.0.0.1:40123``.
 
-        At the connection limit, the oldest connection that has sent no request is evicted. If there is none, the
-        new stream is closed at once. Raises nothing but trio.Cancelled.
+        At the connection limit, the oldest connection that has sent no request is evicted, or else one whose client has
+        gone. If there is none, the new stream is closed at once. Raises nothing but trio.Cancelled.
         """
         session = await self._admit(stream, peer, listener)
         if session is None:
@@ -182,14 +182,20 @@ class SessionServer(Generic[S]):
         return None
 
     async def _evict_unused_session(self, reason: str) -> bool:
-        """Close the oldest connection whose client has done nothing yet, and return whether there was one."""
+        """Close a connection whose client has done nothing yet or has gone, and return whether there was one."""
         while self._eviction_candidates:
             oldest = next(iter(self._eviction_candidates))
             del self._eviction_candidates[oldest]
             if oldest.is_new:
-                await oldest.make_room(reason)
+                await oldest.make_room(f"it had sent no request, and was evicted for a new connection: {reason}")
                 return True
-        return False
+
+        # These come last, because evicting one discards its pending request.
+        abandoned = next((session for session in self._sessions if session.is_abandoned), None)
+        if abandoned is None:
+            return False
+        await abandoned.make_room(f"its client had gone, and it was evicted for a new connection: {reason}")
+        return True
 
     async def _run_session(self, session: S) -> None:
         try:

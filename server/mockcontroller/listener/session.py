@@ -19,7 +19,7 @@ sockets, and wakes the session's task only for the last three reasons or a parti
 the task reads by itself.
 
 Any error ends only its own session, with one log line. A half-closed client still gets its responses. A client that
-vanishes during a request is noticed when the response is sent.
+vanishes during a request is noticed when the response is sent, at the idle timeout, or at the connection limit.
 """
 
 from __future__ import annotations
@@ -36,8 +36,10 @@ import trio
 from kafkaproto.protocol.frames import Request
 from mockcontroller.exchange.requests import ANONYMOUS, Client, FaultyResponse, Reply, RequestContext
 from mockcontroller.listener.connection import NEED_DATA, Closed, Connection
+from mockcontroller.listener.departed_peers import has_peer_closed
 from mockcontroller.listener.interfaces import AnswerFunction, RequestHandler, RequestObserver
 from mockcontroller.listener.limits import Limits
+from mockcontroller.listener.muting import Mute
 from mockcontroller.listener.response_queue import PeerGoneError, ResponseQueue, close_stream
 from mockcontroller.listener.sockets import TURN_S
 from mockcontroller.logs.formatters import request_log
@@ -119,6 +121,7 @@ class ClientSession:
         self._closed_event: trio.Event | None = None
         """Created by `make_room`, and set once the stream is closed."""
         self._stopping = False
+        self._is_muted = False
         self._listening = False
         """Whether the session is waiting for the client, and so can be cancelled without losing a response."""
         self._awaited_request: RequestContext | None = None
@@ -164,9 +167,17 @@ class ClientSession:
         """Whether the client has neither authenticated nor sent a request."""
         return self._client.principal == ANONYMOUS and self._awaited_request is None and self._responses.is_unused
 
+    @property
+    def is_abandoned(self) -> bool:
+        """Whether the client has closed the connection while a request is pending or the connection is muted."""
+        if self._descriptor == _NO_DESCRIPTOR or self._cancel_scope.cancel_called:
+            return False
+        is_waiting = self._awaited_request is not None or self._is_muted
+        return is_waiting and has_peer_closed(self._descriptor)
+
     async def make_room(self, why: str) -> None:
         """Close the connection to make room for a new one, and return once it is closed."""
-        logger.warning("%s: closed: it had sent no request, and was evicted for a new connection: %s", self.peer, why)
+        logger.warning("%s: closed: %s", self.peer, why)
         self._closed_event = trio.Event()
         self._cancel_scope.cancel()
         await self._closed_event.wait()
@@ -180,7 +191,7 @@ class ClientSession:
     def close_if_idle(self, now: float) -> float:
         """Close the connection if it has been idle for too long, and return the time of the next check."""
         sending = self._responses.sending
-        if self._awaited_request is not None and not sending:
+        if self._awaited_request is not None and not sending and not self.is_abandoned:
             # A peer that awaits a response is not idle, but must still read the earlier responses.
             self._idle_since = now
 
@@ -312,7 +323,11 @@ class ClientSession:
             return Closed(reply.reason)
         if reply.mute_s:
             await self._responses.send()
-            await trio.sleep(reply.mute_s)
+            self._is_muted = True
+            try:
+                await Mute(reply).wait()
+            finally:
+                self._is_muted = False
         return self._handle_requests()
 
     async def _finish(self, closed: Closed) -> None:

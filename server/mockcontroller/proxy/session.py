@@ -2,6 +2,9 @@
 
 Kafka handles the requests of a connection one at a time, and so does the proxy. That keeps responses in order whatever
 a fault does, and holds at most one request and one response in memory. When either side closes, so does the other.
+
+A request that a fault delays still reaches the broker after its client has gone, as on a slow network. Such a session
+ends early only at the idle timeout or the connection limit.
 """
 
 from __future__ import annotations
@@ -26,8 +29,10 @@ from mockcontroller.exchange.requests import (
     RequestContext,
 )
 from mockcontroller.faults.actions import Responder
+from mockcontroller.listener.departed_peers import has_peer_closed
 from mockcontroller.listener.interfaces import RequestObserver
 from mockcontroller.listener.limits import Limits
+from mockcontroller.listener.muting import Mute
 from mockcontroller.listener.response_queue import PeerGoneError, ResponseQueue, close_stream
 from mockcontroller.logs.formatters import flush_requests, request_log
 from mockcontroller.proxy.broker_connection import BrokerConnection, BrokerGoneError
@@ -87,9 +92,19 @@ class ProxySession:
         self._cancel_scope = trio.CancelScope()
         self._read_scope = trio.CancelScope()
         self._is_stopping = False
-        self._waiting_since: float | None = None
-        """When the proxy began to wait for the client to send or read, or ``None`` if it is the client that waits."""
+        self._idle_since = trio.current_time()
+        self._client_waits = True
+        """Whether the client waits for the broker or a fault. Otherwise it is muted, or must send or read."""
+        self._mute: Mute | None = None
         self._closed_event = trio.Event()
+
+    @property
+    def is_abandoned(self) -> bool:
+        """Whether the client has closed the connection while a request is pending or the connection is muted."""
+        if self._cancel_scope.cancel_called:
+            return False
+        is_waiting = self._client_waits or self._mute is not None
+        return is_waiting and has_peer_closed(self._stream.socket.fileno())
 
     async def run(self) -> None:
         """Serve until either side ends the session, then close the stream."""
@@ -98,6 +113,8 @@ class ProxySession:
                 await self._connect_and_serve()
                 await self._responses.linger()
         finally:
+            # This keeps `is_abandoned` away from the closed socket.
+            self._cancel_scope.cancel()
             await close_stream(self._stream)
             self._closed_event.set()
 
@@ -108,19 +125,20 @@ class ProxySession:
 
     async def make_room(self, why: str) -> None:
         """Close the connection to make room for a new one, and return once it is closed."""
-        logger.warning("%s: closed: it had sent no request, and was evicted for a new connection: %s", self.peer, why)
+        logger.warning("%s: closed: %s", self.peer, why)
         self._cancel_scope.cancel()
         await self._closed_event.wait()
 
     def close_if_idle(self, now: float) -> float:
         """Close the connection if it has been idle for too long, and return the time of the next check."""
-        idle_since = now if self._waiting_since is None else self._waiting_since
-        deadline = idle_since + self._idle_timeout
+        if self._client_waits and not self.is_abandoned:
+            self._idle_since = now
+        deadline = self._idle_since + self._idle_timeout
         if now < deadline:
             return deadline
 
         logger.info("%s: closed: idle for %g s", self.peer, self._idle_timeout)
-        self._waiting_since = None
+        self._idle_since = now
         self._cancel_scope.cancel()
         return now + self._idle_timeout
 
@@ -158,13 +176,25 @@ class ProxySession:
         if self._is_stopping:
             return None
 
-        self._waiting_since = trio.current_time()
+        self._restart_idle_time(client_waits=False)
         frame = None
         with trio.CancelScope() as self._read_scope:
-            frame = await self._requests.read()
-        self._waiting_since = None
+            frame = await self._read_after_mute()
+        self._restart_idle_time(client_waits=True)
         self.is_new = False
         return frame
+
+    async def _read_after_mute(self) -> bytes | None:
+        # Reading comes first, so that the session ends as soon as a muted client closes.
+        frame = await self._requests.read()
+        if frame is not None and self._mute is not None:
+            await self._mute.wait()
+        self._mute = None
+        return frame
+
+    def _restart_idle_time(self, *, client_waits: bool) -> None:
+        self._idle_since = trio.current_time()
+        self._client_waits = client_waits
 
     async def _forward(self, broker: BrokerConnection, frame: bytes) -> None:
         if self._sasl.expects_raw_token:
@@ -236,14 +266,13 @@ class ProxySession:
             # A broker closes the connection after a failed authentication, but does not know of an injected failure.
             raise _ClosingError(f"its authentication failed with {reply.outcome}")
 
-        if isinstance(reply, FaultyResponse):
-            await trio.sleep(reply.mute_s)
+        if isinstance(reply, FaultyResponse) and reply.mute_s:
+            self._mute = Mute(reply)
 
     async def _send(self, data: bytes) -> None:
-        self._waiting_since = trio.current_time()
+        self._restart_idle_time(client_waits=False)
         self._responses.gathered.append(data)
         await self._responses.send()
-        self._waiting_since = None
 
 
 def _allow_large_sends(stream: trio.SocketStream) -> None:
