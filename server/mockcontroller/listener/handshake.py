@@ -32,6 +32,8 @@ if TYPE_CHECKING:
 _RECEIVE_BYTES = 65_536
 _REAUTHENTICATION_INTERVAL_S = 1.0
 """The minimum time between two re-authentications."""
+_MAX_SESSION_S = 2**63 / 10**9
+"""About 292 years. Kafka holds the end of a session as nanoseconds in an int64."""
 
 
 class HandshakeRejectedError(Exception):
@@ -81,6 +83,7 @@ async def authenticate(
         try:
             if isinstance(received, bytes):
                 response = with_length(sasl_server.answer_token(received))
+                _check_lifetime(sasl_server.session)
             else:
                 context = RequestContext(received, client, connection.unsupported_version)
                 reply = await _handle_request(context, sasl_server, handler)
@@ -124,7 +127,7 @@ async def _handle_request(context: RequestContext, sasl_server: SaslServer, hand
     """Pass ApiVersions to the controller until the SASL exchange begins, and every other request to the SASL server."""
     request = context.request
     if sasl_server.has_begun or request.api_key != ApiKey.API_VERSIONS:
-        return Reply(sasl_server.answer(request), request.api_version)
+        return _handle_sasl_request(sasl_server, request)
 
     reply = handler.answer(context)
     if not isinstance(reply, Reply):
@@ -133,6 +136,20 @@ async def _handle_request(context: RequestContext, sasl_server: SaslServer, hand
     if succeeded:
         sasl_server.record_api_versions()
     return reply
+
+
+def _handle_sasl_request(sasl_server: SaslServer, request: Request) -> Reply:
+    body = sasl_server.answer(request)
+    _check_lifetime(sasl_server.session)
+    return Reply(body, request.api_version)
+
+
+def _check_lifetime(session: Session | None) -> None:
+    """Close the connection without a response, as Kafka does, if its session would be too long."""
+    if session is not None and session.seconds is not None and session.seconds > _MAX_SESSION_S:
+        raise AuthenticationFailedError(
+            "its session would last over 292 years; lower the token's exp or connections.max.reauth.ms"
+        )
 
 
 def _build_failure_reply(error: AuthenticationFailedError, request: Request | bytes) -> Reply | None:
@@ -176,7 +193,7 @@ class LimitedSession:
     def _continue_reauthentication(self, sasl_server: SaslServer, request: Request) -> Reply | Awaitable[Reply]:
         """Pass a request to the SASL server, and renew the session if that completes the exchange."""
         try:
-            reply = Reply(sasl_server.answer(request), request.api_version)
+            reply = _handle_sasl_request(sasl_server, request)
         except AuthenticationFailedError as error:
             return self._reject(error, request, delay_s=self._security.delay)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -24,6 +25,9 @@ SECURED = f"{_JAVA_PACKAGE_PREFIX}OAuthBearerValidatorCallbackHandler"
 UNSECURED = f"{_JAVA_PACKAGE_PREFIX}internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
 
 _JWKS_URL_SETTING = "sasl.oauthbearer.jwks.endpoint.url"
+
+_MAX_TIME_S = (2**63 - 1) // 1000
+"""Kafka holds a token's times as milliseconds in an int64."""
 
 _ALGORITHMS_BY_KEY_TYPE: Mapping[str, Sequence[str]] = {
     "RSA": ("RS256", "RS384", "RS512", "PS256", "PS384", "PS512"),
@@ -109,9 +113,9 @@ class TokenRules:
             raise InvalidCredentialsError(f"its token is rejected: {type(error).__name__}") from None
 
         user = claims.get(self.user_claim)
-        if not isinstance(user, str) or not user:
+        if not isinstance(user, str) or not user.strip():
             raise InvalidCredentialsError(f"its token has no string claim {self.user_claim}")
-        return Authenticated(user, float(claims["exp"]))
+        return Authenticated(user, float(min(claims["exp"], _MAX_TIME_S)))
 
     def _decode_claims(self, token: str) -> dict[str, Any]:
         """Verify the token's signature and standard claims, and return all its claims."""
@@ -124,12 +128,19 @@ class TokenRules:
         }
         options: Options = {"require": ["exp"], "verify_aud": bool(self.audiences), "verify_iss": bool(self.issuer)}
         header = jwt.get_unverified_header(token)
+        unverified_claims = jwt.decode(token, options={"verify_signature": False})
+        # Kafka ignores nbf if it is null, or if the token is unsecured.
+        options["verify_nbf"] = bool(self.keys) and unverified_claims.get("nbf") is not None
+        time_claims = ("exp", "iat", "nbf") if options["verify_nbf"] else ("exp", "iat")
+        for name in time_claims:
+            if name in unverified_claims and not self._is_valid_time(name, unverified_claims[name]):
+                raise InvalidCredentialsError(f"its token's claim {name} is not a valid time")
 
         if not self.keys:
             if header.get("alg") != "none" or not token.endswith("."):
                 raise InvalidCredentialsError("its token is signed, and this listener expects unsecured ones")
             # Without a signature check, PyJWT checks the token's times only if asked to.
-            options.update({"verify_signature": False, "verify_exp": True, "verify_iat": True, "verify_nbf": True})
+            options.update({"verify_signature": False, "verify_exp": True, "verify_iat": True})
             return jwt.decode(token, options=options, **expectations)
 
         algorithm = str(header.get("alg"))
@@ -139,6 +150,15 @@ class TokenRules:
                 with suppress(jwt.InvalidSignatureError):
                     return jwt.decode(token, key.key, algorithms=[algorithm], options=options, **expectations)
         raise InvalidCredentialsError(f"none of the keys signed its token ({algorithm})")
+
+    def _is_valid_time(self, claim: str, value: object) -> bool:
+        """Return whether Kafka can read the claim's value. PyJWT would accept anything that ``int`` converts."""
+        if isinstance(value, bool) or not isinstance(value, int | float):
+            return False
+        if not self.keys:
+            return -math.inf < value < math.inf
+        earliest = -(2**63) if claim == "nbf" else 0
+        return earliest <= value <= _MAX_TIME_S
 
 
 def _read_expected_claim(settings: Mapping[str, str], claim: str) -> str:
