@@ -149,10 +149,10 @@ class ProxySession:
             logger.info("%s: closed: broker %d accepts no connection: %s", self.peer, self._node_id, error)
             return
 
-        _allow_large_sends(self._stream)
-        _allow_large_sends(broker_stream)
-        broker = BrokerConnection(broker_stream)
         async with broker_stream, trio.open_nursery() as nursery:
+            _allow_large_sends(self._stream)
+            _allow_large_sends(broker_stream)
+            broker = BrokerConnection(broker_stream)
             nursery.start_soon(broker.run, self.stop)
             await self._serve(broker)
             nursery.cancel_scope.cancel()

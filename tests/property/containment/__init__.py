@@ -1,0 +1,1 @@
+"""Whatever happens on one connection, the mock serves the next."""
