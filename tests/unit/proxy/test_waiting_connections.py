@@ -6,6 +6,8 @@ import trio.testing
 from tests.unit.proxy.harness import run_proxy
 from tests.unit.proxy.test_session import build_heartbeat, build_heartbeat_response
 
+pytestmark = pytest.mark.extended
+
 MUTE = "throttle_time_ms=36000000"
 WAITS = ["delay=36000", "hold"]
 IDLE_TIMEOUT_S = 10
