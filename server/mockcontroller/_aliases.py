@@ -44,6 +44,7 @@ MODULES = {
     "mockcontroller.decisions.feature_records": "mockcontroller.decisions.features.records",
     "mockcontroller.decisions.features": "mockcontroller.decisions.features.validation",
     "mockcontroller.decisions.forwarding": "mockcontroller.broker_role.forwarding",
+    "mockcontroller.decisions.java_hash": "mockcontroller.metadata.java_hash",
     "mockcontroller.decisions.leader_answers": "mockcontroller.decisions.quorum.raft_responses",
     "mockcontroller.decisions.outcomes": "mockcontroller.decisions.results",
     "mockcontroller.decisions.own_brokers": "mockcontroller.broker_role.registration",

@@ -4,7 +4,7 @@
 - An offset, a timestamp or the leader epoch is reduced to whether it is known.
 - Other epochs are reduced to how they changed since the last response that had them.
 - The node's own ports are masked, and config documentation is dropped, since the mock has none.
-- Lists that Kafka returns in hash order are sorted.
+- Lists that Kafka returns in hash order are sorted, except for those of quotas, whose order the mock has too.
 """
 
 from __future__ import annotations
@@ -24,8 +24,8 @@ Response = dict[str, Any] | str
 _VARYING_NUMBERS = {"leaderEpoch", "highWatermark", "logEndOffset", "lastFetchTimestamp", "lastCaughtUpTimestamp"}
 _UNORDERED_FIELDS = {
     "supportedFeatures", "finalizedFeatures", "brokers", "configs", "responses", "topics", "replicaElectionResults",
-    "partitionResult", "entries", "entity", "results", "configResources",
-    "credentialInfos", "values", "resources", "acls", "filterResults", "matchingAcls",
+    "partitionResult", "results", "configResources",
+    "credentialInfos", "resources", "acls", "filterResults", "matchingAcls",
 }  # fmt: skip
 _FEATURE_OR_NUMBER = re.compile(r"[a-z.]+\.version|[0-9]+")
 _PORT = re.compile(r":(\d+)\b")

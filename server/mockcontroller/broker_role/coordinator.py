@@ -12,10 +12,10 @@ from kafkaproto.constants import AclOperation, AclResourceType
 from kafkaproto.messages.base import Struct
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.replicas import is_broker, respond_paced
-from mockcontroller.decisions.java_hash import hash_string
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.metadata.acls import AclPattern
+from mockcontroller.metadata.java_hash import hash_string
 from mockcontroller.state.node import NodeState
 
 GROUP, TRANSACTION, SHARE = range(3)

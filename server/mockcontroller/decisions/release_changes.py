@@ -47,6 +47,8 @@ UNREGISTERS_CONTROLLERS = "4.4"
 """Earlier releases have the UnregisterController API only with the decommission patch."""
 REJECTS_NON_FINITE_QUOTAS = "4.4"
 """Earlier releases accept NaN for any client quota, and infinity for a fractional one."""
+INDEXES_QUOTAS = "4.4"
+"""Earlier releases scan all quota entities for a filter, and so list the matches in another order."""
 TIMESTAMP_BOUNDS = "3.6"
 """Earlier releases lack the configs that replace message.timestamp.difference.max.ms."""
 

@@ -7,13 +7,13 @@ Errors of one entity are all INVALID_REQUEST (42):
 * A value is not positive, or for an integer quota is fractional or too large. From 4.4 on it must also be finite.
 * The entity is duplicated. As in Kafka, the first change is still applied, but only the error is reported.
 
-An operation that changes nothing writes no record.
+An operation that changes nothing writes no record. Results and their components are in Kafka's hash order.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 
 from kafkaproto.messages import (
     AlterClientQuotasRequest,
@@ -35,6 +35,8 @@ from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
+from mockcontroller.metadata.java_hash import hash_string, sort_by_hash
+from mockcontroller.metadata.quota_order import EntityKey, hash_entity
 from mockcontroller.state.node import NodeState
 
 USER = "user"
@@ -71,7 +73,7 @@ def alter_client_quotas(node: NodeState, context: RequestContext) -> ControllerR
     request = context.request.body
     assert isinstance(request, AlterClientQuotasRequest)
 
-    results: dict[Hashable, alter_client_quotas_response.EntryData] = {}
+    results: dict[EntityKey, alter_client_quotas_response.EntryData] = {}
     records: list[Message] = []
     for entry in request.entries:
         entity_key = frozenset((component.entity_type, component.entity_name) for component in entry.entity)
@@ -86,7 +88,7 @@ def alter_client_quotas(node: NodeState, context: RequestContext) -> ControllerR
 
     if len(records) > RECORDS_MAX:
         return ControllerResult.reject(error_response(node.schema_set, context.request, *TOO_MANY_RECORDS))
-    response = AlterClientQuotasResponse(entries=list(results.values()))
+    response = AlterClientQuotasResponse(entries=[results[entity] for entity in sort_by_hash(results, hash_entity)])
     if not records or request.validate_only:
         return ControllerResult.nothing_to_write(response)
     return ControllerResult.writes(response, data_batch(node, *records))
@@ -94,9 +96,10 @@ def alter_client_quotas(node: NodeState, context: RequestContext) -> ControllerR
 
 def _build_result(entry: EntryData) -> alter_client_quotas_response.EntryData:
     """Build a successful result that repeats the entity of the entry."""
+    names = {component.entity_type: component.entity_name for component in entry.entity}
     entity = [
-        alter_client_quotas_response.EntityData(entity_type=component.entity_type, entity_name=component.entity_name)
-        for component in entry.entity
+        alter_client_quotas_response.EntityData(entity_type=entity_type, entity_name=names[entity_type])
+        for entity_type in sort_by_hash(names, hash_string, capacity=len(entry.entity))
     ]
     return alter_client_quotas_response.EntryData(error_message=None, entity=entity)
 

@@ -6,12 +6,13 @@ strict filter matches only entities that have no other types. Errors:
 1. CLUSTER_AUTHORIZATION_FAILED (31) without DESCRIBE_CONFIGS on CLUSTER.
 2. INVALID_REQUEST (42) for an empty or duplicate type, ``ip`` together with another type, or an invalid match.
 3. UNSUPPORTED_VERSION (35) for an unknown entity type.
+
+Entries, components and values are in Kafka's hash order.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from typing import cast
+from collections.abc import Mapping, Sequence
 
 from kafkaproto.constants import AclOperation
 from kafkaproto.messages import ClientQuotaRecord, DescribeClientQuotasRequest, DescribeClientQuotasResponse
@@ -19,10 +20,15 @@ from kafkaproto.messages.describe_client_quotas_request import ComponentData
 from kafkaproto.messages.describe_client_quotas_response import EntityData, EntryData, ValueData
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.releases import is_since
+from mockcontroller.decisions.release_changes import INDEXES_QUOTAS
 from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
+from mockcontroller.metadata.java_hash import choose_copy_capacity, hash_string, sort_by_hash
+from mockcontroller.metadata.keyed_records import ClientQuotas
+from mockcontroller.metadata.quota_order import EntityKey, hash_entity
 from mockcontroller.state.node import NodeState
 
 # The match types of a filter component.
@@ -48,16 +54,37 @@ def describe_client_quotas(node: NodeState, context: RequestContext) -> ReadResu
         code, message = error.rejection
         return ReadResult(DescribeClientQuotasResponse(error_code=int(code), error_message=message, entries=None))
 
-    # The image has one record per quota, whereas the response has one entry per entity.
-    entries: dict[frozenset[tuple[str, str | None]], EntryData] = {}
-    records = cast("Iterable[ClientQuotaRecord]", node.committed.quotas.values())
-    for record in records:
-        entity = {component.entity_type: component.entity_name for component in record.entity}
-        if _matches_filter(entity, request.components, strict=request.strict):
-            components = [EntityData(entity_type=entity_type, entity_name=name) for entity_type, name in entity.items()]
-            entry = entries.setdefault(frozenset(entity.items()), EntryData(entity=components))
-            entry.values.append(ValueData(key=record.key, value=record.value))
-    return ReadResult(DescribeClientQuotasResponse(entries=list(entries.values())))
+    quotas = node.committed.quotas
+    candidates = quotas.order.list_entities()
+    if request.components and is_since(node.config.release, INDEXES_QUOTAS):
+        candidates = _select_as_index(candidates, request.components)
+    entries = [
+        _build_entry(quotas, entity)
+        for entity in candidates
+        if _matches_filter(dict(entity), request.components, strict=request.strict)
+    ]
+    return ReadResult(DescribeClientQuotasResponse(entries=entries))
+
+
+def _select_as_index(entities: Sequence[EntityKey], components: Sequence[ComponentData]) -> list[EntityKey]:
+    """Return the entities that Kafka copies from its index for one component, preferably one that names an entity."""
+    named = [component for component in components if component.match_type != ANY]
+    first, *_ = sort_by_hash(named or components, lambda component: hash_string(component.entity_type))
+    matches = [entity for entity in entities if _matches_filter(dict(entity), [first], strict=False)]
+    index = sort_by_hash(matches, hash_entity)
+    return sort_by_hash(index, hash_entity, choose_copy_capacity(len(index)))
+
+
+def _build_entry(quotas: ClientQuotas, entity: EntityKey) -> EntryData:
+    names = dict(entity)
+    entry = EntryData()
+    for entity_type in sort_by_hash(names, hash_string):
+        entry.entity.append(EntityData(entity_type=entity_type, entity_name=names[entity_type]))
+    for key in quotas.order.list_keys(entity):
+        record = quotas[entity, key]
+        assert isinstance(record, ClientQuotaRecord)
+        entry.values.append(ValueData(key=key, value=record.value))
+    return entry
 
 
 def _matches_filter(entity: Entity, components: Sequence[ComponentData], *, strict: bool) -> bool:

@@ -110,6 +110,8 @@ class Image:
             if conflict is not None:
                 conflicts[offset] = conflict
 
+        if self.quotas.batch_changes:
+            self.quotas.end_batch()
         self.end_offset = batch.end_offset
         return conflicts
 

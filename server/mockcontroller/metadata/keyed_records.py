@@ -11,6 +11,7 @@ from collections.abc import Hashable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
 
 from kafkaproto.messages.base import Message, Struct
+from mockcontroller.metadata.quota_order import EntityKey, QuotaOrder
 from mockcontroller.metadata.section import ImageSection
 
 if TYPE_CHECKING:
@@ -87,8 +88,15 @@ class LatestRecordByKey(ImageSection, Mapping[Hashable, Message]):
 class ClientQuotas(LatestRecordByKey):
     """Quota records by entity and quota key. The order of an entity's components does not matter."""
 
+    def __init__(self, by_key: Mapping[Hashable, Message] | None = None) -> None:
+        super().__init__(by_key)
+        self.order = QuotaOrder()
+        """The order in which a broker lists the replayed quotas."""
+        self.batch_changes: dict[EntityKey, dict[str, bool]] = {}
+        """The changes that `end_batch` has yet to apply to the order."""
+
     @staticmethod
-    def key(record: ClientQuotaRecord) -> Hashable:
+    def key(record: ClientQuotaRecord) -> tuple[EntityKey, str]:
         entity = frozenset((component.entity_type, component.entity_name) for component in record.entity)
         return entity, record.key
 
@@ -98,6 +106,20 @@ class ClientQuotas(LatestRecordByKey):
             self.drop(record)
         else:
             self.keep(record)
+        entity, quota_key = self.key(record)
+        self.batch_changes.setdefault(entity, {})[quota_key] = not record.remove
+
+    def end_batch(self) -> None:
+        """Update the order after the last record of a batch."""
+        self.order.apply(self.batch_changes)
+        self.batch_changes = {}
+
+    def clone(self) -> Self:
+        cloned = super().clone()
+        cloned.order = self.order.clone()
+        # A transaction that begins in the middle of a batch clones the image there.
+        cloned.batch_changes = copy.deepcopy(self.batch_changes)
+        return cloned
 
     REPLAYS: ClassVar = {"ClientQuotaRecord": change}
 

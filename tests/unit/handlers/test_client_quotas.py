@@ -11,6 +11,8 @@ from kafkaproto.messages import (
     AlterClientQuotasRequest,
     AlterClientQuotasResponse,
     ClientQuotaRecord,
+    DescribeClientQuotasRequest,
+    DescribeClientQuotasResponse,
 )
 from kafkaproto.messages.alter_client_quotas_request import EntityData, EntryData, OpData
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -94,3 +96,14 @@ async def test_borderline_quota_gets_the_error_of_the_real_release(release, key,
     """Only 4.4 rejects every non-finite value. An integer quota may be slightly above an integer, but not below."""
     async with running_controller(release=release) as peer:
         assert await alter_quotas(peer, ALICE, **{key: float(value)}) == expected_error
+
+
+async def test_components_and_keys_are_described_in_kafkas_order():
+    keys = ["producer_byte_rate", "consumer_byte_rate", "controller_mutation_rate", "request_percentage"]
+    async with running_controller() as peer:
+        await alter_quotas(peer, ALICE, DEFAULT_CLIENT, **dict.fromkeys(reversed(keys), 1.0))
+        response = await peer.send(DescribeClientQuotasResponse, DescribeClientQuotasRequest(), kind="broker")
+
+    (entry,) = response.entries
+    assert [component.entity_type for component in entry.entity] == ["client-id", "user"]
+    assert [value.key for value in entry.values] == keys

@@ -28,19 +28,15 @@ from typing import NamedTuple
 from kafkaproto.constants import UpgradeType
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL, FEATURE_RECORDS_LEVEL
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, ReleaseFacts, is_since
-from mockcontroller.decisions.java_hash import hash_string
 from mockcontroller.decisions.release_changes import ATOMIC_FEATURE_UPDATES, KRAFT_ONLY, KRAFT_VERSION_UPGRADE
 from mockcontroller.metadata.image import Image
+from mockcontroller.metadata.java_hash import hash_string, sort_by_hash
 from mockcontroller.metadata.registrations import FeatureRange
 
 LACKS_IT = (0, 0)
 """The range of a node that does not have the feature. A node that advertises 0 to 0 is treated the same."""
 
 _UPGRADE_TYPES = frozenset(int(upgrade_type) for upgrade_type in UpgradeType)
-
-# The parameters of java.util.HashMap.
-_INITIAL_BUCKETS = 16
-_LOAD_FACTOR = 0.75
 
 
 class Cause(StrEnum):
@@ -259,16 +255,7 @@ def sort_updates(updates: Iterable[Update]) -> list[Update]:
     twice, its last update counts.
     """
     by_feature = {update.feature: update for update in updates}
-    bucket_count = _INITIAL_BUCKETS
-    while len(by_feature) > bucket_count * _LOAD_FACTOR:
-        bucket_count *= 2
-    return sorted(by_feature.values(), key=lambda update: _find_bucket(update.feature, bucket_count))
-
-
-def _find_bucket(key: str, bucket_count: int) -> int:
-    """Return the bucket of a key in a Java ``HashMap``, which mixes the high half of the hash into the low half."""
-    hash_code = hash_string(key)
-    return (hash_code ^ (hash_code >> 16)) % bucket_count
+    return [by_feature[name] for name in sort_by_hash(by_feature, hash_string)]
 
 
 def _check_support(nodes: Sequence[_NodeRanges], update: Update) -> Iterator[Rejection]:

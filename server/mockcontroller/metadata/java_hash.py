@@ -1,0 +1,47 @@
+"""Java's hashes, by which Kafka orders its maps and assigns groups to partitions."""
+
+from collections.abc import Callable, Collection
+from typing import TypeVar
+
+K = TypeVar("K")
+
+_DEFAULT_CAPACITY = 16
+_LOAD_FACTOR = 0.75
+
+
+def hash_string(text: str) -> int:
+    """Return Java's ``String.hashCode`` of the text, as an unsigned 32-bit number."""
+    # Java hashes UTF-16 code units, and its strings may contain unpaired surrogates.
+    encoded = text.encode("utf-16-be", "surrogatepass")
+    hash_code = 0
+    for high_byte, low_byte in zip(encoded[::2], encoded[1::2], strict=True):
+        code_unit = (high_byte << 8) | low_byte
+        hash_code = (31 * hash_code + code_unit) & 0xFFFFFFFF
+    return hash_code
+
+
+def count_buckets(size: int, capacity: int = _DEFAULT_CAPACITY) -> int:
+    """Return the number of buckets of a ``HashMap`` that was created with this capacity, and has ``size`` keys."""
+    bucket_count = 1
+    while bucket_count < capacity or size > bucket_count * _LOAD_FACTOR:
+        bucket_count *= 2
+    return bucket_count
+
+
+def choose_copy_capacity(size: int) -> int:
+    """Return the capacity with which Java 17 copies a map of ``size`` keys into a new ``HashMap``."""
+    return int(size / _LOAD_FACTOR) + 1
+
+
+def sort_by_hash(keys: Collection[K], hash_key: Callable[[K], int], capacity: int = _DEFAULT_CAPACITY) -> list[K]:
+    """Return the keys in the order of a ``HashMap`` that was created with this capacity, and got them one by one.
+
+    Java reorders a bucket of more than eight keys. That is rare, and is left out.
+    """
+    bucket_count = count_buckets(len(keys), capacity)
+
+    def find_bucket(key: K) -> int:
+        hash_code = hash_key(key)
+        return (hash_code ^ (hash_code >> 16)) % bucket_count
+
+    return sorted(keys, key=find_bucket)
