@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.request_header import RequestHeader
 from kafkaproto.protocol.frames import Request
@@ -17,6 +19,31 @@ FORWARDED = frozenset(
 
 The list of the newest release applies to all releases, since patched older releases have API key 94 too.
 """
+
+EMPTY_VERSION_RANGE = (0, -1)
+"""The lowest and highest version of an API that is not served."""
+
+
+def intersect_api_versions(node: NodeState) -> Mapping[int, tuple[int, int]]:
+    """Return the version ranges that a broker advertises: a forwarded API has only the versions that the leader has.
+
+    Without a leader, a broker advertises all of its own versions, as in Kafka.
+    """
+    leader_ranges = node.raft.leader_api_versions
+    if leader_ranges is None:
+        return node.gates["broker"]
+
+    ranges = dict(node.gates["broker"])
+    for key in FORWARDED.intersection(ranges):
+        own_lowest, own_highest = ranges[key]
+        leader_lowest, leader_highest = leader_ranges.get(key, EMPTY_VERSION_RANGE)
+        lowest = max(own_lowest, leader_lowest)
+        highest = min(own_highest, leader_highest)
+        if lowest <= highest:
+            ranges[key] = (lowest, highest)
+        else:
+            del ranges[key]
+    return ranges
 
 
 def forward_to_leader(node: NodeState, context: RequestContext) -> ForwardedRequest:

@@ -27,7 +27,7 @@ from mockcontroller.decisions.results import (
     ReadResult,
 )
 from mockcontroller.exchange.errors import error_response
-from mockcontroller.exchange.requests import Reply, RequestContext
+from mockcontroller.exchange.requests import FaultyResponse, Reply, RequestContext
 from mockcontroller.handlers.registry import HANDLERS, WriteHandler, handler_of
 from mockcontroller.handlers.unserved import unserved
 from mockcontroller.state.raft import NotLeaderError
@@ -186,6 +186,9 @@ class RequestDispatcher:
         """Handle the request here if this node is active, and otherwise send it to the active controller."""
 
         def wrap(reply: Reply) -> Reply:
+            if isinstance(reply, FaultyResponse):
+                # The connection closes, so there is no response to wrap.
+                return reply
             return Reply(forwarded.wrap(reply.body, reply.version), reply.version, reply.records)
 
         local_response = self.answer(forwarded.context) if self._state.is_active else None

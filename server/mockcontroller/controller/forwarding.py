@@ -13,8 +13,9 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from kafkaproto.protocol.prefixes import encode_versioned
+from mockcontroller.broker_role.forwarding import EMPTY_VERSION_RANGE
 from mockcontroller.exchange.errors import error_response
-from mockcontroller.exchange.requests import Reply, RequestContext
+from mockcontroller.exchange.requests import FaultyResponse, Reply, RequestContext
 
 if TYPE_CHECKING:
     from mockcontroller.state.node import NodeState
@@ -35,7 +36,8 @@ def is_not_leader_response(reply: Reply) -> bool:
 async def send_to_leader(node: NodeState, context: RequestContext) -> Reply:
     """Send the request to the active controller, retrying across leader changes, and return the response.
 
-    The response is REQUEST_TIMED_OUT (7) if there is no active controller for a minute.
+    The response is REQUEST_TIMED_OUT (7) if there is no active controller for a minute. If the active controller
+    lacks the version of the request, the response closes the client's connection, as in Kafka.
     """
     with trio.move_on_after(TIMEOUT_S):
         while True:
@@ -54,6 +56,10 @@ async def _send_once(node: NodeState, context: RequestContext) -> Reply | None:
     leader = node.raft.leader
     if leader is None:
         return await _send_to_remote_leader(node, context)
+
+    lowest, highest = leader.api_versions.get(context.request.api_key, EMPTY_VERSION_RANGE)
+    if not lowest <= context.request.api_version <= highest:
+        return _build_disconnection(node, context)
 
     # The leader may stop meanwhile.
     with suppress(trio.ClosedResourceError):
@@ -75,6 +81,9 @@ async def _send_to_remote_leader(node: NodeState, context: RequestContext) -> Re
     if response is None:
         return None
 
+    if response.error_code == ErrorCode.UNSUPPORTED_VERSION:
+        return _build_disconnection(node, context)
+
     request = context.request
     if response.response_data is None:
         code = ErrorCode(response.error_code)
@@ -83,6 +92,14 @@ async def _send_to_remote_leader(node: NodeState, context: RequestContext) -> Re
         frame = with_length(response.response_data)
         body = node.schema_set.decode_response(frame, request.api_key, request.api_version).body
     return Reply(body, request.api_version)
+
+
+def _build_disconnection(node: NodeState, context: RequestContext) -> FaultyResponse:
+    """Build the reply that closes the connection without a response, so that the client negotiates versions again."""
+    request = context.request
+    reason = f"the active controller does not serve version {request.api_version} of {context.api_name}"
+    body = error_response(node.schema_set, request, ErrorCode.UNSUPPORTED_VERSION, reason)
+    return FaultyResponse(body, request.api_version, spoil=lambda _: b"", reason=reason)
 
 
 def _build_envelope(node: NodeState, context: RequestContext) -> EnvelopeRequest:

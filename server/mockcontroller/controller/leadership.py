@@ -11,7 +11,7 @@ controller and then unregister it still find it active (kafka-behaviour, §6).
 from __future__ import annotations
 
 import logging
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -96,6 +96,10 @@ class Leadership:
     @property
     def voters(self) -> Sequence[Voter]:
         return self._state.live_voters()
+
+    @property
+    def api_versions(self) -> Mapping[int, tuple[int, int]]:
+        return self._state.gates["controller"]
 
     def lost_broker(self) -> None:
         # Timers are re-evaluated by the commit callbacks.

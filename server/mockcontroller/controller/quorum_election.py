@@ -14,7 +14,7 @@ from functools import partial
 import trio
 
 from mockcontroller.controller.event_queue import EventQueue
-from mockcontroller.controller.remote_voters import RemoteVoters
+from mockcontroller.controller.remote_voters import ANSWER_TIMEOUT_S, RemoteVoters
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NO_LEADER, LeaderAndEpoch
 
@@ -80,6 +80,7 @@ class QuorumElection:
 
             if reported.leader_id not in (NO_LEADER, *raft.members):
                 await self._queue.put_and_wait(partial(raft.adopt_leader, reported))
+                await self._learn_leader_api_versions()
                 backoff_rounds = rounds_waited = 0
             elif rounds_waited < backoff_rounds:
                 rounds_waited += 1
@@ -101,6 +102,22 @@ class QuorumElection:
         if not self.needed:
             return LeaderAndEpoch(epoch=0)
         return await self._remote_voters.query_leader()
+
+    async def _learn_leader_api_versions(self) -> None:
+        """Ask the remote leader for its API versions, once per epoch, if mock brokers forward requests to it."""
+        node = self._state
+        raft = node.raft
+        address = node.leader_address
+        is_needed = bool(raft.broker_state.endpoints) and raft.leader_api_versions is None
+        if not is_needed or address is None or node.dial is None:
+            return
+
+        epoch = raft.epoch
+        response = await node.dial(*address, ANSWER_TIMEOUT_S)
+        if response is not None and not response.error_code and raft.epoch == epoch:
+            raft.remote_leader_api_versions = {
+                api.api_key: (api.min_version, api.max_version) for api in response.api_keys
+            }
 
     async def _try_to_win(self, epoch: int) -> bool:
         """Run as a candidate in ``epoch``, and return whether a local node leads as a result."""

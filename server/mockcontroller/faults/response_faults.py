@@ -6,7 +6,7 @@ import copy
 from typing import TYPE_CHECKING
 
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
-from mockcontroller.exchange.requests import Reply
+from mockcontroller.exchange.requests import FaultyResponse, Reply
 from mockcontroller.faults.failures import attribute_failure
 from mockcontroller.listener.muting import MutingResponse
 
@@ -23,6 +23,9 @@ _RESPONSE_ACTIONS = ("drop", "throttle_time_ms", "corrupt", "truncate")
 def apply_response_fault(reply: Reply, fault: Fault) -> Reply:
     """Return the response as the fault alters it."""
     if all(fault[action] is None for action in _RESPONSE_ACTIONS):
+        return reply
+    if isinstance(reply, FaultyResponse) and reply.reason:
+        # The connection closes anyway, and a fault must not turn that into a response.
         return reply
     body = reply.body
     mute_s = 0.0

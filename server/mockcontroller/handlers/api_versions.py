@@ -11,6 +11,7 @@ A broker's listener has some differences:
 * REBOOTSTRAP_REQUIRED (129) if ClusterId or NodeId is that of another node. Controllers don't compare them.
 * Produce is advertised from version 0, although it is accepted only from version 3. Old clients would give up
   otherwise.
+* A forwarded API has only the versions that the active controller serves too.
 * The epoch of the finalized features advances with each record.
 
 The response comes from the committed image. Finalized features are sorted by name after metadata.version; Kafka uses
@@ -27,6 +28,7 @@ from kafkaproto.messages.api_versions_response import ApiVersion, FinalizedFeatu
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import KRAFT_VERSION, is_since
+from mockcontroller.broker_role.forwarding import intersect_api_versions
 from mockcontroller.decisions.release_changes import KRAFT_ONLY
 from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.identification import MOCK_TAG
@@ -54,7 +56,7 @@ def api_versions(node: NodeState, context: RequestContext) -> ReadResult:
     assert isinstance(request, ApiVersionsRequest)
     version = context.request.api_version
     at_broker = context.client.kind == "broker"
-    version_ranges = node.gates[context.client.kind]
+    version_ranges = intersect_api_versions(node) if at_broker else node.gates["controller"]
 
     if context.unsupported_version:
         lowest, highest = version_ranges[ApiKey.API_VERSIONS]

@@ -23,14 +23,12 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.frames import LENGTH_BYTES, Request, peek, with_length
 from kafkaproto.protocol.prefixes import decode_versioned
-from mockcontroller.broker_role.forwarding import FORWARDED
+from mockcontroller.broker_role.forwarding import EMPTY_VERSION_RANGE, FORWARDED
 from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import USUAL_OPERATIONS, decides_itself, handler_of
 from mockcontroller.state.node import NodeState
-
-_EMPTY_VERSION_RANGE = (0, -1)
 
 
 @decides_itself(ApiKey.ENVELOPE, left_out="custom principal serialization")
@@ -89,7 +87,7 @@ def _decode_request(node: NodeState, data: bytes) -> Request:
         _validate_header(node, frame, key, version)
         if key not in FORWARDED:
             raise ApiError(ErrorCode.INVALID_REQUEST)
-        lowest, highest = node.gates["controller"].get(key, _EMPTY_VERSION_RANGE)
+        lowest, highest = node.gates["controller"].get(key, EMPTY_VERSION_RANGE)
         if not lowest <= version <= highest:
             raise ApiError(ErrorCode.UNSUPPORTED_VERSION)
         request = node.schema_set.decode_request(frame)

@@ -102,7 +102,7 @@ def metadata(node: NodeState, context: RequestContext) -> ReadResult | DeferredR
         # The results are lazy, so ``names_to_create`` is complete only after they have been consumed.
         response.topics = list(filter(None, results))
         if describer.names_to_create:
-            return ReadResult(response, beside=_build_creation_request(context, describer.names_to_create))
+            return ReadResult(response, beside=_build_creation_request(node, context, describer.names_to_create))
         return ReadResult(response)
 
     if topic_count <= _MAX_TOPICS_AT_ONCE:
@@ -110,11 +110,13 @@ def metadata(node: NodeState, context: RequestContext) -> ReadResult | DeferredR
     return DeferredResult(lambda: collect_paced(topics), finish)
 
 
-def _build_creation_request(context: RequestContext, names: list[str]) -> RequestContext:
+def _build_creation_request(node: NodeState, context: RequestContext, names: list[str]) -> RequestContext:
     """Build the CreateTopics request that auto-creates these topics on behalf of the client."""
     topics = [CreatableTopic(name=name, num_partitions=_USE_DEFAULT, replication_factor=_USE_DEFAULT) for name in names]
     request = CreateTopicsRequest(topics=topics, timeout_ms=_CREATE_TOPICS_TIMEOUT_MS)
-    return build_forwarded_request(context, request, _CREATE_TOPICS_VERSION)
+    leader_ranges = node.raft.leader_api_versions or node.gates["controller"]
+    _, highest = leader_ranges.get(ApiKey.CREATE_TOPICS, (0, _CREATE_TOPICS_VERSION))
+    return build_forwarded_request(context, request, min(highest, _CREATE_TOPICS_VERSION))
 
 
 class _TopicDescriber:

@@ -60,9 +60,7 @@ def update_features(node: NodeState, context: RequestContext) -> ControllerResul
         Update(update.feature, update.max_version_level, update.upgrade_type) for update in request.feature_updates
     ]
     _log_skipped_controllers(feature_context, updates)
-    has_results = context.request.api_version <= RESULTS_LAST_VERSION
-    # A later mock broker may forward a version to 3.9 whose response would lose the errors of the features.
-    if has_results and not feature_context.is_since(ATOMIC_FEATURE_UPDATES):
+    if not feature_context.is_since(ATOMIC_FEATURE_UPDATES):
         return _update_separately(node, feature_context, updates, dry_run=request.validate_only)
 
     error_message = _check_updates(node, feature_context, updates, dry_run=request.validate_only)
@@ -70,7 +68,7 @@ def update_features(node: NodeState, context: RequestContext) -> ControllerResul
         return ControllerResult.reject(UpdateFeaturesResponse(error_code=_REJECTED, error_message=error_message))
 
     response = UpdateFeaturesResponse(error_message=None)
-    if has_results:
+    if context.request.api_version <= RESULTS_LAST_VERSION:
         response.results = [
             UpdatableFeatureResult(feature=update.feature, error_message=NO_ERROR_TEXT) for update in updates
         ]

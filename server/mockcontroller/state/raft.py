@@ -63,6 +63,11 @@ class Member(Protocol):
         """The voters at the node's log end offset, with their directory ids."""
         ...
 
+    @property
+    def api_versions(self) -> Mapping[int, tuple[int, int]]:
+        """The version range of each API that the node's controller listeners serve."""
+        ...
+
     def look_for_leader(self) -> None:
         """Discover the leader after a remote node has led or stood for election, and lead if there is none."""
         ...
@@ -168,6 +173,8 @@ class Raft:
         self._replication: Replication | None = None
         self.remote_voter_ids: set[int] = set()
         """The ids of the remote voters, which acknowledge only the records that they fetch."""
+        self.remote_leader_api_versions: Mapping[int, tuple[int, int]] | None = None
+        """The version ranges that this epoch's remote leader advertises, or ``None`` until it has responded."""
         self.persist_remote_voters: Callable[[Iterable[int]], None] = lambda _: None
         """Called when the remote voters change, so that they are known after a restart."""
         self.on_change: Callable[[], None] = lambda: None
@@ -236,6 +243,13 @@ class Raft:
     def leader(self) -> Member | None:
         """The leader, if it is a local member."""
         return self._members.get(self.leader_id)
+
+    @property
+    def leader_api_versions(self) -> Mapping[int, tuple[int, int]] | None:
+        """The version range of each API that the leader serves, or ``None`` if there is no leader to tell."""
+        if self.leader_id == NO_LEADER:
+            return None
+        return self.remote_leader_api_versions if self.leader is None else self.leader.api_versions
 
     def has_majority(self, voter_ids: Sequence[int]) -> bool:
         """Return whether more than half of these voters acknowledge a leader's writes."""
@@ -393,6 +407,7 @@ class Raft:
             self._voted_for = None
         self.epoch = self.epoch + 1 if epoch is None else epoch
         self.leader_id = leader_id
+        self.remote_leader_api_versions = None
         self.last_fetch_ms.clear()
 
         for member in list(self._members.values()):

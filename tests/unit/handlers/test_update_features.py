@@ -11,7 +11,7 @@ import pytest
 import trio
 import trio.testing
 
-from kafkaproto.client import AdminClient, AdminError
+from kafkaproto.client import AdminClient
 from kafkaproto.messages import (
     ConfigRecord,
     FeatureLevelRecord,
@@ -168,8 +168,9 @@ async def test_a_later_broker_reports_the_rejection_of_a_3_9_controller() -> Non
     async with arunning_cluster(nodes="1=3.9,2=4.4", metadata_version="3.9", broker_listen="127.0.0.1:0") as cluster:
         later_broker = cluster.bootstrap_server.split(",")[1]
         async with AdminClient(bootstrap_servers=later_broker) as admin:
-            with pytest.raises(AdminError, match="INVALID_UPDATE_VERSION"):
-                await admin.update_features({"metadata.version": 25})
+            errors = await admin.update_features({"metadata.version": 25})
+
+    assert "INVALID_UPDATE_VERSION" in str(errors["metadata.version"])
 
 
 async def test_release_3_9_decides_on_each_feature_separately() -> None:
