@@ -308,7 +308,7 @@ class Raft:
         self.record_voter_contact(replica_id, directory_id, voters)
 
     def record_voter_contact(self, replica_id: int, directory_id: uuid.UUID, voters: Iterable[Voter]) -> None:
-        """Record a Raft request from a remote node. If the node is a voter, it counts as remote from now on."""
+        """Record a Raft request from a remote node. A voter counts as remote and alive from now on."""
         # A node with the voter's id but another directory is a different replica. Static voters have no directory id.
         is_voter = any(
             voter.voter_id == replica_id and voter.directory_id in (ZERO_UUID, directory_id) for voter in voters
@@ -319,8 +319,14 @@ class Raft:
         if replica_id not in self.remote_voter_ids:
             self.remote_voter_ids.add(replica_id)
             self.persist_remote_voters(self.remote_voter_ids)
+        was_dead = replica_id in self.dead
+        self.dead.discard(replica_id)
         if self.leader is not None:
             self.leader.heard_of(replica_id)
+        elif was_dead:
+            # The voter may complete a majority.
+            for member in self._members.values():
+                member.look_for_leader()
 
     def record_new_voter(self, voter: Voter) -> None:
         """Record a new voter. It is remote if it has fetched, regardless of any former voter with the same id."""

@@ -18,6 +18,8 @@ import trio
 import trio.testing
 
 from kafkaproto.messages import (
+    ApiVersionsRequest,
+    ApiVersionsResponse,
     FetchRequest,
     FetchResponse,
     FetchSnapshotRequest,
@@ -25,13 +27,15 @@ from kafkaproto.messages import (
     VoteRequest,
     VoteResponse,
 )
+from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.fetch_response import FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData
 from kafkaproto.messages.fetch_snapshot_request import PartitionSnapshot, TopicSnapshot
 from kafkaproto.messages.vote_response import PartitionData as VotePartition
 from kafkaproto.messages.vote_response import TopicData as VoteTopic
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.state.raft import NO_LEADER
+from mockcontroller.state.raft import NO_LEADER, Raft
 from tests.unit.controller.fetching import catch_up, fetch
 from tests.unit.controller.harness import Peer, build_controller_registration, running_controller
 from tests.unit.controller.quorums import (
@@ -43,6 +47,7 @@ from tests.unit.controller.quorums import (
     list_voter_ids,
     remove_voter,
 )
+from tests.unit.handlers.election_requests import build_vote
 
 MOCK_ID = 3000
 """The mock's default node id."""
@@ -274,3 +279,33 @@ async def test_removed_leader_keeps_polling_for_later_epochs(autojump_clock) -> 
         await elect_remote_voter(voter, epoch=2)
         await elect_remote_voter(voter, epoch=4)
         assert peer.controller.state.epoch == 4
+
+
+async def test_absent_voter_that_starts_completes_the_majority(autojump_clock) -> None:
+    raft = Raft()
+    raft.dead.add(NEW_VOTER)
+    raft.addresses[NEW_VOTER] = NEW_VOTER_ADDRESS
+    voters = f"{MOCK_ID},{NEW_VOTER}"
+    async with running_controller(raft=raft, ask=RemoteVoter().ask, quorum="static", voters=voters) as peer:
+        assert raft.leader_id == NO_LEADER
+
+        await peer.send(VoteResponse, build_vote(NEW_VOTER, raft.epoch, pre_vote=True), version=2)
+        await trio.sleep(DISCOVERY_WAIT_S)
+        await catch_up(peer)
+
+        assert peer.controller.state.is_active
+
+
+async def test_broker_advertises_the_versions_of_a_remote_leader(autojump_clock):
+    async def dial(*_):
+        return ApiVersionsResponse(api_keys=[ApiVersion(api_key=ApiKey.UPDATE_FEATURES, max_version=1)])
+
+    async with running_with_remote_voter() as (peer, voter):
+        node = peer.controller.state
+        node.dial = dial
+        node.raft.broker_state.endpoints[node.node_id] = ()
+        await remove_mock_from_the_voters(peer)
+        await elect_remote_voter(voter, epoch=2)
+        response = await peer.send(ApiVersionsResponse, ApiVersionsRequest(), kind="broker")
+
+    assert ApiVersion(api_key=ApiKey.UPDATE_FEATURES, max_version=1) in response.api_keys
