@@ -11,8 +11,8 @@ Errors of the whole request:
 The partition gets FENCED_LEADER_EPOCH (74) for an older epoch, and INVALID_REQUEST (42) for an epoch that is close to
 the int32 maximum.
 
-A newer epoch ends the leadership of this node. While there is no leader, the vote goes to the first candidate of an
-epoch whose log is at least as recent as this node's. A pre-vote changes nothing.
+A newer epoch ends the leadership of this node. In an epoch that has had no leader, the vote goes to the first
+candidate whose log is at least as recent as this node's. A pre-vote changes nothing.
 
 Unlike a real node, the mock denies its vote to a candidate that would need the mock for a majority. The mock never
 fetches, so such a leader could commit nothing.
@@ -61,8 +61,17 @@ def _is_electable(node: NodeState, candidate: Candidate) -> bool:
     if raft.leader_id != NO_LEADER:
         return False
 
+    # A follower trusts a killed leader until its fetch timeout.
+    if node.leader_id not in (NO_LEADER, node.node_id):
+        return False
+
+    # An epoch with records has had its leader, and must not get a second one. A pre-vote is for the next epoch.
+    last_epoch = raft.log.end_of_epoch(raft.epoch).epoch
+    if last_epoch == raft.epoch and not candidate.pre_vote:
+        return False
+
     # Logs are compared by their last epoch first, and then by their end offset.
-    local_log_end = (raft.log.end_of_epoch(raft.epoch).epoch, raft.log.end_offset)
+    local_log_end = (last_epoch, raft.log.end_offset)
     candidate_log_end = (candidate.last_offset_epoch, candidate.last_offset)
     if candidate_log_end < local_log_end:
         return False
