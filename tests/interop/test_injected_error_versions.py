@@ -18,8 +18,10 @@ from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, P
 from kafkaproto.messages import ApiVersionsRequest
 from kafkaproto.protocol.addresses import parse_addresses
 from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from mockcontroller import running
+from mockcontroller.exchange.errors import error_response
 from tests.unit.controller.large_messages import build_large_message
 
 from .java_programs import run_java
@@ -237,3 +239,20 @@ def test_injected_response_matches_kafkas_except_for_listed_differences(survey, 
         paths = find_differing_fields(exchange, bytes.fromhex(body))
         differences += [(exchange.key, exchange.version, path) for path in paths]
     assert summarize(differences) == set(DIFFERENCES)
+
+
+def test_the_mocks_own_rejection_matches_kafkas_except_for_listed_differences(survey, tools):
+    """The mock sends such a response, for example, to a request that interrupts authentication."""
+    code = ErrorCode.ILLEGAL_SASL_STATE
+    exchanges = [exchange for exchange in survey.exchanges if exchange.error == REQUEST_ERROR]
+    bodies = run_java(tools, PROGRAM, [f"reject {exchange.request.hex()} {code.name}" for exchange in exchanges])
+    differences = []
+    for exchange, body in zip(exchanges, bodies, strict=True):
+        response = error_response(CODEC, CODEC.decode_request(with_length(exchange.request)), code)
+        frame = CODEC.encode_response(response, exchange.version, correlation_id=7)
+        rejection = Exchange(exchange.key, exchange.version, code.name, exchange.request, frame[LENGTH_BYTES:])
+        paths = find_differing_fields(rejection, bytes.fromhex(body))
+        differences += [(exchange.key, exchange.version, path) for path in paths]
+
+    only_injected = {name for name, reason in DIFFERENCES.items() if reason == UNKNOWN_NUMBER}
+    assert summarize(differences) == DIFFERENCES.keys() - only_injected - {"FETCH v13-18 responses"}

@@ -5,10 +5,12 @@ The response is derived from the message schemas, so a new API needs no code her
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Mapping
+from copy import copy
 from typing import NamedTuple
 
 from kafkaproto.messages.base import Message, Struct
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import (
     ERROR_CODE,
@@ -20,6 +22,39 @@ from kafkaproto.schema.model import ArrayType, FieldSpec, MessageSchema, Primiti
 from kafkaproto.sets import SchemaSet
 
 _ERROR_MESSAGE = "ErrorMessage"
+
+_FORGOTTEN_TOPICS = "ForgottenTopicsData"
+"""These partitions leave a session, and get no result."""
+
+_VALUES_BESIDE_ERROR: Mapping[int, Mapping[str, object]] = {
+    ApiKey.CREATE_DELEGATION_TOKEN: {"IssueTimestampMs": -1, "ExpiryTimestampMs": -1, "MaxTimestampMs": -1},
+    ApiKey.CREATE_TOPICS: {"NumPartitions": -1, "ReplicationFactor": -1, "Configs": []},
+    ApiKey.DELETE_RECORDS: {"LowWatermark": -1},
+    ApiKey.DESCRIBE_CLIENT_QUOTAS: {"Entries": None},
+    ApiKey.FETCH: {"HighWatermark": -1, "LogStartOffset": -1, "Records": b""},
+    ApiKey.FIND_COORDINATOR: {"NodeId": -1, "Port": -1},
+    ApiKey.INIT_PRODUCER_ID: {"ProducerEpoch": -1},
+    ApiKey.JOIN_GROUP: {"ProtocolName": None},
+    ApiKey.LIST_OFFSETS: {"Timestamp": -1},
+    ApiKey.OFFSET_FETCH: {"CommittedOffset": -1},
+    ApiKey.OFFSET_FOR_LEADER_EPOCH: {"LeaderEpoch": -1},
+    ApiKey.PRODUCE: {"BaseOffset": -1},
+    ApiKey.READ_SHARE_GROUP_STATE_SUMMARY: {"LeaderEpoch": 0},
+}
+"""By API and field, what Kafka sends beside an error in place of the default or the request's value."""
+
+APIS_THAT_REPEAT_ERRORS = frozenset(
+    {
+        ApiKey.ALTER_PARTITION_REASSIGNMENTS,
+        ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS,
+        ApiKey.ELECT_LEADERS,
+        ApiKey.FETCH,
+        ApiKey.METADATA,
+    }
+)
+"""Kafka repeats the top-level error of these APIs in each item, for clients that read only the items."""
+
+_LAST_FETCH_VERSION_THAT_REPEATS = 12
 
 
 class NamedStruct(NamedTuple):
@@ -42,9 +77,9 @@ def error_response(
     If the response has a top-level error code in that version, the code goes there. Otherwise there is one result for
     each item that the request names, with the fields copied that request and response have in common. A request that
     names nothing gets no results. ``message`` is added if there is a field for it. ``per_item`` ignores the top-level
-    error code.
+    error code. The `APIS_THAT_REPEAT_ERRORS` get the code in both places.
     """
-    return ErrorResponseBuilder(schema_set, request, code, message).build(per_item=per_item)
+    return _RejectionBuilder(schema_set, request, code, message).build(per_item=per_item)
 
 
 def build_timeout_response(schema_set: SchemaSet, request: Request) -> Message:
@@ -126,6 +161,17 @@ class ErrorResponseBuilder:
 
     def _build_items(self, item_spec: StructSpec, requested: NamedStruct) -> list[Struct]:
         """Build a failed result for each distinct item of ``requested``."""
+        # A level that only the request has, like AlterReplicaLogDirs's directories, is skipped.
+        for source in self._find_source_arrays(item_spec, requested):
+            level = self.request_schema.struct_of(source)
+            if level is not None and self._is_extra_level(level, result_spec=item_spec):
+                elements = getattr(requested.struct, source.attribute) or ()
+                return [
+                    item
+                    for element in elements
+                    for item in self._build_items(item_spec, NamedStruct(element, level.name))
+                ]
+
         items: dict[Hashable, Struct] = {}
         anonymous_item = self._build_anonymous_item(item_spec)
         for source in self._find_source_arrays(item_spec, requested):
@@ -135,6 +181,16 @@ class ErrorResponseBuilder:
                 key = len(items) if item == anonymous_item else _to_hashable(item)
                 items.setdefault(key, item)
         return list(items.values())
+
+    def _is_extra_level(self, level: StructSpec, result_spec: StructSpec) -> bool:
+        """Whether the result shares no field with this level of the request, but shares one with the next level."""
+        result_names = {field.name for field in result_spec.fields}
+
+        def resembles_result(spec: StructSpec | None) -> bool:
+            return spec is not None and any(field.name in result_names for field in spec.fields)
+
+        inner_specs = map(self.request_schema.struct_of, level.fields)
+        return not resembles_result(level) and any(map(resembles_result, inner_specs))
 
     def _build_anonymous_item(self, item_spec: StructSpec) -> Struct | None:
         """Build a result with nothing but the error, or return ``None`` if the struct has no error code field."""
@@ -153,7 +209,7 @@ class ErrorResponseBuilder:
         arrays = [
             field
             for field in self._list_fields(self.request_schema, requested.name)
-            if isinstance(field.type, ArrayType)
+            if isinstance(field.type, ArrayType) and field.name != _FORGOTTEN_TOPICS
         ]
 
         shared_counts = {}
@@ -228,3 +284,38 @@ class ErrorResponseBuilder:
     def _list_fields(self, schema: MessageSchema, struct_name: str) -> list[FieldSpec]:
         """Return the fields that a struct has in the version of the request."""
         return [field for field in schema.struct(struct_name).fields if self.version in field.versions]
+
+
+class _RejectionBuilder(ErrorResponseBuilder):
+    """Adds the parts of Kafka's own error responses that the schemas do not tell."""
+
+    def fill(self, result: NamedStruct, *, requested: NamedStruct | None) -> None:
+        super().fill(result, requested=requested)
+        for field in self._list_fields(self.schema, result.name):
+            if field.name not in self._values:
+                continue
+            value = self._values[field.name]
+            if value is not None or self.version in field.nullable:
+                setattr(result.struct, field.attribute, copy(value))
+
+        if isinstance(result.struct, Message) and self._repeats_error:
+            self.fill_items(result, requested=requested)
+
+    def build(self, *, per_item: bool = False) -> Message:
+        response = super().build(per_item=per_item)
+        if self.request.api_key == ApiKey.FETCH:
+            response.session_id = self.request.body.session_id  # type: ignore[attr-defined]
+        return response
+
+    @property
+    def _values(self) -> Mapping[str, object]:
+        return _VALUES_BESIDE_ERROR.get(self.request.api_key, {})
+
+    @property
+    def _repeats_error(self) -> bool:
+        if self.request.api_key == ApiKey.FETCH:
+            return self.version <= _LAST_FETCH_VERSION_THAT_REPEATS
+        return self.request.api_key in APIS_THAT_REPEAT_ERRORS
+
+    def _is_copied(self, field: FieldSpec) -> bool:
+        return field.name not in self._values and super()._is_copied(field)

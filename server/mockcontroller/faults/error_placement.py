@@ -10,6 +10,7 @@ from collections.abc import Mapping
 
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.exchange.errors import APIS_THAT_REPEAT_ERRORS
 
 _PARTITION_ERRORS = frozenset(
     {
@@ -58,16 +59,6 @@ _OTHER_ITEM_ERRORS: Mapping[int, frozenset[ErrorCode]] = {
 }
 """For the APIs whose results are not topics or partitions, the errors that concern one result."""
 
-_APIS_THAT_REPEAT_ERRORS = frozenset(
-    {
-        ApiKey.ALTER_PARTITION_REASSIGNMENTS,
-        ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS,
-        ApiKey.ELECT_LEADERS,
-        ApiKey.FETCH,
-        ApiKey.METADATA,
-    }
-)
-
 _UNREPEATED_ERRORS = frozenset(
     {
         ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
@@ -96,7 +87,7 @@ def is_item_error(api_key: int, code: ErrorCode) -> bool:
 
 def is_repeated_per_item(api_key: int, code: ErrorCode) -> bool:
     """Whether a top-level error is also in each result, as in Kafka, for clients that read only the results."""
-    return api_key in _APIS_THAT_REPEAT_ERRORS and code not in _UNREPEATED_ERRORS
+    return api_key in APIS_THAT_REPEAT_ERRORS and code not in _UNREPEATED_ERRORS
 
 
 def needs_broker_response(api_key: int, code: ErrorCode) -> bool:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from kafkaproto.messages.base import Message, Struct
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import ACKNOWLEDGE_ERROR_CODE, ERROR_CODE, leads_to_error
-from kafkaproto.schema.model import FieldSpec, Primitive, StructSpec
+from kafkaproto.schema.model import FieldSpec, Primitive
 from mockcontroller.exchange.errors import ErrorResponseBuilder, NamedStruct
 from mockcontroller.faults.error_placement import is_item_error, is_repeated_per_item
 
@@ -30,9 +30,6 @@ _UNCOPIED_FIELDS = _UNKNOWN_NUMBERS | {"Configs"}
 
 _NULL_FIELDS: Mapping[str, str] = {"JoinGroupResponse": "ProtocolName", "DescribeClientQuotasResponse": "Entries"}
 """By struct, the field that is null beside an error in the versions that allow it."""
-
-_FORGOTTEN_TOPICS = "ForgottenTopicsData"
-"""These partitions leave a session, and get no result."""
 
 
 class InjectedErrorBuilder(ErrorResponseBuilder):
@@ -118,32 +115,6 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
 
     def _is_copied(self, field: FieldSpec) -> bool:
         return field.name not in _UNCOPIED_FIELDS and super()._is_copied(field)
-
-    def _build_items(self, item_spec: StructSpec, requested: NamedStruct) -> list[Struct]:
-        """Build the results, skipping a level that only the request has, like AlterReplicaLogDirs's directories."""
-        for source in self._find_source_arrays(item_spec, requested):
-            level = self.request_schema.struct_of(source)
-            if level is not None and self._is_extra_level(level, result_spec=item_spec):
-                elements = getattr(requested.struct, source.attribute) or ()
-                return [
-                    item
-                    for element in elements
-                    for item in self._build_items(item_spec, NamedStruct(element, level.name))
-                ]
-        return super()._build_items(item_spec, requested)
-
-    def _is_extra_level(self, level: StructSpec, result_spec: StructSpec) -> bool:
-        """Whether the result shares no field with this level of the request, but shares one with the next level."""
-        result_names = {field.name for field in result_spec.fields}
-
-        def resembles_result(spec: StructSpec | None) -> bool:
-            return spec is not None and any(field.name in result_names for field in spec.fields)
-
-        inner_specs = map(self.request_schema.struct_of, level.fields)
-        return not resembles_result(level) and any(map(resembles_result, inner_specs))
-
-    def _find_source_arrays(self, item_spec: StructSpec, requested: NamedStruct) -> list[FieldSpec]:
-        return [field for field in super()._find_source_arrays(item_spec, requested) if field.name != _FORGOTTEN_TOPICS]
 
 
 def can_deliver_error(schema_set: SchemaSet, request: Request, code: ErrorCode) -> bool:

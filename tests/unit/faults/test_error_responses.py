@@ -10,7 +10,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import RELEASES, release_facts
 from mockcontroller import arunning_cluster
-from mockcontroller.exchange.errors import error_response
+from mockcontroller.exchange.errors import ErrorResponseBuilder
 from mockcontroller.faults.error_responses import can_deliver_error
 from mockcontroller.options.api_versions import list_api_versions
 from tests.unit.faults.batched_requests import build_error_response, build_request
@@ -64,13 +64,13 @@ def test_a_proxied_error_is_where_clients_act_on_it(key, version, error, paths):
 
 
 @pytest.mark.parametrize("error", ["NOT_LEADER_OR_FOLLOWER", "INVALID_RECORD_STATE", "UNKNOWN_MEMBER_ID"])
-def test_the_mocks_listeners_have_the_error_wherever_a_handler_would(error):
+def test_the_mocks_listeners_have_the_error_in_the_outermost_error_field(error):
     facts = release_facts(RELEASES[-1])
     apis = {**list_api_versions(facts), **list_api_versions(facts, listener="broker")}
     for key, (lowest, highest) in apis.items():
         for version in range(lowest, highest + 1):
             request = build_request(key, version)
-            plain = CODEC.to_json(error_response(CODEC, request, ErrorCode[error]), version)
+            plain = CODEC.to_json(ErrorResponseBuilder(CODEC, request, ErrorCode[error], None).build(), version)
             injected = CODEC.to_json(build_error_response(request, error, proxied=False), version)
             assert locate_errors(plain) <= locate_errors(injected), f"{ApiKey(key).name} v{version}"
 

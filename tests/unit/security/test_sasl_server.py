@@ -22,6 +22,8 @@ from kafkaproto.messages import (
     SaslHandshakeResponse,
 )
 from kafkaproto.messages.base import Message
+from kafkaproto.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
+from kafkaproto.messages.fetch_response import PartitionData
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import Request
@@ -136,6 +138,17 @@ def test_other_request_during_authentication_is_rejected(body: Message) -> None:
     response = raised.value.answer
     assert isinstance(response, SaslHandshakeResponse | DescribeClusterResponse)
     assert response.error_code == ErrorCode.ILLEGAL_SASL_STATE
+
+
+@pytest.mark.parametrize("version", [4, 6, 12])
+def test_fetch_during_authentication_gets_the_error_in_each_partition(version: int) -> None:
+    topic = FetchTopic(topic="t", partitions=[FetchPartition(partition=3)])
+    with pytest.raises(AuthenticationFailedError) as raised:
+        begin_authentication().answer(build_request(FetchRequest(topics=[topic]), version=version))
+
+    (result,) = raised.value.answer.responses
+    code = ErrorCode.ILLEGAL_SASL_STATE
+    assert result.partitions == [PartitionData(partition_index=3, error_code=code, high_watermark=-1, records=b"")]
 
 
 def test_unknown_mechanism_gets_the_list_of_enabled_ones() -> None:
