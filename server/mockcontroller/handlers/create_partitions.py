@@ -10,8 +10,8 @@ Errors of one topic, in this order:
    replication factor, or that names unusable brokers.
 6. INVALID_REPLICATION_FACTOR (38) without an assignment, if there are fewer brokers than the topic has replicas.
 
-If a topic passes the first two checks and the timeout is not positive, all topics get REQUEST_TIMED_OUT (7).
-On an inactive node, the remaining topics get NOT_CONTROLLER (41). New partitions are written in one batch.
+If a topic passes the first two checks, the whole request can fail: with REQUEST_TIMED_OUT (7) if the timeout is not
+positive, or else with NOT_CONTROLLER (41) on an inactive node. New partitions are written in one batch.
 """
 
 from __future__ import annotations
@@ -30,12 +30,12 @@ from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
-from mockcontroller.handlers.registry import writes
+from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.acls import AclPattern
 from mockcontroller.state.node import NodeState
 
 
-@writes(ApiKey.CREATE_PARTITIONS, left_out="mutation quotas")
+@decides_itself(ApiKey.CREATE_PARTITIONS, left_out="mutation quotas")
 def create_partitions(node: NodeState, context: RequestContext) -> ControllerResult:
     """Add partitions to each topic that passes validation."""
     request = context.request.body
@@ -51,7 +51,9 @@ def create_partitions(node: NodeState, context: RequestContext) -> ControllerRes
         try:
             _check_topic(node, context, topic.name, is_duplicate=name_counts[topic.name] > 1)
             if request.timeout_ms <= 0:
-                return ControllerResult.reject(_build_timeout_response(request))
+                return ControllerResult.reject(_build_error_response(request, ErrorCode.REQUEST_TIMED_OUT))
+            if not node.is_active:
+                return ControllerResult.reject(_build_error_response(request, *node.not_controller()))
             records += _build_partition_records(node, placer, topic)
         except ApiError as error:
             result.error_code = int(error.code)
@@ -64,9 +66,13 @@ def create_partitions(node: NodeState, context: RequestContext) -> ControllerRes
     return ControllerResult.writes(response, data_batch(node, *records))
 
 
-def _build_timeout_response(request: CreatePartitionsRequest) -> CreatePartitionsResponse:
-    code = int(ErrorCode.REQUEST_TIMED_OUT)
-    results = [CreatePartitionsTopicResult(name=topic.name, error_code=code) for topic in request.topics]
+def _build_error_response(
+    request: CreatePartitionsRequest, code: ErrorCode, message: str | None = None
+) -> CreatePartitionsResponse:
+    results = [
+        CreatePartitionsTopicResult(name=topic.name, error_code=int(code), error_message=message)
+        for topic in request.topics
+    ]
     return CreatePartitionsResponse(results=results)
 
 

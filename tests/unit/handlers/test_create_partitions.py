@@ -13,6 +13,7 @@ from kafkaproto.messages import (
 from kafkaproto.messages.create_partitions_request import CreatePartitionsAssignment, CreatePartitionsTopic
 from kafkaproto.protocol.error_codes import ErrorCode
 from tests.unit.controller.harness import running_controller
+from tests.unit.controller.quorums import running_quorum
 
 from .broker_requests import CLUSTER_OPTIONS
 from .partitions import Cluster, run_cluster
@@ -60,3 +61,20 @@ async def test_added_partitions_alternate_their_first_replica():
         assert await create_partitions(cluster, count=3) == ErrorCode.NONE
 
         assert [fields["replicas"] for _, fields in cluster.take_records()] == [[2, 1], [1, 2]]
+
+
+@pytest.mark.parametrize(
+    ("names", "timeout_ms", "expected_errors"),
+    [
+        (["a", "a"], 1000, [ErrorCode.INVALID_REQUEST]),
+        (["a", "a", "b"], 1000, [ErrorCode.NOT_CONTROLLER] * 3),
+        (["b"], 0, [ErrorCode.REQUEST_TIMED_OUT]),
+    ],
+)
+async def test_follower_checks_duplicates_and_the_timeout_before_leadership(names, timeout_ms, expected_errors):
+    topics = [CreatePartitionsTopic(name=name, count=2) for name in names]
+    request = CreatePartitionsRequest(topics=topics, timeout_ms=timeout_ms)
+    async with running_quorum("1=4.4,2=4.4") as quorum:
+        response = await quorum[2].send(CreatePartitionsResponse, request, version=3)
+
+    assert [result.error_code for result in response.results] == expected_errors
