@@ -206,6 +206,8 @@ class Topics(ImageSection, Mapping[uuid.UUID, str]):
         name = record.name
         topic = self._topics.writable(record.topic_id.int, default=Topic(name, record.topic_id, {}))
         # In a damaged log the id may already exist, under another name or none.
+        if topic.name != name and self._ids_by_name.get(topic.name) == record.topic_id:
+            self._remove_name(topic.name)
         topic.name = name
 
         is_name_taken = name in self._ids_by_name

@@ -135,3 +135,15 @@ def test_removing_a_topic_removes_its_configs() -> None:
     snapshot = take_snapshot(topic, other_topic, build_partition(), topic_config, broker_config, *removals)
 
     assert snapshot == [other_topic, broker_config]
+
+
+def test_reused_topic_id_loses_its_old_name():
+    topics = Topics()
+    topics.add_topic(TopicRecord(name="old.name", topic_id=TOPIC_ID))
+    topics.add_topic(TopicRecord(name="new", topic_id=TOPIC_ID))
+    assert topics.id_of("old.name") is None
+    assert topics.find_collision("old_name") is None
+    assert topics.id_of("new") == TOPIC_ID
+
+    topics.remove_topic(RemoveTopicRecord(topic_id=TOPIC_ID))
+    assert topics.find("old.name") is None
