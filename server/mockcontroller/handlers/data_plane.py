@@ -1,6 +1,6 @@
 """Rejects the broker APIs that need records, group members or transactions, which the mock does not have.
 
-The errors are retriable, so that clients wait for a real broker. A single warning in the log explains how to start one.
+The errors are retriable, so that clients wait for a real broker. A single warning in the log explains how to reach one.
 
 * NOT_LEADER_OR_FOLLOWER (6) for records. With ``acks=0`` the connection is closed instead.
 * NOT_COORDINATOR (16) for group membership and transactions.
@@ -16,6 +16,7 @@ from kafkaproto.messages import InitProducerIdRequest, InitProducerIdResponse, P
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.broker_role.registration import list_real_brokers
 from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
@@ -57,9 +58,16 @@ EMPTY = (ApiKey.LIST_GROUPS, ApiKey.LIST_TRANSACTIONS, ApiKey.DESCRIBE_LOG_DIRS)
 
 
 def point_to_real_brokers(node: NodeState) -> None:
-    """Log once how to start a real broker."""
-    if not node.data_plane_missed:
-        node.data_plane_missed = True
+    """Log once how to reach a real broker, or how to start one."""
+    if node.data_plane_missed:
+        return
+    node.data_plane_missed = True
+    if node.raft.broker_state.is_replaced or list_real_brokers(node):
+        logger.warning(
+            "a client sent a request for records, a group or a transaction to the mock's own broker listener: "
+            "it must go to the real broker that Metadata or FindCoordinator names, once that broker is up"
+        )
+    else:
         logger.warning(
             "a client is waiting to produce or to join a group, which needs a real broker: "
             "start the mock with --real-brokers 1, or run "
