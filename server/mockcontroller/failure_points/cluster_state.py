@@ -20,13 +20,14 @@ from mockcontroller.broker_role.registration import build_next_batch
 from mockcontroller.failure_points.placement import Placement
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.record_versions import record_version
+from mockcontroller.state.raft import NO_LEADER
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.node.cluster import Cluster
 
 SETTLED_WITHIN_S = 10.0
-"""The longest wait for an idle cluster. It is well above the two seconds after which a killed leader is replaced."""
+"""The longest wait for an idle cluster, beyond the fetch timeout after which a killed leader is replaced."""
 
 _VOLATILE_FIELD = re.compile("(epoch|offset|timestamp)$|^(incarnationid|id)$", re.IGNORECASE)
 """Fields with a time, an offset, an epoch or a random id."""
@@ -72,7 +73,8 @@ def omit_partitions(state: State, partitions: Iterable[tuple[str, int]]) -> Stat
 async def wait_until_idle(cluster: Cluster) -> None:
     """Wait until there is a leader, the log is committed and all running nodes are registered.
 
-    It also returns, without an error, if no node can be elected or `SETTLED_WITHIN_S` has passed.
+    It also returns if no node can be elected. Raises `TimeoutError` if the cluster is still changing after the fetch
+    timeout plus `SETTLED_WITHIN_S`, since its state would then say nothing about the client.
     """
     await _wait_until(cluster, lambda: _is_settled(cluster), SETTLED_WITHIN_S)
 
@@ -80,7 +82,7 @@ async def wait_until_idle(cluster: Cluster) -> None:
 async def wait_until_fenced(cluster: Cluster) -> None:
     """Wait until the brokers of killed nodes are fenced, so that their partitions have new leaders.
 
-    It gives up, without an error, after the broker session timeout plus `SETTLED_WITHIN_S`.
+    It times out like `wait_until_idle`, but later by the broker session timeout.
     """
 
     def are_fenced() -> bool:
@@ -92,11 +94,23 @@ async def wait_until_fenced(cluster: Cluster) -> None:
 
 
 async def _wait_until(cluster: Cluster, condition: Callable[[], bool], seconds: float) -> None:
+    seconds += cluster.plan.nodes[0].fetch_timeout_s
     with trio.move_on_after(seconds):
         while not condition():
             changed = trio.Event()
             cluster.changes.call_at_next(changed.set)
             await changed.wait()
+    if not condition() and not _is_blocked(cluster):
+        raise TimeoutError(f"the mock cluster did not settle within {seconds:g} s, so the client cannot be judged")
+
+
+def _is_blocked(cluster: Cluster) -> bool:
+    """Return whether nothing can be committed, so that the committed state is final although work is left."""
+    raft = cluster.raft
+    if raft.leader_id == NO_LEADER:
+        return not any(node.controller.state.may_lead for node in cluster.nodes.values())
+    # A voter that never started writes nothing. Records that stay uncommitted are held by a fault.
+    return raft.leader is None or raft.high_watermark < raft.log.end_offset
 
 
 def _is_settled(cluster: Cluster) -> bool:

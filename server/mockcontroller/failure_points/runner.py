@@ -103,6 +103,7 @@ async def run_every_fault(
     Each cluster has the mock ``options``, and starts in the state that ``setup`` leaves. ``report`` gets the progress.
 
     Raises `OptionError` if an option is invalid, and `BaselineFailedError` if the client fails without faults.
+    Raises `TimeoutError` if a cluster does not settle.
     """
     settings.check()
     # Warnings about injected faults are expected, so they are dropped unless the program configures logging.
