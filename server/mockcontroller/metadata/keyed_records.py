@@ -11,7 +11,6 @@ from collections.abc import Hashable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
 
 from kafkaproto.messages.base import Message, Struct
-from mockcontroller.metadata.quota_order import EntityKey, QuotaOrder
 from mockcontroller.metadata.section import ImageSection
 
 if TYPE_CHECKING:
@@ -22,6 +21,7 @@ if TYPE_CHECKING:
         RemoveUserScramCredentialRecord,
         UserScramCredentialRecord,
     )
+    from mockcontroller.metadata.quota_order import EntityKey, QuotaOrder
 
 R = TypeVar("R", bound=Struct)
 
@@ -88,12 +88,21 @@ class LatestRecordByKey(ImageSection, Mapping[Hashable, Message]):
 class ClientQuotas(LatestRecordByKey):
     """Quota records by entity and quota key. The order of an entity's components does not matter."""
 
-    def __init__(self, by_key: Mapping[Hashable, Message] | None = None) -> None:
+    def __init__(self, by_key: Mapping[Hashable, Message] | None = None, order: QuotaOrder | None = None) -> None:
         super().__init__(by_key)
-        self.order = QuotaOrder()
-        """The order in which a broker lists the replayed quotas."""
+        self._order = order
         self.batch_changes: dict[EntityKey, dict[str, bool]] = {}
         """The changes that `end_batch` has yet to apply to the order."""
+
+    @property
+    def order(self) -> QuotaOrder:
+        """The order in which a broker lists the replayed quotas."""
+        if self._order is None:
+            # Imported only here, because most mocks have no quotas.
+            from mockcontroller.metadata.quota_order import QuotaOrder
+
+            self._order = QuotaOrder()
+        return self._order
 
     @staticmethod
     def key(record: ClientQuotaRecord) -> tuple[EntityKey, str]:
@@ -115,8 +124,8 @@ class ClientQuotas(LatestRecordByKey):
         self.batch_changes = {}
 
     def clone(self) -> Self:
-        cloned = super().clone()
-        cloned.order = self.order.clone()
+        order = None if self._order is None else self._order.clone()
+        cloned = type(self)(self._by_key, order)
         # A transaction that begins in the middle of a batch clones the image there.
         cloned.batch_changes = copy.deepcopy(self.batch_changes)
         return cloned
