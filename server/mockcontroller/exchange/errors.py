@@ -26,7 +26,7 @@ _ERROR_MESSAGE = "ErrorMessage"
 _FORGOTTEN_TOPICS = "ForgottenTopicsData"
 """These partitions leave a session, and get no result."""
 
-_VALUES_BESIDE_ERROR: Mapping[int, Mapping[str, object]] = {
+VALUES_BESIDE_ERROR: Mapping[int, Mapping[str, object]] = {
     ApiKey.CREATE_DELEGATION_TOKEN: {"IssueTimestampMs": -1, "ExpiryTimestampMs": -1, "MaxTimestampMs": -1},
     ApiKey.CREATE_TOPICS: {"NumPartitions": -1, "ReplicationFactor": -1, "Configs": []},
     ApiKey.DELETE_RECORDS: {"LowWatermark": -1},
@@ -309,7 +309,7 @@ class _RejectionBuilder(ErrorResponseBuilder):
 
     @property
     def _values(self) -> Mapping[str, object]:
-        return _VALUES_BESIDE_ERROR.get(self.request.api_key, {})
+        return VALUES_BESIDE_ERROR.get(self.request.api_key, {})
 
     @property
     def _repeats_error(self) -> bool:

@@ -14,6 +14,8 @@ from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.exchange.error_summary import summarize_errors
 
 if TYPE_CHECKING:
+    import trio
+
     from kafkaproto.messages.base import Message
     from kafkaproto.protocol.frames import Request
     from mockcontroller.options.listener_config import ListenerKind
@@ -119,9 +121,10 @@ class FaultyResponse(Reply):
     """A response that is altered on the wire, or after which the connection closes.
 
     ``spoil`` maps the frame to the bytes that are sent. With a ``reason`` the connection is then closed; otherwise it
-    is muted for ``mute_s`` seconds.
+    is muted for ``mute_s`` seconds, or until ``unmuted`` is set.
     """
 
     spoil: Callable[[bytes], bytes] = bytes
     reason: str = ""
     mute_s: float = 0.0
+    unmuted: trio.Event | None = None

@@ -2,41 +2,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from kafkaproto.messages.base import Message, Struct
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import ACKNOWLEDGE_ERROR_CODE, ERROR_CODE, leads_to_error
 from kafkaproto.schema.model import FieldSpec, Primitive
-from mockcontroller.exchange.errors import ErrorResponseBuilder, NamedStruct
+from mockcontroller.exchange.errors import VALUES_BESIDE_ERROR, ErrorResponseBuilder, NamedStruct
 from mockcontroller.faults.error_placement import is_item_error, is_repeated_per_item
 
 if TYPE_CHECKING:
     from kafkaproto.protocol.frames import Request
     from kafkaproto.sets import SchemaSet
 
-_UNKNOWN_NUMBERS = frozenset(
-    {
-        "BaseOffset", "CommittedOffset", "HighWatermark", "LogStartOffset", "LowWatermark", "StartOffset", "Timestamp",
-        "LeaderEpoch", "LeaderId", "NodeId", "Port", "NumPartitions", "ReplicationFactor", "ProducerEpoch",
-        "ExpiryTimestampMs", "IssueTimestampMs", "MaxTimestampMs",
-    }
-)  # fmt: skip
+_UNKNOWN_NUMBERS = frozenset({"LeaderId", "StartOffset"}).union(
+    name for values in VALUES_BESIDE_ERROR.values() for name, value in values.items() if value == -1
+)
 """The fields that are -1 beside an error, since a client would take 0 or the request's value for a valid one."""
 
 _UNCOPIED_FIELDS = _UNKNOWN_NUMBERS | {"Configs"}
 """The fields that a result does not copy from the request, because in a result they describe the broker's state."""
-
-_NULL_FIELDS: Mapping[str, str] = {"JoinGroupResponse": "ProtocolName", "DescribeClientQuotasResponse": "Entries"}
-"""By struct, the field that is null beside an error in the versions that allow it."""
 
 
 class InjectedErrorBuilder(ErrorResponseBuilder):
     """Builds a response that has an injected error.
 
     For a ``proxied`` broker, the response has Kafka's form: the error of a topic or partition is only in that item's
-    result. The mock's own listeners set only the outermost error code and ignore `_NULL_FIELDS`, because programs
+    result. The mock's own listeners set only the outermost error code and set no field to null, because programs
     written for released versions expect that form.
     """
 
@@ -45,6 +37,8 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
     ) -> None:
         super().__init__(schema_set, request, code, message)
         self._proxied = proxied
+        values = VALUES_BESIDE_ERROR.get(request.api_key, {})
+        self._null_fields = {name for name, value in values.items() if value is None}
         self._is_item_error = proxied and is_item_error(request.api_key, code)
 
     def fill(self, result: NamedStruct, *, requested: NamedStruct | None) -> None:
@@ -98,7 +92,7 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
                 setattr(result, field.attribute, -1)
             elif field.type is Primitive.RECORDS:
                 setattr(result, field.attribute, b"")
-            elif self._proxied and field.name == _NULL_FIELDS.get(struct_name) and self.version in field.nullable:
+            elif self._proxied and field.name in self._null_fields and self.version in field.nullable:
                 setattr(result, field.attribute, None)
             elif isinstance(value, Struct) and (child := self.schema.struct_of(field)) is not None:
                 self._mark_unknown_values(value, child.name)

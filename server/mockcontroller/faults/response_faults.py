@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from mockcontroller.exchange.requests import FaultyResponse, Reply
 from mockcontroller.faults.failures import attribute_failure
-from mockcontroller.listener.muting import MutingResponse
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
@@ -39,7 +38,7 @@ def apply_response_fault(reply: Reply, fault: Fault) -> Reply:
         with attribute_failure(fault):
             return _alter_frame(fault, frame)
 
-    return MutingResponse(
+    return FaultyResponse(
         body,
         reply.version,
         records=reply.records,

@@ -2,18 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
-
 import trio
 
 from mockcontroller.exchange.requests import FaultyResponse
-
-
-@dataclass(slots=True, eq=False)
-class MutingResponse(FaultyResponse):
-    """A faulty response whose mute ends early once ``unmuted`` is set."""
-
-    unmuted: trio.Event = field(default_factory=trio.Event)
 
 
 class Mute:
@@ -21,7 +12,7 @@ class Mute:
 
     def __init__(self, response: FaultyResponse) -> None:
         self._deadline = trio.current_time() + response.mute_s
-        self._unmuted = response.unmuted if isinstance(response, MutingResponse) else trio.Event()
+        self._unmuted = response.unmuted or trio.Event()
 
     async def wait(self) -> None:
         """Return once the mute is over."""
