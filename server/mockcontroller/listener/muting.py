@@ -12,7 +12,7 @@ class Mute:
 
     def __init__(self, response: FaultyResponse) -> None:
         self._deadline = trio.current_time() + response.mute_s
-        self._unmuted = response.unmuted or trio.Event()
+        self._unmuted = trio.Event() if response.unmuted is None else response.unmuted
 
     async def wait(self) -> None:
         """Return once the mute is over."""
