@@ -55,10 +55,11 @@ class DefectHistory:
         for node_id, broker in image.brokers.items():
             if broker.fenced:
                 yield Defect(node_id, "is fenced")
+        connected_ids = cluster.processes.keys() - cluster.isolated_ids
         for topic, partition in iter_partitions(image):
             complete_ids = {*partition.isr, *(partition.eligible_leader_replicas or ())}
-            if partition.leader < 0 and complete_ids and complete_ids.isdisjoint(cluster.processes):
-                # No replica can catch up until one of those nodes starts, and their being down is a defect already.
+            if partition.leader < 0 and complete_ids and complete_ids.isdisjoint(connected_ids):
+                # No replica can catch up until one of those nodes returns, and their absence is a defect already.
                 continue
             for node_id in set(partition.replicas).difference(partition.isr):
                 yield Defect(node_id, f"is out of sync in {topic}")
