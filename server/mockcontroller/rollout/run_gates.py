@@ -54,7 +54,19 @@ async def pass_start_gate(
     message = _describe_stability(stable_for_s) if stable_for_s else "Checking that it is back and in sync."
     context.emit(EventKind.GATE, message, node_id, gate="health")
     failure = f"The check after the restart of node {node_id} failed."
-    return await _pass(context, check, failure, node_id, stable_for_s=stable_for_s, on_round=on_round)
+    facts = await _pass(context, check, failure, node_id, stable_for_s=stable_for_s, on_round=on_round)
+    if not stable_for_s and node_id in context.approval.tolerances.unseen_nodes:
+        _report_assumptions(context, check(facts), node_id)
+    return facts
+
+
+def _report_assumptions(context: RunContext, result: Assessment, node_id: int) -> None:
+    subjects = {
+        finding.text for finding in result.findings if finding.unknown is not None and node_id in finding.node_ids
+    }
+    if subjects:
+        message = f"Not verified, since the node cannot be asked: {', '.join(sorted(subjects))}."
+        context.emit(EventKind.NOTICE, message, node_id)
 
 
 async def pass_health_gate(context: RunContext, *, stable_for_s: float = 0) -> None:

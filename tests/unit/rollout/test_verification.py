@@ -137,6 +137,19 @@ def test_a_later_release_than_planned_stops_the_run_until_it_is_accepted(cluster
     assert cluster.restarted_ids == [2, 3, 1]
 
 
+def test_a_run_says_what_it_could_not_verify_of_a_restarted_node(cluster):
+    unread = Unknown("unreachable")
+    cluster.facts = replace(cluster.facts, log=unread)
+    for node_id in (2, 3):
+        cluster.facts = change_controller(cluster.facts, node_id, ranges=unread, registered=unread)
+    cluster.restart = lambda request: None
+
+    cluster.apply(accept=["incomplete"], command_waits=True)
+
+    notices = [event.message for event in cluster.list_events("notice") if event.node_id == 2]
+    assert notices == ["Not verified, since the node cannot be asked: the release."]
+
+
 def test_a_node_that_returns_by_itself_is_not_restarted_without_a_gate(cluster):
     def restart(request):
         cluster.start(request.planned)

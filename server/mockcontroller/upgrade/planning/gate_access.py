@@ -1,7 +1,7 @@
 """Finds what the access that made a plan does not show, even of a healthy cluster.
 
 A node that does not respond may be out of reach or broken. It is taken to be out of reach only if the leader sees it
-fetch, and if its peers do not respond either.
+fetch, and if its peers do not respond either. A node that is never asked is out of reach too.
 
 ``mockcontroller.upgrade`` defines the terms *situation*, *member* and *gate*.
 """
