@@ -10,6 +10,7 @@ from functools import partial
 
 from mockcontroller.controller.controller import Controller
 from mockcontroller.rollout import Event, EventKind
+from mockcontroller.rollout.state_file import read_state
 from tests.property.upgrades.convergence_property import deny_log
 from tests.property.upgrades.execution import PlanExecution
 from tests.property.upgrades.generator import generate_cluster
@@ -71,6 +72,13 @@ async def verify_repairs(spec: ClusterSpec, rng: random.Random, counts: Counter[
                 counts["a new leader with another voter list needs a new plan"] += 1
                 rollout.set_options(replan=True)
                 ending = await _advance_with_manual_steps(rollout, rng, counts)
+            if is_admin and _needs_further_restart(rollout, ending):
+                counts["an admin: a started controller of an unread release needs a new plan"] += 1
+                rollout.set_options(replan=True)
+                ending = await _advance_with_manual_steps(rollout, rng, counts)
+            if is_admin and _names_hidden_registration(rollout, ending):
+                counts["an admin: Kafka's dry run names a stale registration"] += 1
+                return
             if is_admin and _names_hidden_broker(rollout, ending):
                 counts["an admin: stops at a dead broker that Kafka 3.9 did not list"] += 1
                 return
@@ -111,6 +119,22 @@ def _needs_longer_voter_lists(spec: ClusterSpec, ending: Event) -> bool:
     lists = {frozenset(node.voter_list) for node in spec.nodes if node.node_id in spec.voters}
     reasons = [reason for reason in ending.fields.get("seen", ()) if reason.startswith("Not approved:")]
     return len(lists) > 1 and any("controller.quorum.voters" in reason for reason in reasons)
+
+
+def _needs_further_restart(rollout: Rollout, ending: Event) -> bool:
+    """Return whether the run stops at an unapproved restart, after it has started a node that it cannot read."""
+    if not any(reason.startswith("Not approved: Restart") for reason in ending.fields["seen"]):
+        return False
+    approval = read_state(rollout.state_file).approval
+    return not approval.down_ids.isdisjoint(approval.tolerances.unseen_nodes)
+
+
+def _names_hidden_registration(rollout: Rollout, ending: Event) -> bool:
+    """Return whether Kafka rejects a level for a dead controller, whose registration only the log shows."""
+    cluster = rollout.hosts.cluster
+    stale_ids = cluster.image.registrations.keys() - cluster.processes.keys()
+    reasons = " ".join(reason for reason in ending.fields["seen"] if reason.startswith("Kafka rejects the dry run"))
+    return any(f"controller {node_id} " in reasons for node_id in stale_ids)
 
 
 def _names_hidden_broker(rollout: Rollout, ending: Event) -> bool:

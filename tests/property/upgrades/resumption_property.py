@@ -141,6 +141,8 @@ def _has_ended(rollout: Rollout) -> bool:
 
 def _list_unverifiable_restarts(rollout: Rollout) -> list[int]:
     """Return the node whose restart the last run left in doubt, since it could not see a new process."""
+    if not rollout.events:
+        return []
     event = rollout.events[-1]
     if event.kind is EventKind.FAILED:
         saw_no_process = rollout.goal.restart_all and any("can't reach" in reason for reason in event.fields["seen"])

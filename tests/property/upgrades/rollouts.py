@@ -68,7 +68,9 @@ class Rollout:
         if self.goal.release_version is not None:
             assert has_target_level(cluster), "the rollout ends before the target"
         if self.goal.dynamic_quorum and cluster.image.quorum.kraft_version == 0:
-            assert cluster.spec.hides_controllers, "the quorum is still static, although its voters could be verified"
+            has_unasked_node = any(event.message.startswith("Not verified") for event in self.events)
+            is_unverifiable = cluster.spec.hides_controllers or has_unasked_node
+            assert is_unverifiable, "the quorum is still static, although its voters could be verified"
             assert "kraft.version" in self.events[-1].fields["omittedFeatures"]
         if self.goal.restart_all:
             assert cluster.processes.keys() <= self.command.launch_counts.keys(), "a node was not restarted"
