@@ -1,8 +1,11 @@
 """Tests ``kill``, ``stop`` and ``start`` on real brokers. docs/real-brokers.md has the tests with three brokers."""
 
+import json
 import os
 import signal
 import socket
+import subprocess
+import sys
 from http import HTTPStatus
 from pathlib import Path
 
@@ -14,8 +17,9 @@ from kafkaproto.protocol.addresses import Address
 from mockcontroller import arunning, running, running_cluster
 from mockcontroller.node import broker_runner
 from mockcontroller.node.cluster import RealBrokerError
+from mockcontroller.real_kafka.process import wait_until
 from tests.browser import wait_for_text
-from tests.unit.control.harness import control_port
+from tests.unit.control.harness import ControlPortClient, control_port
 
 pytestmark = pytest.mark.interop
 TIMEOUT_S = 60
@@ -105,7 +109,7 @@ async def test_a_stuck_start_stalls_no_other_call(monkeypatch):
         with pytest.raises(RealBrokerError, match="killed while it started"):
             await mock.start(1)
 
-    async with arunning(real_brokers=2, proxy_brokers=True) as mock:
+    async with arunning(real_brokers=2, proxy_brokers=True, **SHORT_SESSION) as mock:
         await mock.stop(1)
         registration = mock.fault("BrokerRegistration node=3000 client_id=1 drop=before times=always")
         async with trio.open_nursery() as nursery:
@@ -122,10 +126,35 @@ async def test_a_stuck_start_stalls_no_other_call(monkeypatch):
             await mock.kill(1)
 
         await mock.kill(mock.node_id)
-        monkeypatch.setattr(broker_runner, "_SHUTDOWN_TIMEOUT_S", 0.5)
+        monkeypatch.setattr(broker_runner, "_SHUTDOWN_TIMEOUT_S", 0)
         with pytest.raises(TimeoutError, match="needs an active controller"):
             await mock.stop(2)
         assert_refused(mock.bootstrap_server.split(",")[1])
+
+
+async def test_a_crash_is_not_taken_for_a_controlled_shutdown():
+    async def crash():
+        await shutdown_request.wait()
+        os.killpg(mock.cluster.real_brokers[1].broker.pid, signal.SIGKILL)
+
+    async with arunning(real_brokers=1) as mock, trio.open_nursery() as nursery:
+        shutdown_request = mock.fault("BrokerHeartbeat hold times=always", where={"wantShutDown": True})
+        nursery.start_soon(crash)
+        with pytest.raises(ValueError, match="exited before its controlled shutdown was complete"):
+            await mock.stop(1)
+
+
+def test_a_killed_mock_leaves_no_data_of_a_broker_that_is_down():
+    command = [sys.executable, "-m", "mockcontroller", "serve"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE) as mock:
+        try:
+            port = ControlPortClient(json.loads(mock.stdout.readline())["control"])
+            directory = Path(port.start_cluster(real_brokers=1)["broker_logs"]["1"]).parent
+            assert port.request("POST", "/clusters/1/nodes/1/kill").status == HTTPStatus.OK
+            assert directory.exists()
+        finally:
+            mock.kill()
+    wait_until(lambda: not directory.exists(), "the directory is removed")
 
 
 def test_the_live_page_stops_starts_and_kills_a_broker(browser):
@@ -144,6 +173,7 @@ def test_the_live_page_stops_starts_and_kills_a_broker(browser):
 
 
 def test_a_slow_controller_does_not_fence_a_broker():
+    # Each takes the interval of 2 s, plus the delay.
     heartbeats_per_minute = 22
     with running(real_brokers=1, proxy_brokers=True) as mock:
         first_offset = len(mock.records)

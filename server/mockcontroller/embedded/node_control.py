@@ -29,7 +29,7 @@ class _AsyncNodeControl(_AsyncHandle):
     async def stop(self, node_id: int) -> None:
         """Take a real broker through a controlled shutdown, which moves its leaders first. Returns once it has exited.
 
-        If that takes more than a minute, this kills the broker and raises TimeoutError.
+        If that takes a minute longer than a session, this kills the broker and raises TimeoutError.
         """
         await self._cluster.shut_down(node_id)
 

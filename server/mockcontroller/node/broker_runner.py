@@ -119,17 +119,23 @@ class BrokerRunner:
         self._require(BrokerStatus.RUNNING)
         if sys.platform == "win32":
             raise ClusterStateError("Windows has no signal for a controlled shutdown; use kill")
+        if self._node_id not in self._cluster.state.committed.brokers:
+            raise ClusterStateError(
+                f"broker {self._node_id} is unregistered, so it cannot shut down in order; use kill"
+            )
         launch = self._launch
-        launch.scope.deadline = trio.current_time() + _SHUTDOWN_TIMEOUT_S
+        timeout_s = _SHUTDOWN_TIMEOUT_S + self._session_timeout_s
+        launch.scope.deadline = trio.current_time() + timeout_s
         self._set_status(BrokerStatus.STOPPING)
         self.broker.begin_shutdown()
         await launch.ended.wait()
         if not launch.scope.cancelled_caught:
+            self._verify_shutdown()
             return
         if trio.current_time() < launch.scope.deadline:
             raise ClusterStateError(f"broker {self._node_id} was killed during its controlled shutdown")
         raise TimeoutError(
-            f"broker {self._node_id} did not shut down within {_SHUTDOWN_TIMEOUT_S:g} s, and was killed; "
+            f"broker {self._node_id} did not shut down within {timeout_s:g} s, and was killed; "
             "a controlled shutdown needs an active controller, and heartbeats of the other unfenced brokers"
         )
 
@@ -147,6 +153,21 @@ class BrokerRunner:
             await self._launch.ended.wait()
         self._held_ports.close()
         await trio.to_thread.run_sync(self.broker.end)
+
+    @property
+    def _session_timeout_s(self) -> float:
+        """A start may have to wait this long for the broker's old session, and a stop for that of a dead broker."""
+        return self._cluster.state.sessions.timeout_s
+
+    def _verify_shutdown(self) -> None:
+        """Raise `ClusterStateError` if the broker has exited before the controller let it, and so fenced it."""
+        registration = self._cluster.state.committed.brokers.get(self._node_id)
+        is_enabled = self._config.properties.get("controlled.shutdown.enable", "").lower() != "false"
+        if is_enabled and registration is not None and not registration.fenced:
+            raise ClusterStateError(
+                f"broker {self._node_id} exited before its controlled shutdown was complete; "
+                f"its log is {self.broker.log_file}"
+            )
 
     def _require(self, *allowed: BrokerStatus) -> None:
         if self._is_closed:
@@ -185,6 +206,8 @@ class BrokerRunner:
 
     async def _complete_start(self, readiness: BrokerReadiness) -> None:
         timeout_s = READY_TIMEOUT_S + _TIMEOUT_PER_BROKER_S * len(self._config.node_ids)
+        if self._node_id in self._cluster.state.committed.brokers:
+            timeout_s += self._session_timeout_s
         with trio.move_on_after(timeout_s):
             await self._poll(partial(self._is_listening, readiness))
             if self._proxy is not None:
@@ -236,6 +259,10 @@ class BrokerRunner:
     async def _end_process(self) -> None:
         self._launch.scope.cancel()
         self._set_status(BrokerStatus.STOPPING)
+        if not self._is_closed:
+            # Failing to start that process must not keep the broker alive.
+            with suppress(OSError):
+                self.broker.supervise_directory()
         self.broker.terminate()
         if self._proxy is not None:
             await self._proxy.aclose()

@@ -236,7 +236,7 @@ class Cluster:
         if node_id not in self.real_brokers:
             broker_ids = ", ".join(map(str, self.real_brokers)) or "none"
             raise ClusterStateError(
-                f"node {node_id} is not one of the real brokers ({broker_ids}); to end a mock node, use kill"
+                f"node {node_id!r} is not one of the real brokers ({broker_ids}); to end a mock node, use kill"
             )
         await self.real_brokers[node_id].stop()
 
@@ -251,7 +251,7 @@ class Cluster:
         async with self._restart_lock:
             config = next((node for node in self.plan.nodes if node.node_id == node_id), None)
             if config is None:
-                raise ClusterStateError(f"node {node_id} is not one of the cluster")
+                raise ClusterStateError(f"node {node_id!r} is not one of the cluster")
             if node_id in self._running.serving_ids:
                 raise ClusterStateError(f"node {node_id} runs")
             listeners = await self._reopen_listeners(node_id)
@@ -448,7 +448,7 @@ class Cluster:
 
     def _check_running(self, node_id: int) -> None:
         if node_id not in self.raft.members:
-            raise ClusterStateError(f"node {node_id} does not run here")
+            raise ClusterStateError(f"node {node_id!r} does not run here")
 
     async def _wait_for_active_leader(self) -> int:
         """Return the leader's id once it is active. If it is killed meanwhile, wait for its successor, if any."""

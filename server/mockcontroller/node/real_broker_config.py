@@ -42,6 +42,9 @@ if TYPE_CHECKING:
 _log = logging.getLogger("mockcontroller.options")
 
 _FETCH_SESSION_SLOTS = "max.incremental.fetch.session.cache.slots"
+_REGISTRATION_TIMEOUT_MS = 60_000
+"""Kafka's default."""
+_INT32_MAX = 2**31 - 1
 _CLEANER_BUFFER_BYTES = 16 * 2**20
 """The size of the log cleaner's buffer, for which Kafka's default is 128 MiB."""
 
@@ -153,13 +156,16 @@ def _build_general_properties(
     node: NodeConfig, listeners: Iterable[ListenerConfig], *, broker_count: int
 ) -> dict[str, str]:
     """Build the properties for internal topics, listener protocols, heartbeats and topic defaults."""
-    heartbeat_ms = choose_heartbeat_interval_ms(node.values["broker_session_timeout_ms"])
+    session_ms = node.values["broker_session_timeout_ms"]
+    heartbeat_ms = choose_heartbeat_interval_ms(session_ms)
     return {
         **size_internal_topics(broker_count),
         "inter.broker.listener.name": INTER_BROKER,
         "listener.security.protocol.map": ",".join(f"{listener.name}:{listener.protocol}" for listener in listeners),
         # This is also the timeout of a heartbeat, so a shorter interval would let a slow controller fence the broker.
         "broker.heartbeat.interval.ms": str(heartbeat_ms),
+        # A restarted broker can register only once its old session has expired.
+        "initial.broker.registration.timeout.ms": str(min(_REGISTRATION_TIMEOUT_MS + session_ms, _INT32_MAX)),
         "num.partitions": str(node.values["num_partitions"]),
         "default.replication.factor": str(node.values["default_replication_factor"]),
         "log.cleaner.dedupe.buffer.size": str(_CLEANER_BUFFER_BYTES),

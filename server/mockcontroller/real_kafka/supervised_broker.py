@@ -27,6 +27,7 @@ class SupervisedBroker(JoiningNode):
     def __init__(self, version: str, quorum: Quorum, node_id: int, overrides: Mapping[str, str]) -> None:
         super().__init__(version, "broker", quorum, node_id)
         self._overrides = overrides
+        self._directory_supervisor: subprocess.Popen[bytes] | None = None
         self._log_start = 0
         """The position in the log file at which the last launch began."""
 
@@ -52,6 +53,18 @@ class SupervisedBroker(JoiningNode):
         """Ask for a controlled shutdown through the supervisor, and return at once. Windows cannot do that."""
         if self._process is not None:
             self._process.send_signal(signal.SIGINT)
+
+    def supervise_directory(self) -> None:
+        """Have the directory removed if this process dies while the broker, and so its own supervisor, is down."""
+        if self._directory_supervisor is None and sys.platform != "win32":
+            no_streams = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.DEVNULL)
+            self._directory_supervisor = self._spawn([], **no_streams)
+
+    def end(self, timeout: float | None = None) -> None:
+        super().end(timeout)
+        if self._directory_supervisor is not None:
+            self._directory_supervisor.kill()
+            self._directory_supervisor.wait()
 
     def describe_failure(self, event: str) -> str:
         """Describe a failure of the last launch in one line. It quotes the log, which is deleted with the broker."""

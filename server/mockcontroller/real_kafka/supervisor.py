@@ -3,7 +3,7 @@
 SIGTERM kills the node. So does the owner's death, after which the node's directory is removed too. The owner is polled:
 its forked children would keep a pipe open, and a parent-death signal exists only on Linux.
 
-SIGINT asks the node to shut down in order.
+SIGINT asks the node to shut down in order. Without a COMMAND, the script only removes the directory of a dead owner.
 """
 
 import os
@@ -25,19 +25,30 @@ def build_command(owner_pid: int, directory: os.PathLike[str], command: list[str
 
 def supervise(owner_pid: int, directory: str, command: list[str]) -> None:
     """Run the command, and return when it has exited."""
+    if command:
+        _run_node(owner_pid, command)
+    else:
+        _wait_for_owner_exit(owner_pid)
+    if os.getppid() != owner_pid:
+        shutil.rmtree(directory, ignore_errors=True)
+
+
+def _wait_for_owner_exit(owner_pid: int) -> None:
+    while os.getppid() == owner_pid:
+        time.sleep(POLL_S)
+
+
+def _run_node(owner_pid: int, command: list[str]) -> None:
     node = subprocess.Popen(command)
     signal.signal(signal.SIGTERM, lambda *_: node.kill())
     signal.signal(signal.SIGINT, lambda *_: node.terminate())
 
     def watch_owner() -> None:
-        while os.getppid() == owner_pid:
-            time.sleep(POLL_S)
+        _wait_for_owner_exit(owner_pid)
         node.kill()
 
     threading.Thread(target=watch_owner, daemon=True).start()
     node.wait()
-    if os.getppid() != owner_pid:
-        shutil.rmtree(directory, ignore_errors=True)
 
 
 if __name__ == "__main__":

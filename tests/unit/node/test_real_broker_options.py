@@ -92,6 +92,12 @@ def test_offsets_topic_has_at_most_three_replicas(four_brokers):
     assert four_brokers.properties["offsets.topic.replication.factor"] == "3"
 
 
+def test_a_restarted_broker_can_outlast_a_long_session():
+    properties = Plan.of({"real_brokers": 1, "broker_session_timeout_ms": 120_000}).real_brokers.properties
+    assert properties["initial.broker.registration.timeout.ms"] == "180000"
+    assert properties["broker.heartbeat.interval.ms"] == "2000"
+
+
 def test_repr_of_the_config_hides_passwords(four_brokers):
     assert "wonderland" not in repr(four_brokers)
 
