@@ -175,7 +175,7 @@ class RequestDispatcher:
     async def _send_in_background(self, context: RequestContext) -> None:
         """Send a request to the active controller. No client waits for the response, so an error is only logged."""
         try:
-            reply = await send_to_leader(self._state, context)
+            reply = await send_to_leader(self._state, context, is_internal=True)
         except Exception:
             logger.exception("%s for %s failed", context.api_name, context.client.peer)
             return

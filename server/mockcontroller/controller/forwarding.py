@@ -33,15 +33,16 @@ def is_not_leader_response(reply: Reply) -> bool:
     return ErrorCode.NOT_CONTROLLER in errors_of(reply.body)
 
 
-async def send_to_leader(node: NodeState, context: RequestContext) -> Reply:
+async def send_to_leader(node: NodeState, context: RequestContext, *, is_internal: bool = False) -> Reply:
     """Send the request to the active controller, retrying across leader changes, and return the response.
 
     The response is REQUEST_TIMED_OUT (7) if there is no active controller for a minute. If the active controller
-    lacks the version of the request, the response closes the client's connection, as in Kafka.
+    lacks the version of the request, the response closes the client's connection, as in Kafka. A local leader
+    accepts any version of the mock's own requests (``is_internal``), since ``--api-versions`` limits only clients.
     """
     with trio.move_on_after(TIMEOUT_S):
         while True:
-            reply = await _send_once(node, context)
+            reply = await _send_once(node, context, is_internal=is_internal)
             if reply is not None and not is_not_leader_response(reply):
                 return reply
             await trio.sleep(RETRY_S)
@@ -51,14 +52,14 @@ async def send_to_leader(node: NodeState, context: RequestContext) -> Reply:
     return Reply(body, context.request.api_version)
 
 
-async def _send_once(node: NodeState, context: RequestContext) -> Reply | None:
+async def _send_once(node: NodeState, context: RequestContext, *, is_internal: bool) -> Reply | None:
     """Return the response of the current leader, or ``None`` if no leader responded."""
     leader = node.raft.leader
     if leader is None:
         return await _send_to_remote_leader(node, context)
 
     lowest, highest = leader.api_versions.get(context.request.api_key, EMPTY_VERSION_RANGE)
-    if not lowest <= context.request.api_version <= highest:
+    if not is_internal and not lowest <= context.request.api_version <= highest:
         return _build_disconnection(node, context)
 
     # The leader may stop meanwhile.

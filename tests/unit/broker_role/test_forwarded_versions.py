@@ -56,10 +56,12 @@ async def test_version_limits_of_both_nodes_apply(limit, expected):
         assert (await read_ranges(quorum[2])).get(ApiKey.CREATE_TOPICS) == expected
 
 
-async def test_automatic_topic_creation_uses_a_version_of_the_leader(autojump_clock):
-    async with running_quorum("1=4.4/api-versions=CreateTopics=2-4,2=4.4", **CLUSTER_OPTIONS) as quorum:
+@pytest.mark.parametrize("limit", ["2-4", "none"])
+@pytest.mark.parametrize("node_id", [1, 2])
+async def test_automatic_topic_creation_works_under_a_version_limit(autojump_clock, node_id, limit):
+    async with running_quorum(f"1=4.4/api-versions=CreateTopics={limit},2=4.4", **CLUSTER_OPTIONS) as quorum:
         await Cluster(quorum[1]).start(7)
-        await quorum[2].reply(build_request("Metadata", topics=[{"name": "t"}]), version=9, kind="broker")
+        await quorum[node_id].reply(build_request("Metadata", topics=[{"name": "t"}]), version=9, kind="broker")
         await trio.testing.wait_all_tasks_blocked()
         assert quorum[2].controller.state.committed.topics.id_of("t") is not None
 
