@@ -92,6 +92,7 @@ def main(argv: Sequence[str]) -> int:
     from mockcontroller.failure_points.every_fault import SETTINGS, mock_options
     from mockcontroller.failure_points.redaction import Redactor
     from mockcontroller.failure_points.runner import BaselineFailedError, Settings, run_every_fault
+    from mockcontroller.storage.errors import DirectoryError
 
     settings = Settings(**{name: option_values.pop(name) for name in SETTINGS})
     try:
@@ -111,7 +112,7 @@ def main(argv: Sequence[str]) -> int:
             report = _run_until_signal(
                 lambda: run_every_fault(client_under_test, options, settings, on_progress, setup)
             )
-    except BaselineFailedError as error:
+    except (BaselineFailedError, DirectoryError, TimeoutError) as error:
         print_error(_NAME, redactor.text(str(error)))
         return EXIT_USAGE
     except (ValueError, OSError) as error:

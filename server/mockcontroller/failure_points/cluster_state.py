@@ -87,7 +87,9 @@ async def wait_until_fenced(cluster: Cluster) -> None:
 
     def are_fenced() -> bool:
         brokers = cluster.state.committed.brokers
-        return all(brokers[node_id].fenced for node_id in cluster.raft.dead if node_id in brokers)
+        killed = (brokers[node_id] for node_id in cluster.raft.dead if node_id in brokers)
+        # A copied broker may have the id of a killed node, but is never fenced.
+        return all(broker.fenced for broker in killed if cluster.state.is_own(broker))
 
     session_timeout_s = cluster.plan.nodes[0].values["broker_session_timeout_ms"] / 1000
     await _wait_until(cluster, are_fenced, SETTLED_WITHIN_S + session_timeout_s)

@@ -2,8 +2,13 @@
 
 import pytest
 
+from kafkaproto.messages import RegisterBrokerRecord
+from kafkaproto.messages.register_broker_record import BrokerEndpoint
 from mockcontroller import aevery_fault, arunning_cluster
-from mockcontroller.failure_points import cluster_state
+from mockcontroller.command import every_fault
+from mockcontroller.decisions.broker_records import data_batch
+from mockcontroller.failure_points import cluster_state, runner
+from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS, unregister
 
 NODES = "1=4.4,2=4.4,3=4.4"
@@ -31,3 +36,29 @@ async def test_held_commit_is_still_judged(autojump_clock):
     faults = "commit=hold@UnregisterController"
     report = await aevery_fault(client, faults=faults, timeout=1, register=STALE_CONTROLLERS)
     assert [result.outcome.value for result in report.results] == ["hung"]
+
+
+async def test_copied_broker_with_the_id_of_a_killed_node_is_not_awaited(autojump_clock):
+    copied = RegisterBrokerRecord(broker_id=2, fenced=False, end_points=[BrokerEndpoint(host=LEFT_OUT_HOST)])
+    async with arunning_cluster(nodes=NODES) as cluster:
+        leader = cluster.cluster.nodes[1].controller
+        await leader.append(data_batch(leader.state, copied))
+        await cluster.kill(2)
+        await cluster_state.wait_until_fenced(cluster.cluster)
+        assert not leader.state.committed.brokers[2].fenced
+
+
+def test_command_reports_a_timeout_without_usage_advice(monkeypatch, capsys):
+    async def time_out(*_):
+        raise TimeoutError("did not settle")
+
+    monkeypatch.setattr(runner, "run_every_fault", time_out)
+    assert every_fault.main(["--", "true", "{bootstrap_controller}"]) == 2
+    assert capsys.readouterr().err == "mock-controller every-fault: did not settle\n"
+
+
+def test_command_reports_a_missing_directory_in_one_line(tmp_path, capsys):
+    missing = str(tmp_path / "missing")
+    assert every_fault.main(["--from", missing, "--", "true", "{bootstrap_controller}"]) == 2
+    (line,) = capsys.readouterr().err.splitlines()
+    assert missing in line
