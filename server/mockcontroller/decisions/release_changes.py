@@ -49,6 +49,8 @@ REJECTS_NON_FINITE_QUOTAS = "4.4"
 """Earlier releases accept NaN for any client quota, and infinity for a fractional one."""
 INDEXES_QUOTAS = "4.4"
 """Earlier releases scan all quota entities for a filter, and so list the matches in another order."""
+REJECTS_LONG_SESSIONS = "4.2"
+"""Earlier releases serve a client whose SASL session would last over 292 years."""
 TIMESTAMP_BOUNDS = "3.6"
 """Earlier releases lack the configs that replace message.timestamp.difference.max.ms."""
 

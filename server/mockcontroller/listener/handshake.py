@@ -83,10 +83,10 @@ async def authenticate(
         try:
             if isinstance(received, bytes):
                 response = with_length(sasl_server.answer_token(received))
-                _check_lifetime(sasl_server.session)
+                _check_lifetime(access, sasl_server.session)
             else:
                 context = RequestContext(received, client, connection.unsupported_version)
-                reply = await _handle_request(context, sasl_server, handler)
+                reply = await _handle_request(access, context, sasl_server, handler)
                 response = connection.send_response(reply.body, reply.version)
         except AuthenticationFailedError as error:
             await trio.sleep(access.delay)
@@ -123,11 +123,13 @@ async def _read_request_or_token(
         connection.receive(bytes(data))
 
 
-async def _handle_request(context: RequestContext, sasl_server: SaslServer, handler: RequestHandler) -> Reply:
+async def _handle_request(
+    access: ListenerSecurity, context: RequestContext, sasl_server: SaslServer, handler: RequestHandler
+) -> Reply:
     """Pass ApiVersions to the controller until the SASL exchange begins, and every other request to the SASL server."""
     request = context.request
     if sasl_server.has_begun or request.api_key != ApiKey.API_VERSIONS:
-        return _handle_sasl_request(sasl_server, request)
+        return _handle_sasl_request(access, sasl_server, request)
 
     reply = handler.answer(context)
     if not isinstance(reply, Reply):
@@ -138,15 +140,17 @@ async def _handle_request(context: RequestContext, sasl_server: SaslServer, hand
     return reply
 
 
-def _handle_sasl_request(sasl_server: SaslServer, request: Request) -> Reply:
+def _handle_sasl_request(access: ListenerSecurity, sasl_server: SaslServer, request: Request) -> Reply:
     body = sasl_server.answer(request)
-    _check_lifetime(sasl_server.session)
+    _check_lifetime(access, sasl_server.session)
     return Reply(body, request.api_version)
 
 
-def _check_lifetime(session: Session | None) -> None:
+def _check_lifetime(access: ListenerSecurity, session: Session | None) -> None:
     """Close the connection without a response, as Kafka does, if its session would be too long."""
-    if session is not None and session.seconds is not None and session.seconds > _MAX_SESSION_S:
+    if session is None or session.seconds is None:
+        return
+    if access.rejects_long_sessions and session.seconds > _MAX_SESSION_S:
         raise AuthenticationFailedError(
             "its session would last over 292 years; lower the token's exp or connections.max.reauth.ms"
         )
@@ -193,7 +197,7 @@ class LimitedSession:
     def _continue_reauthentication(self, sasl_server: SaslServer, request: Request) -> Reply | Awaitable[Reply]:
         """Pass a request to the SASL server, and renew the session if that completes the exchange."""
         try:
-            reply = _handle_sasl_request(sasl_server, request)
+            reply = _handle_sasl_request(self._security, sasl_server, request)
         except AuthenticationFailedError as error:
             return self._reject(error, request, delay_s=self._security.delay)
 

@@ -16,7 +16,9 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar
 import trio
 
 from kafkaproto.constants import SecurityProtocol
+from kafkaproto.protocol.releases import is_since
 from mockcontroller.controller.controller import Controller
+from mockcontroller.decisions.release_changes import REJECTS_LONG_SESSIONS
 from mockcontroller.listener.server import Server
 from mockcontroller.metadata.registrations import Endpoint
 
@@ -91,7 +93,12 @@ class Node:
             from mockcontroller.node.overlay_adapter import OverlayAdapter
 
             self.handler = OverlayAdapter(self.controller, config.values["overlay"])
-        self.server = Server(self.handler, limits=limits, access=security.access, on_request=on_request)
+        rejects_long_sessions = is_since(self.controller.config.release, REJECTS_LONG_SESSIONS)
+        access = {
+            name: shared.copy_for_node(rejects_long_sessions=rejects_long_sessions)
+            for name, shared in security.access.items()
+        }
+        self.server = Server(self.handler, limits=limits, access=access, on_request=on_request)
 
     @property
     def cluster_id(self) -> str:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
+from copy import copy
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -95,11 +96,13 @@ class ListenerSecurity:
     * ``most_bytes`` is the size of the largest frame before authentication.
     * ``delay`` is the time in seconds before a failed authentication is reported.
     * ``passwords`` are the configured passwords, by mechanism and user. A user that is added there can authenticate.
+    * ``rejects_long_sessions`` is whether a client is disconnected if its session would last over 292 years.
     """
 
     def __init__(self, listener: ListenerConfig, users: Mapping[str, str] | None = None) -> None:
         self._listener_name = listener.name
         self.settings = {name: value.strip() for name, value in listener.settings.items()}
+        self.rejects_long_sessions = False
         self._users = users or {}
         self.passwords: dict[str, dict[str, str]] = {}
         self._derived_keys: dict[tuple[str, int], ScramKeys] = {}
@@ -123,6 +126,12 @@ class ListenerSecurity:
             return ANONYMOUS
         user = self._principal_rules.apply(subject_of(certificate))
         return f"User:{user}"
+
+    def copy_for_node(self, *, rejects_long_sessions: bool) -> ListenerSecurity:
+        """Return a copy with the behaviour of one node's release. It shares the TLS context and the passwords."""
+        security = copy(self)
+        security.rejects_long_sessions = rejects_long_sessions
+        return security
 
     def mechanisms(self, in_log: KeysInLog) -> Mapping[str, Mechanism]:
         """Return the enabled SASL mechanisms by name. ``in_log`` looks up SCRAM credentials in the metadata log."""

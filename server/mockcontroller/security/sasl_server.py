@@ -30,6 +30,9 @@ if TYPE_CHECKING:
     from kafkaproto.protocol.frames import Request
     from kafkaproto.sets import SchemaSet
 
+_MAX_LIFETIME_MS = 2**63 - 1
+"""The response holds the lifetime in an int64."""
+
 
 class Mechanism(NamedTuple):
     """An enabled mechanism, with its maximum session lifetime in ms; 0 is unlimited."""
@@ -146,7 +149,7 @@ class SaslServer:
 
         lifetime_ms = 0
         if self.session is not None and self.session.seconds is not None:
-            lifetime_ms = int(self.session.seconds * 1000)
+            lifetime_ms = min(int(self.session.seconds * 1000), _MAX_LIFETIME_MS)
         return SaslAuthenticateResponse(auth_bytes=response_token, session_lifetime_ms=lifetime_ms)
 
     def answer_token(self, token: bytes) -> bytes:

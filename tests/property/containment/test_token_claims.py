@@ -8,7 +8,8 @@ from random import Random
 import jwt
 import pytest
 
-from mockcontroller import arunning
+from kafkaproto import messages
+from mockcontroller import arunning, arunning_cluster
 from tests.property.containment.boundaries import BOUNDARY_VALUES
 from tests.property.containment.clients import (
     UNSECURED_TOKENS,
@@ -17,6 +18,7 @@ from tests.property.containment.clients import (
     connect,
     is_served,
     list_logged_exceptions,
+    send,
 )
 from tests.seeding import SEED
 
@@ -109,3 +111,28 @@ async def test_extreme_claim_has_the_result_of_kafka(run_mock, claims, key, sess
     """The results were measured at a controller of Kafka 4.4.0."""
     async with run_mock(key, session_ms) as mock:
         assert await try_claims(mock, claims, key) == expected
+
+
+@pytest.mark.parametrize("reauthenticates", [False, True])
+@pytest.mark.parametrize("expiry", [99_999_999_999, 2**63 - 1, 10**400], ids=["year 5138", "int64", "beyond float"])
+async def test_only_nodes_from_4_2_on_reject_a_long_session(expiry, reauthenticates):
+    overrides = build_oauth_overrides(UNSECURED_TOKENS)
+    async with arunning_cluster(nodes="1=3.9,2=4.1,3=4.2", metadata_version="3.9", override=overrides) as cluster:
+        for node_id, expected in {1: True, 2: True, 3: False}.items():
+            async with connect(cluster, node_id=node_id) as client:
+                if reauthenticates:
+                    await authenticate(client, VALID_CLAIMS)
+                await authenticate(client, VALID_CLAIMS | {"exp": expiry})
+                assert await is_served(client) == expected
+
+
+async def test_lifetime_is_capped_at_int64():
+    overrides = [
+        "listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT",
+        "sasl.enabled.mechanisms=PLAIN",
+        f"connections.max.reauth.ms={2**63 - 1}",
+    ]
+    async with arunning(release="3.9", override=overrides, sasl_user="a=b") as mock, connect(mock) as client:
+        await send(client, messages.SaslHandshakeRequest(mechanism="PLAIN"), version=1)
+        response = await send(client, messages.SaslAuthenticateRequest(auth_bytes=b"\0a\0b"), version=2)
+    assert response.session_lifetime_ms == 2**63 - 1
