@@ -14,13 +14,14 @@ from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller import MockController, running
+from mockcontroller.real_kafka.process import reserve_port
 from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.unit.storage.client import Client
 
 from .feature_requests import open_client, try_upgrade
 from .metadata_versions import MV_4_2_IV1
-from .real_kafka import RealNode, describe_cluster, leads_quorum, wait_until
+from .real_kafka import RealController, RealNode, Voter, describe_cluster, leads_quorum, wait_until
 
 MOCK_ID = 3000
 """The id that a mock has by default."""
@@ -139,3 +140,19 @@ def test_d3_decommissioned_controller_blocks_the_upgrade_again_after_its_restart
 
         assert admin.unregister_controller(REAL_ID) == ErrorCode.NONE
         assert try_upgrade_to_4_2(mock) == NO_ERROR
+
+
+def test_real_voter_completes_a_missing_majority() -> None:
+    real = Voter(REAL_ID, reserve_port(), directory_id="")
+    absent = Voter(REAL_ID + 1, reserve_port(), directory_id="")
+    with running(
+        quorum="static",
+        voters=[MOCK_ID, real.node_id, absent.node_id],
+        absent_voters="down",
+        register=[f"{voter.node_id}=4.4@{voter.address}" for voter in (real, absent)],
+    ) as mock:
+        assert not leads_quorum(mock.host, mock.port)
+        voters = [Voter(MOCK_ID, mock.port, directory_id=""), real, absent]
+        with RealController("4.4.0", REAL_ID, "static", voters=voters, cluster_id=mock.cluster_id) as controller:
+            assert describe_cluster(controller.host, controller.port).active_id == MOCK_ID
+            assert REAL_ID in mock.registrations

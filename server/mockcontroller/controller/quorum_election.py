@@ -141,7 +141,11 @@ class QuorumElection:
         majority = len(node.voter_ids) // 2 + 1
         if len(votes) < majority:
             missing_ids = ", ".join(str(voter_id) for voter_id in node.voter_ids if voter_id not in votes)
-            logger.warning("this node cannot lead: it needs votes from the remote voters %s", missing_ids)
+            advice = "".join(
+                f"; give the address of {voter_id} at the first start with --register {voter_id}=RELEASE@HOST:PORT"
+                for voter_id in self._remote_voters.list_ids_without_address()
+            )
+            logger.warning("this node cannot lead: it needs votes from the remote voters %s%s", missing_ids, advice)
             return False
 
         await self._queue.put_and_wait(partial(self._lead, epoch))

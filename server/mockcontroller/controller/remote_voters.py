@@ -13,7 +13,7 @@ import trio
 from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.state.node import NodeState
-from mockcontroller.state.raft import LeaderAndEpoch
+from mockcontroller.state.raft import UNKNOWN_ADDRESS, LeaderAndEpoch
 
 if TYPE_CHECKING:
     from kafkaproto.messages import FetchResponse, VoteResponse
@@ -40,7 +40,7 @@ class RemoteVoters:
         """How many voters responded to the last leader query."""
 
     def list_addresses(self) -> Sequence[_VoterAddress]:
-        """Return each remote voter that has a usable address, with that address."""
+        """Return each remote voter that is not a copy, with its address, which may be `UNKNOWN_ADDRESS`."""
         node = self._state
         addressed_voters = []
         for voter in node.live_voters():
@@ -50,6 +50,10 @@ class RemoteVoters:
                 if listener_name == node.config.listener_name and host != LEFT_OUT_HOST:
                     addressed_voters.append(_VoterAddress(voter, host, port))
         return addressed_voters
+
+    def list_ids_without_address(self) -> list[int]:
+        """Return the ids of the remote voters that cannot be asked, because their address is unknown."""
+        return [voter.voter_id for voter, host, port in self.list_addresses() if (host, port) == UNKNOWN_ADDRESS]
 
     async def query_leader(self) -> LeaderAndEpoch:
         """Return the latest epoch that any voter reports, with its leader if any voter knows the leader."""
@@ -85,7 +89,7 @@ class RemoteVoters:
                 replica_id=node.node_id,
                 replica_directory_id=node.raft.directory_id(node.node_id, node.random),
                 voter_directory_id=voter.directory_id,
-                last_offset_epoch=log.end_of_epoch(epoch).epoch,
+                last_offset_epoch=log.last_epoch,
                 last_offset=log.end_offset,
             )
             return VoteRequest(
@@ -109,7 +113,8 @@ class RemoteVoters:
 
         async with trio.open_nursery() as nursery:
             for voter, host, port in self.list_addresses():
-                nursery.start_soon(send, voter, host, port)
+                if (host, port) != UNKNOWN_ADDRESS:
+                    nursery.start_soon(send, voter, host, port)
         return responses
 
     # Released names.

@@ -204,7 +204,7 @@ def _check_partition(node: NodeState, request: FetchRequest, partition: FetchPar
 
 def _take_snapshot(node: NodeState) -> SnapshotId:
     """Take a snapshot of the committed image, and return its id."""
-    last_epoch = node.raft.log.end_of_epoch(node.epoch).epoch
+    last_epoch = node.raft.log.last_epoch
     snapshot = node.raft.replication.snapshots.set_latest(node.committed, last_epoch, node.now_ms)
     return SnapshotId(end_offset=snapshot.end_offset, epoch=snapshot.epoch)
 

@@ -66,7 +66,7 @@ def _is_electable(node: NodeState, candidate: Candidate) -> bool:
         return False
 
     # An epoch with records has had its leader, and must not get a second one. A pre-vote is for the next epoch.
-    last_epoch = raft.log.end_of_epoch(raft.epoch).epoch
+    last_epoch = raft.log.last_epoch
     if last_epoch == raft.epoch and not candidate.pre_vote:
         return False
 

@@ -111,6 +111,11 @@ class InMemoryLog:
         return self._batches[-1].end_offset if self._batches else self.start_offset
 
     @property
+    def last_epoch(self) -> int:
+        """The epoch of the last record, or 0 if there has been none."""
+        return self._epoch_starts[-1].epoch if self._epoch_starts else 0
+
+    @property
     def last_timestamp(self) -> int:
         """The timestamp of the last batch, or 0 if the log has no batch."""
         return self._batches[-1].timestamp if self._batches else 0

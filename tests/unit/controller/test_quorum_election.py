@@ -86,7 +86,9 @@ class RemoteVoter:
             endpoints = [NodeEndpoint(node_id=self.leader_id, host=host, port=port)]
             return FetchResponse(responses=[topic], node_endpoints=endpoints)
         assert isinstance(request, VoteRequest)
-        self.epoch = request.topics[0].partitions[0].replica_epoch
+        candidate = request.topics[0].partitions[0]
+        assert candidate.last_offset_epoch < candidate.replica_epoch, "Kafka rejects such a request"
+        self.epoch = candidate.replica_epoch
         self.leader_id = NO_LEADER
         partition = VotePartition(vote_granted=self.grants_votes, leader_epoch=self.epoch, leader_id=NO_LEADER)
         return VoteResponse(topics=[VoteTopic(partitions=[partition])])
@@ -294,6 +296,19 @@ async def test_absent_voter_that_starts_completes_the_majority(autojump_clock) -
         await catch_up(peer)
 
         assert peer.controller.state.is_active
+
+
+async def test_voter_without_an_address_is_reported_and_never_dialled(autojump_clock, caplog):
+    raft = Raft()
+    raft.dead.add(NEW_VOTER)
+    voter = RemoteVoter()
+    async with running_controller(raft=raft, ask=voter.ask, quorum="static", voters=f"{MOCK_ID},{NEW_VOTER}") as peer:
+        await peer.send(VoteResponse, build_vote(NEW_VOTER, raft.epoch, pre_vote=True), version=2)
+        await trio.sleep(DISCOVERY_WAIT_S)
+
+    assert raft.leader_id == NO_LEADER
+    assert voter.requests == []
+    assert f"--register {NEW_VOTER}=RELEASE@HOST:PORT" in caplog.text
 
 
 async def test_broker_advertises_the_versions_of_a_remote_leader(autojump_clock):

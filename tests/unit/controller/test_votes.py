@@ -7,6 +7,7 @@ import trio
 from kafkaproto.messages import VoteResponse
 from mockcontroller.metadata.quorum import ReplicaKey
 from mockcontroller.state.raft import NO_LEADER, Raft
+from tests.unit.controller.harness import running_controller
 from tests.unit.controller.quorums import running_quorum
 from tests.unit.handlers.election_requests import build_vote
 
@@ -44,3 +45,11 @@ async def test_follower_grants_no_vote_in_the_epoch_of_a_killed_leader(autojump_
         assert not await is_granted(follower, epoch)
         assert await is_granted(follower, epoch, pre_vote=True)
         assert await is_granted(follower, epoch + 1)
+
+
+async def test_node_with_an_empty_log_grants_its_vote():
+    raft = Raft()
+    raft.dead.add(3001)
+    async with running_controller(raft=raft, quorum="static", voters="3000,3001") as peer:
+        assert raft.log.end_offset == 0
+        assert await is_granted(peer, EPOCH)
