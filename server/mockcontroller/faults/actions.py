@@ -158,25 +158,33 @@ class FaultActions:
     async def _interfere_with_commit(self, fault: Fault, context: RequestContext) -> Reply:
         """Hold or fail the next commit, if one precedes the response."""
         committer = self._quorum.committer_of(self._controller.node_id)
-        # A hold that the user or another fault has already placed must outlast this fault.
         was_holding = committer.holding
+
+        def has_earlier_hold() -> bool:
+            # A hold that the user or another request has placed must outlast this one, unless it has ended meanwhile.
+            return was_holding and committer.holding
 
         async def interfere() -> None:
             await committer.held()
             if fault["commit"] == "fail":
-                committer.fail(keep_holding=was_holding)
+                committer.fail(keep_holding=has_earlier_hold())
             else:
                 await fault.wait_until_released()
-                committer.release(keep_holding=was_holding)
+                committer.release(keep_holding=has_earlier_hold())
 
         committer.hold()
+        reply = None
         try:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(interfere)
                 reply = await self._respond(context)
                 nursery.cancel_scope.cancel()
         finally:
-            committer.release(keep_holding=was_holding)
+            if reply is None and fault["commit"] == "hold":
+                # The connection was closed, which must not decide the commit.
+                fault.call_at_release(committer.defer_release(keep_holding=has_earlier_hold()))
+            else:
+                committer.release(keep_holding=has_earlier_hold())
         return reply
 
     async def _change_leader(self, fault: Fault) -> None:

@@ -47,6 +47,7 @@ class Fault:
         self._match_count = 0
         self._api_key = api_keys().get(self["api"])
         self._released = trio.Event()
+        self._release_callbacks: list[Callable[[], None]] = []
         self.on_hit: Callable[[], None] = lambda: None
         """Called when it triggers."""
         self.on_end: Callable[[], None] = lambda: None
@@ -98,10 +99,20 @@ class Fault:
         """Return once `release` was called."""
         await self._released.wait()
 
+    def call_at_release(self, callback: Callable[[], None]) -> None:
+        """Call the function when the fault is released, or now if it has been."""
+        if self._released.is_set():
+            callback()
+        else:
+            self._release_callbacks.append(callback)
+
     def release(self) -> None:
         """Release the requests that it holds, and stop holding later ones."""
         self._released.set()
         self.image = None
+        while self._release_callbacks:
+            callback = self._release_callbacks.pop()
+            callback()
 
     def remove(self) -> None:
         """Remove the fault, release the requests that it holds or delays, and unmute its connections."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Protocol
 
 import trio
@@ -82,6 +83,16 @@ class HeldCommitter:
         """Fail the held commit, or the next one if none is held. Later ones succeed at once unless ``keep_holding``."""
         self._fails_next = self._waiting is None
         self._decide(failed=True, keep_holding=keep_holding)
+
+    def defer_release(self, *, keep_holding: bool = False) -> Callable[[], None]:
+        """Like `release`, but the held commit waits until the returned function is called.
+
+        The function affects no other commit, so it is harmless after a restart or a leader change.
+        """
+        self._holding = keep_holding
+        if self._waiting is None:
+            return lambda: None
+        return self._waiting.decided.set
 
     def _decide(self, *, failed: bool, keep_holding: bool) -> None:
         self._holding = keep_holding
