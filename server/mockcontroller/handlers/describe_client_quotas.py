@@ -54,23 +54,23 @@ def describe_client_quotas(node: NodeState, context: RequestContext) -> ReadResu
         code, message = error.rejection
         return ReadResult(DescribeClientQuotasResponse(error_code=int(code), error_message=message, entries=None))
 
+    def matches(entity: EntityKey) -> bool:
+        return _matches_filter(dict(entity), request.components, strict=request.strict)
+
     quotas = node.committed.quotas
-    candidates = quotas.order.list_entities()
     if request.components and is_since(node.config.release, INDEXES_QUOTAS):
-        candidates = _select_as_index(candidates, request.components)
-    entries = [
-        _build_entry(quotas, entity)
-        for entity in candidates
-        if _matches_filter(dict(entity), request.components, strict=request.strict)
-    ]
+        entities = [entity for entity in _select_as_index(quotas, request.components) if matches(entity)]
+    else:
+        entities = quotas.order.list_entities(matches)
+    entries = [_build_entry(quotas, entity) for entity in entities]
     return ReadResult(DescribeClientQuotasResponse(entries=entries))
 
 
-def _select_as_index(entities: Sequence[EntityKey], components: Sequence[ComponentData]) -> list[EntityKey]:
+def _select_as_index(quotas: ClientQuotas, components: Sequence[ComponentData]) -> list[EntityKey]:
     """Return the entities that Kafka copies from its index for one component, preferably one that names an entity."""
     named = [component for component in components if component.match_type != ANY]
     first, *_ = sort_by_hash(named or components, lambda component: hash_string(component.entity_type))
-    matches = [entity for entity in entities if _matches_filter(dict(entity), [first], strict=False)]
+    matches = quotas.order.list_entities(lambda entity: _matches_filter(dict(entity), [first], strict=False))
     index = sort_by_hash(matches, hash_entity)
     return sort_by_hash(index, hash_entity, choose_copy_capacity(len(index)))
 

@@ -6,18 +6,26 @@ first. So the order depends on the history as well as on the hashes.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from weakref import WeakKeyDictionary
 
 from mockcontroller.metadata.java_hash import count_buckets, hash_string, sort_by_hash
 
 EntityKey = frozenset[tuple[str, str | None]]
 """The type and name of each component of an entity. The default entity has no name."""
 
+_hashes: WeakKeyDictionary[EntityKey, int] = WeakKeyDictionary()
+"""Hashing is slow in Python, so all images share an entity's hash for as long as its key exists."""
+
 
 def hash_entity(entity: EntityKey) -> int:
     """Return the hash of Kafka's ``ClientQuotaEntity``, which is 31 more than that of its map of components."""
-    map_hash = sum(hash_string(entity_type) ^ hash_string(name or "") for entity_type, name in entity)
-    return (31 + map_hash) & 0xFFFFFFFF
+    hash_code = _hashes.get(entity)
+    if hash_code is None:
+        map_hash = sum(hash_string(entity_type) ^ hash_string(name or "") for entity_type, name in entity)
+        hash_code = (31 + map_hash) & 0xFFFFFFFF
+        _hashes[entity] = hash_code
+    return hash_code
 
 
 class QuotaOrder:
@@ -35,9 +43,10 @@ class QuotaOrder:
         copy._bucket_count = self._bucket_count
         return copy
 
-    def list_entities(self) -> list[EntityKey]:
-        """Return the entities that have a quota."""
-        return sort_by_hash(self._keys_by_entity, hash_entity, self._bucket_count)
+    def list_entities(self, matches: Callable[[EntityKey], bool] = lambda _: True) -> list[EntityKey]:
+        """Return the entities that have a quota and match."""
+        entities = [entity for entity in self._keys_by_entity if matches(entity)]
+        return sort_by_hash(entities, hash_entity, self._bucket_count)
 
     def list_keys(self, entity: EntityKey) -> list[str]:
         """Return the quota keys of an entity. The list must not be modified."""
