@@ -17,7 +17,7 @@ from tests.property.containment.clients import CODEC, connect, is_served, list_l
 from tests.seeding import SEED
 from tests.unit.command.process import run_mock_controller
 from tests.unit.control.harness import control_port
-from tests.unit.faults.test_forwarded_requests import build_creation
+from tests.unit.faults.topic_creation import build_creation
 from tests.unit.handlers.envelopes import build_envelope
 
 pytestmark = pytest.mark.extended

@@ -25,10 +25,9 @@ from tests.property.containment.clients import (
     send,
 )
 from tests.seeding import SEED
-from tests.unit.faults.test_forwarded_requests import build_creation, decode_inner_response
+from tests.unit.faults.topic_creation import build_creation, decode_inner_response
 from tests.unit.handlers.envelopes import build_envelope
-from tests.unit.proxy.harness import run_proxy
-from tests.unit.proxy.test_session import build_heartbeat, build_heartbeat_response
+from tests.unit.proxy.harness import build_heartbeat, build_heartbeat_response, run_proxy
 
 pytestmark = pytest.mark.extended
 

@@ -7,28 +7,21 @@ authentication to node 3000, which leads at the start. A fault triggers once unl
 import pytest
 import trio
 
-from kafkaproto import SchemaSet, messages
-from kafkaproto.messages.create_topics_request import CreatableTopic
+from kafkaproto import SchemaSet
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.frames import with_length
 from mockcontroller import arunning_cluster
 from tests.unit.faults.sample_requests import connect
+from tests.unit.faults.topic_creation import CREATE_TOPICS_VERSION, build_creation, decode_inner_response
 from tests.unit.handlers.envelopes import build_envelope
 
 CODEC = SchemaSet.bundled()
-CREATE_TOPICS_VERSION = 7
 
 
 @pytest.fixture
 async def cluster():
     async with arunning_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", broker_listen="127.0.0.1:0") as running_cluster:
         yield running_cluster
-
-
-def build_creation(*names):
-    topics = [CreatableTopic(name=name, num_partitions=1, replication_factor=1) for name in names]
-    return messages.CreateTopicsRequest(topics=topics, timeout_ms=1000)
 
 
 def encode_envelope(*names, **fields):
@@ -43,10 +36,6 @@ async def send_envelope(cluster, *names, **fields):
         await client.send(encode_envelope(*names, **fields))
         frame = await client.receive()
     return CODEC.decode_response(frame, ApiKey.ENVELOPE, version=0).body if frame else None
-
-
-def decode_inner_response(envelope):
-    return CODEC.decode_response(with_length(envelope.response_data), ApiKey.CREATE_TOPICS, CREATE_TOPICS_VERSION).body
 
 
 async def create_topics(cluster, *names):

@@ -5,8 +5,9 @@ from typing import NamedTuple
 
 import trio
 
-from kafkaproto import SchemaSet
+from kafkaproto import SchemaSet, messages
 from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import arunning_cluster
 from mockcontroller.embedded.request_history import ReceivedRequests
 from mockcontroller.faults.injector import FaultInjector
@@ -20,6 +21,7 @@ from mockcontroller.proxy.session import ProxyHooks
 
 CODEC = SchemaSet.bundled()
 BROKER_ID = 1
+HEARTBEAT_VERSION = 4
 ANY_PORT = Address("127.0.0.1", 0)
 
 
@@ -90,3 +92,15 @@ async def run_proxy(protocol="PLAINTEXT", **limits):
         await nursery.start(proxy.serve, listeners)
         yield ProxyHarness(mock, received, proxy_address, broker_listener)
         nursery.cancel_scope.cancel()
+
+
+def build_heartbeat(correlation_id=1):
+    return CODEC.encode_request(
+        messages.HeartbeatRequest(group_id="g"), HEARTBEAT_VERSION, correlation_id=correlation_id
+    )
+
+
+def build_heartbeat_response(correlation_id=1, error_code=ErrorCode.NONE):
+    return CODEC.encode_response(
+        messages.HeartbeatResponse(error_code=error_code), HEARTBEAT_VERSION, correlation_id=correlation_id
+    )

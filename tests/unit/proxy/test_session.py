@@ -20,10 +20,17 @@ from kafkaproto.removed_versions import removed_schemas
 from mockcontroller.embedded.handle import FaultFailedError
 from mockcontroller.options.api_names import api_keys
 from tests.unit.broker_role.requests import build_request
-from tests.unit.proxy.harness import BROKER_ID, CODEC, Peer, run_proxy
+from tests.unit.proxy.harness import (
+    BROKER_ID,
+    CODEC,
+    HEARTBEAT_VERSION,
+    Peer,
+    build_heartbeat,
+    build_heartbeat_response,
+    run_proxy,
+)
 
 PRODUCE_VERSION = 9
-HEARTBEAT_VERSION = 4
 TLS_HANDSHAKE_HEADER = b"\x16\x03\x01\x02\x00"
 API_VERSION_AT = LENGTH_BYTES + 2  # In a request, the version follows the length and the API key.
 
@@ -45,18 +52,6 @@ def manual_clock(autojump_clock):
     """A clock that jumps only on request, as tests with real sockets need."""
     autojump_clock.autojump_threshold = float("inf")
     return autojump_clock
-
-
-def build_heartbeat(correlation_id=1):
-    return CODEC.encode_request(
-        messages.HeartbeatRequest(group_id="g"), HEARTBEAT_VERSION, correlation_id=correlation_id
-    )
-
-
-def build_heartbeat_response(correlation_id=1, error_code=ErrorCode.NONE):
-    return CODEC.encode_response(
-        messages.HeartbeatResponse(error_code=error_code), HEARTBEAT_VERSION, correlation_id=correlation_id
-    )
 
 
 def build_produce(*topics, acks):
