@@ -156,7 +156,7 @@ class SessionServer(Generic[S]):
         """Create and register a session, or return ``None`` if that fails or a limit rejects the connection."""
         reached_limit = self._describe_reached_limit(stream)
         if reached_limit is not None:
-            if not await self._evict_unused_session(reached_limit):
+            if not await self._evict_new_or_abandoned_session(reached_limit):
                 logger.warning("%s: rejected: %s", peer, reached_limit)
                 return None
             if isinstance(stream, trio.SocketStream):
@@ -181,7 +181,7 @@ class SessionServer(Generic[S]):
             return f"{self.connections} connections are open, and the process may not open more files (ulimit -n)"
         return None
 
-    async def _evict_unused_session(self, reason: str) -> bool:
+    async def _evict_new_or_abandoned_session(self, reason: str) -> bool:
         """Close a connection whose client has done nothing yet or has gone, and return whether there was one."""
         while self._eviction_candidates:
             oldest = next(iter(self._eviction_candidates))

@@ -115,8 +115,11 @@ class ProxySession:
         finally:
             # This keeps `is_abandoned` away from the closed socket.
             self._cancel_scope.cancel()
-            await close_stream(self._stream)
-            self._closed_event.set()
+            try:
+                await close_stream(self._stream)
+            finally:
+                # The task that accepts connections may be waiting in `make_room`.
+                self._closed_event.set()
 
     def stop(self) -> None:
         """Close the connection after the response to the current request."""

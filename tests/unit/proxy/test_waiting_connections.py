@@ -3,8 +3,7 @@
 import pytest
 import trio.testing
 
-from tests.unit.proxy.harness import run_proxy
-from tests.unit.proxy.test_session import build_heartbeat, build_heartbeat_response
+from tests.unit.proxy.harness import build_heartbeat, build_heartbeat_response, run_proxy
 
 pytestmark = pytest.mark.extended
 
@@ -88,3 +87,16 @@ async def test_broker_that_closes_is_no_failure_of_the_fault():
         fault.release()
         assert await link.client.read() is None
         proxy.mock.check_faults()
+
+
+async def test_eviction_completes_although_closing_fails(monkeypatch):
+    async def close_and_fail(stream):
+        monkeypatch.undo()
+        await stream.aclose()
+        raise OSError("closing failed")
+
+    async with run_proxy(max_connections=1) as proxy, proxy.connect():
+        monkeypatch.setattr("mockcontroller.proxy.session.close_stream", close_and_fail)
+        async with proxy.connect() as newcomer:
+            await newcomer.client.send(build_heartbeat())
+            assert await newcomer.broker.read() == build_heartbeat()
