@@ -173,10 +173,14 @@ def _select_node_options(options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _build_limits(options: Mapping[str, Any]) -> Limits:
+    try:
+        idle_timeout = _get_or_default(options, "idle_timeout_ms") / 1000
+    except OverflowError:
+        raise OptionError("--idle-timeout-ms: the number is out of range") from None
     return Limits(
         max_frame_bytes=_get_or_default(options, "max_frame_bytes"),
         max_connections=_get_or_default(options, "max_connections"),
-        idle_timeout=_get_or_default(options, "idle_timeout_ms") / 1000,
+        idle_timeout=idle_timeout,
     )
 
 

@@ -63,6 +63,7 @@ from tests.unit.command.process import run_mock_controller
         pytest.param(["--max-frame-bytes", "x"], "--max-frame-bytes", id="non-numeric frame limit"),
         pytest.param(["--max-connections", "0"], "at least 1 connection", id="zero connection limit"),
         pytest.param(["--idle-timeout-ms", "0"], "idle timeout", id="zero idle timeout"),
+        pytest.param(["--idle-timeout-ms", str(10**400)], "--idle-timeout-ms", id="huge idle timeout"),
         pytest.param(["--log-format", "xml"], "--log-format", id="unknown log format"),
         pytest.param(["--seed", "x"], "--seed", id="non-numeric seed"),
         pytest.param(["--list", "127.0.0.1:0"], "unrecognized arguments", id="abbreviated option"),
