@@ -25,7 +25,8 @@ class Limits:
     * ``max_frame_bytes`` is the size of the largest request, without its four length bytes. If a client announces a
       larger request, its connection is closed.
     * ``max_connections`` may be open at the same time, over all listeners. At the limit, a new connection evicts the
-      oldest connection that has sent no request, or is closed as soon as it is accepted.
+      oldest connection that has sent no request, or else one whose client has gone while a request is pending or the
+      connection is muted. If there is neither, it is closed as soon as it is accepted.
     * ``idle_timeout`` is in seconds. It closes a connection whose peer neither sends nor awaits a response, or does not
       read its responses.
     * ``admission_timeout`` limits the TLS handshake and authentication, in seconds.

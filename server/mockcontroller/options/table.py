@@ -280,7 +280,8 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "absent_voters", "up|down",
             "how voters that never start behave; up: they acknowledge every record; down: they are dead, and without "
-            "a majority there is no leader and writes get NOT_CONTROLLER (41)",
+            "a majority there is no leader and writes get NOT_CONTROLLER (41); a real controller can complete the "
+            "majority if --register gives its address",
             default="up",
         ),
         Option(
@@ -491,8 +492,8 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "max_connections", "N",
-            "maximum open connections; at the limit the oldest one that has sent no request is closed, or else the "
-            "new one",
+            "maximum open connections; at the limit the oldest one that has sent no request is closed, or else one "
+            "whose client has gone, or else the new one",
             NUMBER, scope=Scope.SERVER, default=2_000,
         ),
         Option(
