@@ -142,6 +142,7 @@ def test_a_run_says_what_it_could_not_verify_of_a_restarted_node(cluster):
     cluster.facts = replace(cluster.facts, log=unread)
     for node_id in (2, 3):
         cluster.facts = change_controller(cluster.facts, node_id, ranges=unread, registered=unread)
+        cluster.facts = cluster.facts.with_static_configs({node_id: StaticConfig(current=unread, next=unread)})
     cluster.restart = lambda request: None
 
     cluster.apply(accept=["incomplete"], command_waits=True)
