@@ -130,9 +130,10 @@ def _needs_further_restart(rollout: Rollout, ending: Event) -> bool:
 
 
 def _names_hidden_registration(rollout: Rollout, ending: Event) -> bool:
-    """Return whether Kafka rejects a level for a dead controller, whose registration only the log shows."""
+    """Return whether Kafka rejects a level for a stale or marked registration, which only the log shows."""
     cluster = rollout.hosts.cluster
     stale_ids = cluster.image.registrations.keys() - cluster.processes.keys()
+    stale_ids.update(cluster.spec.list_ids_in(Condition.MARKED))
     reasons = " ".join(reason for reason in ending.fields["seen"] if reason.startswith("Kafka rejects the dry run"))
     return any(f"controller {node_id} " in reasons for node_id in stale_ids)
 
