@@ -157,7 +157,11 @@ class FaultActions:
 
     async def _interfere_with_commit(self, fault: Fault, context: RequestContext) -> Reply:
         """Hold or fail the next commit, if one precedes the response."""
-        committer = self._quorum.committer_of(self._controller.node_id)
+        committing_id = self._controller.node_id
+        if context.client.kind == "broker" and self._quorum.state.raft.leader is not None:
+            # A broker forwards its writes to the leader.
+            committing_id = self._quorum.active_id
+        committer = self._quorum.committer_of(committing_id)
         was_holding = committer.holding
 
         def has_earlier_hold() -> bool:
