@@ -18,7 +18,6 @@ import trio
 from kafkaproto.constants import SecurityProtocol
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.controller.controller import Controller
-from mockcontroller.decisions.release_changes import REJECTS_LONG_SESSIONS
 from mockcontroller.listener.server import Server
 from mockcontroller.metadata.registrations import Endpoint
 
@@ -93,11 +92,8 @@ class Node:
             from mockcontroller.node.overlay_adapter import OverlayAdapter
 
             self.handler = OverlayAdapter(self.controller, config.values["overlay"])
-        rejects_long_sessions = is_since(self.controller.config.release, REJECTS_LONG_SESSIONS)
-        access = {
-            name: shared.copy_for_node(rejects_long_sessions=rejects_long_sessions)
-            for name, shared in security.access.items()
-        }
+        release = self.controller.config.release
+        access = {name: _adapt_to_release(shared, release) for name, shared in security.access.items()}
         self.server = Server(self.handler, limits=limits, access=access, on_request=on_request)
 
     @property
@@ -172,3 +168,10 @@ def _derive_seed(seed: int | str | None, raft: Raft | None) -> int | str | None:
     if seed is None or raft is None or raft.epoch == 0:
         return seed
     return f"{seed}/{raft.epoch}"
+
+
+def _adapt_to_release(security: ListenerSecurity, release: str) -> ListenerSecurity:
+    # Imported here, so that a mock without secured listeners starts without it.
+    from mockcontroller.decisions.release_changes import REJECTS_LONG_SESSIONS
+
+    return security.copy_for_node(rejects_long_sessions=is_since(release, REJECTS_LONG_SESSIONS))
