@@ -125,6 +125,8 @@ async def test_exception_in_a_handler_fails_only_its_request(phase, route, fail,
         "deferred step": lambda *_: DeferredResult(step=fail, then=fail),
         "after the step": lambda *_: DeferredResult(step=trio.lowlevel.checkpoint, then=fail),
     }
+    # The handler is loaded on first use, which must not find its replacement.
+    registry.handler_of(ApiKey.CREATE_TOPICS)
     monkeypatch.setitem(registry.HANDLERS["controller"], ApiKey.CREATE_TOPICS, registry.WriteHandler(handlers[phase]))
     if route == "queue":
         never_idle = property(lambda _: False, lambda *_: None)
