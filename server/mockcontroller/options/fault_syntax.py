@@ -151,7 +151,7 @@ def _format_parameter(name: str, value: object) -> str:
         return f"{name}=always"
     if callable(value):
         return f"{name}={getattr(value, '__name__', 'function')}"
-    if _PLAIN_VALUE.fullmatch(str(value)):
+    if _PLAIN_VALUE.fullmatch(str(value)) and str(value).isprintable():
         return f"{name}={value}"
     # A pattern from Python may hold objects that JSON lacks.
     return f"{name}={json.dumps(value, default=repr, skipkeys=True)}"

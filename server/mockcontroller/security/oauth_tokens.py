@@ -115,6 +115,8 @@ class TokenRules:
         user = claims.get(self.user_claim)
         if not isinstance(user, str) or not user.strip():
             raise InvalidCredentialsError(f"its token has no string claim {self.user_claim}")
+        # JSON can hold a lone surrogate, which no log or request can encode.
+        user = user.encode(errors="replace").decode()
         return Authenticated(user, float(min(claims["exp"], _MAX_TIME_S)))
 
     def _decode_claims(self, token: str) -> dict[str, Any]:

@@ -56,4 +56,5 @@ async def authenticate(client, claims, key=None):
 
 
 def list_logged_exceptions(caplog):
+    assert "\ud800" not in caplog.text, "a log that UTF-8 cannot encode ends a run of pytest-xdist"
     return [record.exc_info[1] for record in caplog.records if record.exc_info]
