@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Awaitable, Mapping
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Protocol
 
 import trio
@@ -157,26 +158,29 @@ class FaultActions:
 
     async def _interfere_with_commit(self, fault: Fault, context: RequestContext) -> Reply:
         """Hold or fail the next commit, if one precedes the response."""
+        raft = self._quorum.state.raft
         committing_id = self._controller.node_id
-        if context.client.kind == "broker" and self._quorum.state.raft.leader is not None:
+        if context.client.kind == "broker" and raft.leader is not None:
             # A broker forwards its writes to the leader.
             committing_id = self._quorum.active_id
         committer = self._quorum.committer_of(committing_id)
-        was_holding = committer.holding
+        epoch = raft.epoch
 
-        def has_earlier_hold() -> bool:
-            # A hold that the user or another request has placed must outlast this one, unless it has ended meanwhile.
-            return was_holding and committer.holding
+        def hold() -> bool:
+            # An election discards the request's records, and the new leader must commit to become active.
+            return raft.epoch == epoch
 
         async def interfere() -> None:
+            # A response that needs no commit cancels this task here, before it can fail another request's commit.
+            await trio.lowlevel.checkpoint()
             await committer.held()
             if fault["commit"] == "fail":
-                committer.fail(keep_holding=has_earlier_hold())
+                committer.fail_held()
             else:
                 await fault.wait_until_released()
-                committer.release(keep_holding=has_earlier_hold())
+            committer.remove_hold(hold)
 
-        committer.hold()
+        committer.add_hold(hold)
         reply = None
         try:
             async with trio.open_nursery() as nursery:
@@ -186,9 +190,9 @@ class FaultActions:
         finally:
             if reply is None and fault["commit"] == "hold":
                 # The connection was closed, which must not decide the commit.
-                fault.call_at_release(committer.defer_release(keep_holding=has_earlier_hold()))
+                fault.call_at_release(partial(committer.remove_hold, hold))
             else:
-                committer.release(keep_holding=has_earlier_hold())
+                committer.remove_hold(hold)
         return reply
 
     async def _change_leader(self, fault: Fault) -> None:

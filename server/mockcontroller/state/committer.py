@@ -7,6 +7,9 @@ from typing import Protocol
 
 import trio
 
+Hold = Callable[[], bool]
+"""One reason to hold commits. It returns whether it applies to a commit that arrives now."""
+
 
 class CommitFailedError(Exception):
     """The records will never be committed, so the leader that wrote them must resign."""
@@ -30,17 +33,20 @@ class HeldCommitter:
     By default, each commit is held. `held` waits until a commit arrives, so that a test does not need to sleep.
     `release` lets that commit succeed, and `fail` lets it fail. Later commits then succeed at once, until `hold` is
     called.
+
+    Faults use `add_hold`, so that ending one hold affects no other. `release` and `fail` end all holds.
     """
 
     def __init__(self, *, holding: bool = True) -> None:
-        self._holding = holding
+        self._holds: set[Hold] = {_hold_always} if holding else set()
         self._fails_next = False
         self._waiting: _HeldCommit | None = None
         self._arrived = trio.Event()
 
     async def commit(self, end_offset: int) -> None:
         """Wait until the test decides the commit, or finish at once if commits are not held or this one must fail."""
-        if self._fails_next or not self._holding:
+        holds = {hold for hold in self._holds if hold()}
+        if self._fails_next or not holds:
             must_fail = self._fails_next
             self._fails_next = False
             await trio.lowlevel.checkpoint()
@@ -48,7 +54,7 @@ class HeldCommitter:
                 raise _build_commit_error(end_offset)
             return
 
-        held = _HeldCommit(end_offset)
+        held = _HeldCommit(end_offset, holds)
         self._waiting = held
         self._arrived.set()
         try:
@@ -68,11 +74,29 @@ class HeldCommitter:
     @property
     def holding(self) -> bool:
         """Whether new commits are held."""
-        return self._holding
+        return any(hold() for hold in self._holds)
 
     def hold(self) -> None:
         """Hold new commits."""
-        self._holding = True
+        self.add_hold(_hold_always)
+
+    def add_hold(self, hold: Hold) -> None:
+        """Hold the new commits to which this hold applies, until `remove_hold`."""
+        self._holds.add(hold)
+
+    def remove_hold(self, hold: Hold) -> None:
+        """End a hold, if it still exists. The held commit succeeds unless another hold applies to it."""
+        self._holds.discard(hold)
+        if self._waiting is not None:
+            self._waiting.holds.discard(hold)
+            if not self._waiting.holds:
+                self._waiting.decided.set()
+
+    def fail_held(self) -> None:
+        """Fail the commit that `held` has waited for. All holds stay in place."""
+        assert self._waiting is not None
+        self._waiting.failed = True
+        self._waiting.decided.set()
 
     def release(self, *, keep_holding: bool = False) -> None:
         """Let the held commit succeed, and later ones at once unless ``keep_holding``."""
@@ -84,21 +108,15 @@ class HeldCommitter:
         self._fails_next = self._waiting is None
         self._decide(failed=True, keep_holding=keep_holding)
 
-    def defer_release(self, *, keep_holding: bool = False) -> Callable[[], None]:
-        """Like `release`, but the held commit waits until the returned function is called.
-
-        The function affects no other commit, so it is harmless after a restart or a leader change.
-        """
-        self._holding = keep_holding
-        if self._waiting is None:
-            return lambda: None
-        return self._waiting.decided.set
-
     def _decide(self, *, failed: bool, keep_holding: bool) -> None:
-        self._holding = keep_holding
+        self._holds = {_hold_always} if keep_holding else set()
         if self._waiting is not None:
             self._waiting.failed = failed
             self._waiting.decided.set()
+
+
+def _hold_always() -> bool:
+    return True
 
 
 def _build_commit_error(end_offset: int) -> CommitFailedError:
@@ -108,7 +126,8 @@ def _build_commit_error(end_offset: int) -> CommitFailedError:
 class _HeldCommit:
     """A commit that waits for the test's decision."""
 
-    def __init__(self, end_offset: int) -> None:
+    def __init__(self, end_offset: int, holds: set[Hold]) -> None:
         self.end_offset = end_offset
+        self.holds = holds
         self.failed = False
         self.decided = trio.Event()

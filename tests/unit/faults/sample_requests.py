@@ -73,6 +73,9 @@ class Client:
     async def send(self, frame: bytes) -> None:
         await self._stream.send_all(frame)
 
+    async def aclose(self) -> None:
+        await self._stream.aclose()
+
     async def receive(self) -> bytes:
         """Return the next response frame, or the part of it that arrives before the connection closes."""
         data = b""
