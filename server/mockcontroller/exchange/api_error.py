@@ -11,6 +11,11 @@ Rejection = tuple[ErrorCode, str | None]
 """An error code and its message, as a value."""
 
 
+def shorten_message(text: str) -> str:
+    """Truncate an error message, since a value that it quotes may itself be as long as a protocol string."""
+    return text if len(text) <= TEXT_MAX else text[:TEXT_MAX] + "…"
+
+
 class ApiError(Exception):
     """Rejects one item of a request, while the other items may succeed.
 
@@ -19,9 +24,8 @@ class ApiError(Exception):
     """
 
     def __init__(self, code: ErrorCode, text: str | None = None) -> None:
-        # A quoted value may itself be as long as a protocol string.
-        if text is not None and len(text) > TEXT_MAX:
-            text = text[:TEXT_MAX] + "…"
+        if text is not None:
+            text = shorten_message(text)
         self.code = code
         self.text = text
         super().__init__(text)

@@ -12,6 +12,7 @@ import trio
 
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.exchange.error_messages import fit_error_messages
 from mockcontroller.exchange.requests import NoResponse, Reply, RequestContext
 from mockcontroller.faults.error_placement import needs_broker_response
 from mockcontroller.faults.error_responses import InjectedErrorBuilder, carries_error
@@ -154,7 +155,11 @@ class FaultActions:
 
     async def _respond(self, context: RequestContext) -> Reply:
         response = self._controller.answer(context)
-        return response if isinstance(response, Reply) else await response
+        reply = response if isinstance(response, Reply) else await response
+        if not context.client.proxied:
+            # A fault encodes the response before the listener does, and must not be blamed for a handler's message.
+            fit_error_messages(reply.body)
+        return reply
 
     async def _interfere_with_commit(self, fault: Fault, context: RequestContext) -> Reply:
         """Hold or fail the next commit, if one precedes the response."""

@@ -26,6 +26,7 @@ from kafkaproto.protocol.prefixes import decode_versioned
 from mockcontroller.broker_role.forwarding import EMPTY_VERSION_RANGE, FORWARDED
 from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
 from mockcontroller.exchange.api_error import ApiError
+from mockcontroller.exchange.error_messages import fit_error_messages
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import USUAL_OPERATIONS, decides_itself, handler_of
 from mockcontroller.state.node import NodeState
@@ -46,6 +47,7 @@ def envelope(node: NodeState, context: RequestContext) -> ControllerResult | For
     def wrap(body: Message, version: int) -> Message:
         if ErrorCode.NOT_CONTROLLER in errors_of(body):
             return EnvelopeResponse(error_code=int(ErrorCode.NOT_CONTROLLER))
+        fit_error_messages(body)
         frame = node.schema_set.encode_response(body, version, correlation_id=request.correlation_id)
         return EnvelopeResponse(response_data=frame[LENGTH_BYTES:])
 

@@ -23,10 +23,11 @@ from functools import partial
 from struct import Struct
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from kafkaproto.errors import DecodeError, KafkaProtoError
+from kafkaproto.errors import DecodeError, EncodeError, KafkaProtoError
 from kafkaproto.messages import ApiVersionsRequest
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import Request
+from mockcontroller.exchange.error_messages import fit_error_messages
 from mockcontroller.exchange.requests import format_api
 from mockcontroller.options.table import default_of
 
@@ -270,7 +271,12 @@ class Connection:
         """
         if self._state is not _MUTED:
             raise LocalProtocolError("no request awaits a response")
-        data = self._schema_set.encode_response(body, version, correlation_id=self._correlation_id)
+        try:
+            data = self._schema_set.encode_response(body, version, correlation_id=self._correlation_id)
+        except EncodeError:
+            # Searching only after a failure keeps other responses fast.
+            fit_error_messages(body)
+            data = self._schema_set.encode_response(body, version, correlation_id=self._correlation_id)
         self._state = _READING
         self.unsupported_version = False
         return data
