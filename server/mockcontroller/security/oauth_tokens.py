@@ -151,7 +151,9 @@ class TokenRules:
                 # Several keys may fit, so a signature mismatch only rules out this key.
                 with suppress(jwt.InvalidSignatureError):
                     return jwt.decode(token, key.key, algorithms=[algorithm], options=options, **expectations)
-        raise InvalidCredentialsError(f"none of the keys signed its token ({algorithm})")
+        # The client chooses this text, so only a standard name goes into the log.
+        name = algorithm if algorithm in jwt.algorithms.get_default_algorithms() else "unknown algorithm"
+        raise InvalidCredentialsError(f"none of the keys signed its token ({name})")
 
     def _is_valid_time(self, claim: str, value: object) -> bool:
         """Return whether Kafka can read the claim's value. PyJWT would accept anything that ``int`` converts."""

@@ -50,6 +50,10 @@ async def is_served(client):
 async def authenticate(client, claims, key=None):
     """Send a token with exactly these claims, and return the response to it."""
     token = jwt.api_jws.encode(json.dumps(claims).encode(), key, "none" if key is None else "HS256")
+    return await send_token(client, token)
+
+
+async def send_token(client, token):
     await send(client, messages.SaslHandshakeRequest(mechanism="OAUTHBEARER"), version=1)
     request = messages.SaslAuthenticateRequest(auth_bytes=f"n,,\x01auth=Bearer {token}\x01\x01".encode())
     return await send(client, request, version=2)

@@ -19,6 +19,7 @@ from tests.property.containment.clients import (
     is_served,
     list_logged_exceptions,
     send,
+    send_token,
 )
 from tests.seeding import SEED
 
@@ -82,6 +83,21 @@ async def test_second_client_is_served_after_any_claim(run_mock, claim, key, cap
                 await try_claims(mock, claims, key, reauthenticates=random.choice([False, True]))
                 assert list_logged_exceptions(caplog) == [], claims
             assert await try_claims(mock, {}, key) == "served"
+
+
+@pytest.mark.parametrize("key", [None, KEY], ids=["unsecured", "signed"])
+@pytest.mark.parametrize("parameter", ["alg", "kid", "typ", "crit", "b64"])
+async def test_second_client_is_served_after_any_header(run_mock, parameter, key, caplog):
+    async with run_mock(key) as mock:
+        for value in BOUNDARY_VALUES:
+            header = {"alg": "none" if key is None else "HS256", parameter: value}
+            parts = [jwt.utils.base64url_encode(json.dumps(part).encode()).decode() for part in (header, VALID_CLAIMS)]
+            async with connect(mock) as client:
+                await send_token(client, ".".join([*parts, ""]))
+                # The reason for a rejection is logged once the client has acknowledged it.
+                await send(client, messages.SaslAuthenticateRequest(auth_bytes=b"\x01"), version=2)
+            assert list_logged_exceptions(caplog) == [], header
+        assert await try_claims(mock, {}, key) == "served"
 
 
 @pytest.mark.parametrize(
