@@ -96,8 +96,10 @@ class BrokerRunner:
         """Wait for the last launch. Raises `RealBrokerError` or `ListenError`, and the broker is then down."""
         launch = self._launch
         await launch.ready_or_ended.wait()
-        if not launch.was_ready:
-            raise launch.error or RealBrokerError(f"broker {self._node_id} was killed while it started")
+        if launch.was_ready:
+            return
+        reason = "the mock has stopped" if self._is_closed else f"broker {self._node_id} was killed while it started"
+        raise launch.error or RealBrokerError(reason)
 
     async def start(self) -> None:
         """Start the broker again with its addresses and data. Raises as `wait_until_ready` does."""
