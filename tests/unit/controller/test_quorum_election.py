@@ -20,10 +20,12 @@ import trio.testing
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,
+    EnvelopeResponse,
     FetchRequest,
     FetchResponse,
     FetchSnapshotRequest,
     FetchSnapshotResponse,
+    UpdateFeaturesRequest,
     VoteRequest,
     VoteResponse,
 )
@@ -324,3 +326,19 @@ async def test_broker_advertises_the_versions_of_a_remote_leader(autojump_clock)
         response = await peer.send(ApiVersionsResponse, ApiVersionsRequest(), kind="broker")
 
     assert ApiVersion(api_key=ApiKey.UPDATE_FEATURES, max_version=1) in response.api_keys
+
+
+async def test_version_that_a_remote_leader_lacks_closes_the_connection(autojump_clock):
+    async def ask(host, port, seconds, request, response_class):
+        if response_class is EnvelopeResponse:
+            return EnvelopeResponse(error_code=ErrorCode.UNSUPPORTED_VERSION)
+        return await voter.ask(host, port, seconds, request, response_class)
+
+    async with running_with_remote_voter() as (peer, voter):
+        peer.controller.state.ask = ask
+        await remove_mock_from_the_voters(peer)
+        await elect_remote_voter(voter, epoch=2)
+        reply = await peer.reply(UpdateFeaturesRequest(), version=2, kind="broker")
+
+    assert reply.reason == "the active controller does not serve version 2 of UpdateFeatures"
+    assert reply.spoil(b"the response") == b""

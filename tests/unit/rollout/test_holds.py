@@ -134,3 +134,17 @@ def test_the_pause_of_a_step_follows_its_last_restart(cluster):
     cluster.apply(Goal(release_version="4.2", dynamic_quorum=True))
 
     assert times["restarting"] < 10 <= times["held"] - times["restarting"]
+
+
+def test_the_pause_of_a_step_is_kept_if_its_last_node_returns_by_itself(cluster):
+    def restart(request):
+        for node_id in (4, 5):
+            cluster.start(replace(request.planned, node_id=node_id))
+
+    cluster.facts = stop(build_cluster("4.2", voters=(1, 2, 3, 4, 5), dynamic=False), 4, 5)
+    cluster.restart = restart
+
+    cluster.apply(Goal(release_version="4.2", dynamic_quorum=True))
+
+    assert cluster.restarted_ids == [4]
+    assert [event.message for event in cluster.list_events("waiting")] == ["The plan pauses for 10 s."]
