@@ -62,7 +62,7 @@ class CommitPipeline:
         self._committer = committer
 
     async def _run_committer(self, commit_failed: Callable[[], None]) -> None:
-        """Ask the committer to commit the written records, once for each new log end offset."""
+        """Ask the committer to commit the written records, whenever there are new ones."""
         # Imported only here, because most nodes have no committer.
         from mockcontroller.state.committer import CommitFailedError
 
@@ -71,10 +71,12 @@ class CommitPipeline:
             await self._commit_requested.wait()
             self._commit_requested = trio.Event()
             term = self._term
-            end_offset = self.log.end_offset
+            end_offset = self._choose_commit_offset()
             # Without waiters this node has lost leadership, and the log's tail is another leader's to commit.
             if not self._waiters or end_offset == self._state.committed.end_offset:
                 continue
+            if end_offset < self.log.end_offset:
+                self._commit_requested.set()
 
             with trio.CancelScope() as self._commit_scope:
                 apply_result: Callable[[], None]
@@ -86,6 +88,14 @@ class CommitPipeline:
                     apply_result = commit_failed
                 # The next iteration reads the committed offset, so this result has to take effect first.
                 await self._queue.put_and_wait(partial(self._apply_if_current, term, apply_result))
+
+    def _choose_commit_offset(self) -> int:
+        """Return the end of the log, or without grouping the end of the oldest write that is not acknowledged."""
+        raft = self._state.raft
+        if raft.groups_commits:
+            return self.log.end_offset
+        offsets = (waiter.end_offset for waiter in self._waiters if waiter.end_offset > raft.acknowledged_end)
+        return next(offsets, self.log.end_offset)
 
     def append(self, drafts: Iterable[PendingBatch]) -> int:
         """Append batches to the log, replay them into the pending image, and return the base offset of the first.

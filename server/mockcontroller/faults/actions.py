@@ -14,6 +14,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.exchange.error_messages import fit_error_messages
 from mockcontroller.exchange.requests import NoResponse, Reply, RequestContext
+from mockcontroller.faults.commit_faults import CommitFault
 from mockcontroller.faults.error_placement import needs_broker_response
 from mockcontroller.faults.error_responses import InjectedErrorBuilder, carries_error
 from mockcontroller.faults.failures import attribute_failure
@@ -162,43 +163,13 @@ class FaultActions:
         return reply
 
     async def _interfere_with_commit(self, fault: Fault, context: RequestContext) -> Reply:
-        """Hold or fail the next commit, if one precedes the response."""
         raft = self._quorum.state.raft
         committing_id = self._controller.node_id
         if context.client.kind == "broker" and raft.leader is not None:
             # A broker forwards its writes to the leader.
             committing_id = self._quorum.active_id
         committer = self._quorum.committer_of(committing_id)
-        epoch = raft.epoch
-
-        def hold() -> bool:
-            # An election discards the request's records, and the new leader must commit to become active.
-            return raft.epoch == epoch
-
-        async def interfere() -> None:
-            # A response that needs no commit cancels this task here, before it can fail another request's commit.
-            await trio.lowlevel.checkpoint()
-            await committer.held()
-            if fault["commit"] == "fail":
-                committer.fail_held()
-            else:
-                await fault.wait_until_released()
-            committer.remove_hold(hold)
-
-        committer.add_hold(hold)
-        reply = None
-        try:
-            async with trio.open_nursery() as nursery:
-                nursery.start_soon(interfere)
-                reply = await self._respond(context)
-                nursery.cancel_scope.cancel()
-        finally:
-            if reply is None and fault["commit"] == "hold":
-                # The connection was closed, which must not decide the commit.
-                fault.call_at_release(partial(committer.remove_hold, hold))
-            else:
-                committer.remove_hold(hold)
-        return reply
+        return await CommitFault(fault, raft, committer).apply(partial(self._respond, context))
 
     async def _change_leader(self, fault: Fault) -> None:
         """Apply ``elect`` and ``kill``. Each is a node id, or ``True`` if the fault names no node."""

@@ -7,8 +7,8 @@ from typing import Protocol
 
 import trio
 
-Hold = Callable[[], bool]
-"""One reason to hold commits. It returns whether it applies to a commit that arrives now."""
+Hold = Callable[[int], bool]
+"""One reason to hold commits. It returns whether it applies to an arriving commit with this end offset."""
 
 
 class CommitFailedError(Exception):
@@ -45,7 +45,7 @@ class HeldCommitter:
 
     async def commit(self, end_offset: int) -> None:
         """Wait until the test decides the commit, or finish at once if commits are not held or this one must fail."""
-        holds = {hold for hold in self._holds if hold()}
+        holds = {hold for hold in self._holds if hold(end_offset)}
         if self._fails_next or not holds:
             must_fail = self._fails_next
             self._fails_next = False
@@ -73,8 +73,8 @@ class HeldCommitter:
 
     @property
     def holding(self) -> bool:
-        """Whether new commits are held."""
-        return any(hold() for hold in self._holds)
+        """Whether there is a hold on new commits."""
+        return bool(self._holds)
 
     def hold(self) -> None:
         """Hold new commits."""
@@ -115,7 +115,7 @@ class HeldCommitter:
             self._waiting.decided.set()
 
 
-def _hold_always() -> bool:
+def _hold_always(_end_offset: int) -> bool:
     return True
 
 

@@ -72,7 +72,7 @@ async def test_reset_discards_the_held_commit(cluster):
 async def hold_two_commits(**options):
     """Yield a cluster, the faults that hold the removals of 1 and 2, and the connection that asked for the second."""
     async with (
-        arunning_cluster(nodes=f"{NODE_ID}=4.4", register=["1=4.0", "2=4.0"], **options) as cluster,
+        arunning_cluster(nodes=f"{NODE_ID}=4.4", register=["1=4.0", "2=4.0", f"{STALE}=4.0"], **options) as cluster,
         connect(cluster, "controller") as first,
         connect(cluster, "controller") as second,
     ):
@@ -88,7 +88,7 @@ async def hold_two_commits(**options):
 
 async def list_stale_ids(cluster):
     await trio.testing.wait_all_tasks_blocked()
-    return sorted(cluster.registrations.keys() - {NODE_ID})
+    return sorted(cluster.registrations.keys() - {NODE_ID, STALE})
 
 
 @pytest.mark.parametrize(("first_id", "remaining_ids"), [(1, [2]), (2, [1, 2])])
@@ -99,6 +99,18 @@ async def test_release_commits_nothing_that_another_fault_holds(first_id, remain
         [other] = faults.values()
         other.release()
         assert await list_stale_ids(cluster) == []
+
+
+async def test_later_hold_does_not_delay_an_earlier_write():
+    async with hold_two_commits() as (cluster, faults, _):
+        last_fault = await abandon_held_commit(cluster)
+        for controller_id, fault in faults.items():
+            fault.release()
+            assert controller_id not in await list_stale_ids(cluster)
+        assert STALE in cluster.registrations
+        last_fault.release()
+        await trio.testing.wait_all_tasks_blocked()
+        assert STALE not in cluster.registrations
 
 
 async def test_release_commits_ends_the_holds_of_faults():
