@@ -90,9 +90,9 @@ class CommitPipeline:
                 await self._queue.put_and_wait(partial(self._apply_if_current, term, apply_result))
 
     def _choose_commit_offset(self) -> int:
-        """Return the end of the log, or without grouping the end of the oldest write that is not acknowledged."""
+        """Return the end of the log, or during a commit fault the end of the oldest unacknowledged write."""
         raft = self._state.raft
-        if raft.groups_commits:
+        if not raft.commit_faults:
             return self.log.end_offset
         offsets = (waiter.end_offset for waiter in self._waiters if waiter.end_offset > raft.acknowledged_end)
         return next(offsets, self.log.end_offset)

@@ -27,7 +27,7 @@ class CommitFault:
 
     async def apply(self, respond: Callable[[], Awaitable[Reply]]) -> Reply:
         """Return the response, and hold or fail the next commit if one precedes it."""
-        self._raft.groups_commits = False
+        self._raft.commit_faults.add(self)
         self._committer.add_hold(self._covers)
         reply = None
         try:
@@ -61,4 +61,5 @@ class CommitFault:
         self._remove_hold()
 
     def _remove_hold(self) -> None:
+        self._raft.commit_faults.discard(self)
         self._committer.remove_hold(self._covers)

@@ -171,8 +171,8 @@ class Raft:
         """The timestamp of the last fetched record, for each node that was killed under the current leader."""
         self._snapshots = snapshots
         self._replication: Replication | None = None
-        self.groups_commits = True
-        """Whether all waiting writes are committed together. A fault that holds one of them needs them apart."""
+        self.commit_faults: set[object] = set()
+        """The faults that wait to hold or fail a commit. Each concerns one write, so writes then commit one by one."""
         self.remote_voter_ids: set[int] = set()
         """The ids of the remote voters, which acknowledge only the records that they fetch."""
         self.remote_leader_api_versions: Mapping[int, tuple[int, int]] | None = None

@@ -111,6 +111,7 @@ async def test_later_hold_does_not_delay_an_earlier_write():
         last_fault.release()
         await trio.testing.wait_all_tasks_blocked()
         assert STALE not in cluster.registrations
+        assert not cluster.cluster.raft.commit_faults, "later writes would not be committed together"
 
 
 async def test_release_commits_ends_the_holds_of_faults():
