@@ -51,7 +51,7 @@ class CommitFault:
         return not self._is_abandoned
 
     async def _decide_commit(self) -> None:
-        # A response that needs no commit cancels this task here, before it can fail another request's commit.
+        # An immediate response cancels this task here, before it can fail another request's commit.
         await trio.lowlevel.checkpoint()
         await self._committer.held()
         if self._fault["commit"] == "fail":

@@ -139,7 +139,7 @@ async def test_hold_commits_outlasts_an_earlier_fault():
 
 
 @pytest.mark.parametrize("action", ["hold", "fail"])
-async def test_fault_on_a_read_decides_no_held_commit(action):
+async def test_fault_on_an_immediate_response_decides_no_held_commit(action):
     async with hold_two_commits() as (cluster, _, _), connect(cluster, "controller") as reader:
         cluster.fault("ApiVersions", commit=action)
         await reader.send(CODEC.encode_request(ApiVersionsRequest(), 0))
