@@ -203,7 +203,8 @@ def test_certificate_of_another_host_is_reported(tool, trust):
 
 
 def test_missing_client_certificate_is_reported(tool, trust):
-    reason = "rejected the TLS handshake: bad certificate; it requires a trusted client certificate"
+    # The name of the alert depends on the update of the JDK.
+    reason = "; it requires a trusted client certificate"
     tool.assert_fails("MUTUAL", SSL | trust, reason=reason)
 
 
