@@ -220,8 +220,9 @@ class ClusterAdmin(RequestRouter):
     def _build_client_arguments(self) -> dict[str, Any]:
         """Return the keyword arguments that construct another client of the same cluster."""
         addresses = list(self._bootstrap)
-        if self._leader.address is not None:
-            addresses.append(self._leader.address)
+        # The bootstrap nodes may have failed since the call began.
+        if self._leader.last_address is not None:
+            addresses.append(self._leader.last_address)
         return {
             "bootstrap_controllers": [str(address) for address in addresses],
             "config": amend_config(self._config, expect_cluster_id=self._discovery.identity.cluster_id),

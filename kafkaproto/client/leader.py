@@ -37,6 +37,8 @@ class LeaderFinder:
     def __init__(self, discovery: Discovery, *, by_fetch: bool) -> None:
         self.address: Address | None = None
         """The address at which the leader was reached, or ``None`` if the leader must be looked for."""
+        self.last_address: Address | None = None
+        """The address at which a leader was last reached. `forget` keeps it."""
         self.epoch = NO_EPOCH
         """The epoch of the last known leader. It stays ``NO_EPOCH`` without ``by_fetch``."""
         self._discovery = discovery
@@ -60,6 +62,7 @@ class LeaderFinder:
         self.epoch = leader.epoch
         connection = await self._connect_to_leader(leader, responder, deadline)
         self.address = connection.address
+        self.last_address = connection.address
         return connection
 
     async def _identify_leader(self, deadline: float) -> tuple[Connection, ReportedLeader]:

@@ -22,7 +22,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from tests.unit.client.scripted import CLOSE
-from tests.unit.client.scripted_cluster import BROKER_ADDRESS, BROKER_ID, FOLLOWER, LEADER, THIRD_ID, UNREACHABLE
+from tests.unit.client.scripted_cluster import BROKER_ADDRESS, BROKER_ID, FOLLOWER, LEADER, THIRD, THIRD_ID, UNREACHABLE
 
 TARGET_ID = 9
 """A broker id that the cluster does not list unless a test adds it."""
@@ -69,6 +69,17 @@ async def test_log_of_the_leader_proves_a_lost_unregistration(cluster, autojump_
     unregister = partial(cluster.commit, UnregisterBrokerRecord(broker_id=BROKER_ID))
     cluster.lose_response(LEADER, ApiKey.UNREGISTER_BROKER, change=unregister, retry_response=BROKER_NOT_REGISTERED)
     assert await cluster.make_client(FOLLOWER, retries=1).unregister_broker(BROKER_ID) is None
+
+
+async def test_new_leader_proves_the_unregistration_if_the_only_bootstrap_node_dies(cluster, autojump_clock):
+    def commit_and_die():
+        cluster.commit(UnregisterBrokerRecord(broker_id=BROKER_ID))
+        cluster.leader_id = THIRD_ID
+        del cluster.endpoints[LEADER]
+
+    cluster.lose_response(LEADER, ApiKey.UNREGISTER_BROKER, change=commit_and_die, retry_response=CLOSE)
+    cluster.script(THIRD, ApiKey.UNREGISTER_BROKER, BROKER_NOT_REGISTERED)
+    assert await cluster.make_client(LEADER, retries=1).unregister_broker(BROKER_ID) is None
 
 
 async def test_snapshot_after_a_lost_unregistration_leaves_the_outcome_unknown(cluster, autojump_clock):
