@@ -20,6 +20,7 @@ SPHINX  := $(VENV)/sphinx
 PLOTS   := $(VENV)/plots
 PUBLISH := $(VENV)/publish
 PUBLISHING := twine==7.0.0 zizmor==1.33.1 check-jsonschema==0.40.0
+KERBEROS := gssapi==1.12.0 decorator==5.3.2
 CODEC   := tests/golden tests/property tests/unit/codec tests/unit/compiler tests/unit/records
 SHARED  := --numprocesses auto --maxprocesses 4 --dist loadfile
 # Long forms draw a seed unless one is given, and have no per-test timeout. make prints the seed with the command.
@@ -40,7 +41,7 @@ LONG_TESTS := test-extended sanitize lowest-test fuzz differential histories pla
 	tools-test live-test nodes-test follow-test clients-test suites-test failure-points wireshark-test capture-test handshake-test kill-test \
 	power-test disk-test bench
 RELEASING  := wheel dist workflows pictures schemas lock
-.PHONY: force bytecode $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
+.PHONY: force bytecode kerberos $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
 
 # $(call list_targets,TITLE,TARGETS)
 list_targets = echo "$(1):"; for target in $(2); do \
@@ -99,7 +100,13 @@ bytecode: setup
 test: bytecode ## run the quick tests, with a fixed seed (TESTS="paths or options" selects any tests)
 	$(BIN)/pytest $(or $(TESTS),$(SHARED) -m "not extended")
 
-test-extended: bytecode ## run all other tests: real nodes, other languages, docs, and the codec without its C extension
+# The extra is not in the lock file, since it needs MIT Kerberos's headers. Without optimization it compiles much faster.
+kerberos: setup
+	@! command -v krb5-config >/dev/null || $(BIN)/python -c 'import gssapi' 2>/dev/null || { \
+		echo "make: compiling the extra kerberos"; export CFLAGS="-O0 -g0"; \
+		$(call install,"$$($(BIN)/python -c 'import site; print(site.getsitepackages()[0])')",$(KERBEROS)); }
+
+test-extended: bytecode kerberos ## run all other tests: real nodes, other languages, docs, and the codec without its C extension
 	$(BIN)/pytest $(SHARED) -m extended
 	KAFKAPROTO_PURE=1 $(BIN)/pytest $(SHARED) $(CODEC)
 

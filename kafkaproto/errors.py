@@ -202,3 +202,12 @@ class Refused(ValueError):  # noqa: N818 - an internal signal that never reaches
 
 def _join_path(message: str, path: str) -> str:
     return ".".join(part for part in (message, path) if part)
+
+
+def describe_missing_extra(extra: str, error: ImportError) -> str:
+    """Say how to install the optional package whose import has failed."""
+    # The project is not on PyPI, and pip may belong to another environment than this program.
+    return (
+        f"the package {error.name} is missing; reinstall this project with its {extra} extra: "
+        f'give pip, pipx or uv "kafkaproto[{extra}] @ git+URL", or ".[{extra}]" in a clone'
+    )

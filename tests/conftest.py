@@ -67,6 +67,16 @@ def seed() -> int:
 
 
 @pytest.fixture
+def provider(monkeypatch):
+    """An OAuth provider."""
+    from tests.oauth_provider import serve_tokens
+
+    monkeypatch.delenv("KAFKA_OPTS", raising=False)
+    with serve_tokens() as server:
+        yield server
+
+
+@pytest.fixture
 def pytester(pytester, monkeypatch):
     """Disable pytest-asyncio, which warns unless it is configured. `WITH_ASYNCIO` in ``pages.py`` loads it."""
     monkeypatch.setenv("PYTEST_ADDOPTS", "-p no:asyncio")

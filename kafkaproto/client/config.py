@@ -5,11 +5,13 @@ from __future__ import annotations
 import ssl
 from collections.abc import Mapping
 from dataclasses import dataclass, fields
+from dataclasses import field as dataclass_field
 from pathlib import Path
 from typing import Any, Final
 
 from kafkaproto.client.arguments import diagnose_failure, require_type
 from kafkaproto.client.errors import ConfigError
+from kafkaproto.client.librdkafka_names import add_java_names
 from kafkaproto.client.sasl_mechanisms import SaslCredentials
 from kafkaproto.client.type_mismatches import find_field_mismatches
 from kafkaproto.constants import SecurityProtocol
@@ -100,13 +102,15 @@ class ClientConfig:
     expect_cluster_id: str | None = None
     """The cluster id that every node must have. The default is the id of the first bootstrap node that responds."""
     resolve_canonical_names: bool = False
-    """Whether a bootstrap node's certificate may have the host's canonical name instead (``client.dns.lookup``)."""
+    """Whether a bootstrap node's certificate or principal may have its canonical name (``client.dns.lookup``)."""
     tls: ssl.SSLContext | None = None
     """The TLS context of all connections. Without a context, connections are plaintext."""
     login: SaslCredentials | None = None
     """The SASL credentials with which each connection authenticates, such as ``PasswordCredentials``."""
     unknown_settings: tuple[str, ...] = ()
     """Names in the properties that Kafka's admin client does not have. They have no effect."""
+    unused_settings: tuple[str, ...] = dataclass_field(default=(), compare=False)
+    """The other security settings and JAAS options in the properties that have no effect on this client."""
 
     def __post_init__(self) -> None:
         for name, expected in NEWER_SETTING_TYPES.items():
@@ -168,7 +172,7 @@ class ClientConfig:
             name = error.option
             reason = error.reason
         # Raised outside the handlers, so that the unredacted error is not chained to this one.
-        raise ConfigError(name, values.redact(reason, about=name), file)
+        raise ConfigError(name, add_java_names(values.redact(reason, about=name), values), file)
 
     @classmethod
     def _from_resolved(cls, values: Mapping[str, str]) -> ClientConfig:
@@ -180,10 +184,11 @@ class ClientConfig:
             integers["default_api_timeout_ms"] = max(cls().default_api_timeout_ms, integers["request_timeout_ms"])
 
         client_id = values.get("client.id", "").strip() or cls().client_id
-        tls, credentials = _read_security(values)
+        unused: list[str] = []
+        tls, credentials = _read_security(values, unused)
         unknown_settings = tuple(name for name in values if not _is_known_setting(name))
         dns_lookup = values.get(_DNS_LOOKUP, "").strip()
-        return cls(
+        config = cls(
             client_id=client_id,
             resolve_canonical_names=dns_lookup == "resolve_canonical_bootstrap_servers_only",
             tls=tls,
@@ -191,6 +196,9 @@ class ClientConfig:
             unknown_settings=unknown_settings,
             **integers,
         )
+        # The constructor of a subclass may accept only the arguments of an earlier release.
+        object.__setattr__(config, "unused_settings", tuple(name for name in unused if name not in unknown_settings))
+        return config
 
     @classmethod
     def from_mapping(cls, settings: Mapping[str, str | int | float | bool]) -> ClientConfig:
@@ -201,7 +209,8 @@ class ClientConfig:
         require_type("config", settings, Mapping[str, str | int | float | bool])
         for name in settings:
             if not _is_known_setting(name):
-                raise ConfigError(name, "unknown setting; a mapping has Kafka's names, such as request.timeout.ms")
+                reason = "unknown setting; a mapping has Kafka's names, such as request.timeout.ms"
+                raise ConfigError(name, add_java_names(reason, settings))
         return cls.from_properties({name: format_value(value) for name, value in settings.items()})
 
     @classmethod
@@ -264,10 +273,12 @@ def _parse_integer(name: str, text: str) -> int:
     return value
 
 
-def _read_security(properties: Mapping[str, str]) -> tuple[ssl.SSLContext | None, SaslCredentials | None]:
+def _read_security(
+    properties: Mapping[str, str], unused: list[str]
+) -> tuple[ssl.SSLContext | None, SaslCredentials | None]:
     """Return the TLS context and the SASL credentials, each ``None`` if the security protocol does not use it."""
-    if "security.protocol" not in properties:
+    if not any(name.startswith(("security.protocol", "sasl.", "ssl.")) for name in properties):
         return None, None
     from kafkaproto.client.security import read_security
 
-    return read_security(properties)
+    return read_security(properties, unused)

@@ -58,11 +58,22 @@ async def open_connection(
     """Open a connection and complete its handshake.
 
     ``make`` builds the connection object from the stream. If the node rejects the client's key, each other key of the
-    key store is tried on a new connection.
+    key store is tried on a new connection. If it rejects a cached token or ticket, a new one is tried once.
 
     Raises ``NodeUnreachableError`` if no connection is established in time, ``AuthenticationError`` if one side rejects
     the other, and the errors of `Connection.handshake`.
     """
+    try:
+        return await _open_with_any_key(connect, address, config, make, deadline)
+    except AuthenticationError as error:
+        if not error.has_stale_credential:
+            raise
+    return await _open_with_any_key(connect, address, config, make, deadline)
+
+
+async def _open_with_any_key(
+    connect: Connector, address: Address, config: ClientConfig, make: Callable[[trio.abc.Stream], C], deadline: float
+) -> C:
     if not isinstance(config.tls, ClientContext):
         return await _open_once(connect, address, config, make_connection=make, deadline=deadline)
 

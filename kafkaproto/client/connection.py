@@ -206,9 +206,13 @@ class Connection:
 
         send = partial(self._send_sasl_request, deadline=deadline)
         try:
-            lifetime_s = await authenticate(self._config.login, self.address, send)
-        except BaseException:
+            lifetime_s = await authenticate(self._config.login, self.address, send, deadline)
+        except BaseException as error:
             await self.aclose()
+            is_reauthentication = self._reauthenticate_at > float("-inf")
+            if is_reauthentication and isinstance(error, AuthenticationError) and error.has_stale_credential:
+                # The caller's request has not been sent, and a new connection gets a new credential.
+                raise ConnectionClosedError(self.address) from error
             raise
         self._reauthenticate_at = trio.current_time() + lifetime_s * _REAUTHENTICATION_FRACTION
 

@@ -37,6 +37,7 @@ from kafkaproto.client.errors import (
     ConnectionClosedError,
     ConnectionLostError,
     NodeUnreachableError,
+    NoLeaderError,
     NotReadyError,
     UnsupportedByServerError,
     WrongNodeError,
@@ -104,7 +105,7 @@ class Discovery:
             return connection, cluster
 
         if cluster.controller_id < 0:
-            raise NotReadyError(connection.address, "no controller is active")
+            raise NoLeaderError(connection.address, "no controller is active")
         if cluster.node(cluster.controller_id) is None:
             reason = f"the active controller {cluster.controller_id} is not registered under this listener"
             raise NotReadyError(connection.address, reason)

@@ -67,7 +67,7 @@ class NodeUnreachableError(ClientError):
 
 
 class ConnectionClosedError(NodeUnreachableError):
-    """Another task's failed call closed the connection before this request was sent."""
+    """Another task's failed call, or a reauthentication, closed the connection before this request was sent."""
 
     def __init__(self, address: Address) -> None:
         super().__init__(address, "the connection is closed")
@@ -121,6 +121,9 @@ class AuthenticationError(ClientError):
     ``reason`` completes a sentence that begins with ``address``.
     """
 
+    has_stale_credential = False
+    """Whether the server rejected a cached token or ticket. The client then tries once more, with a new one."""
+
     def __init__(self, address: Address, reason: str) -> None:
         self.address = address
         self.reason = reason
@@ -128,6 +131,10 @@ class AuthenticationError(ClientError):
 
     def _describe(self) -> str:
         return f"{self.address} {self.reason}"
+
+
+class SaslError(Exception):
+    """The server's SASL message is invalid, or no token or ticket is available. The message contains no secret."""
 
 
 class NotReadyError(ClientError):
@@ -140,6 +147,10 @@ class NotReadyError(ClientError):
 
     def _describe(self) -> str:
         return f"{self.reason}, says {self.address}"
+
+
+class NoLeaderError(NotReadyError):
+    """The node at ``address`` reports no active controller."""
 
 
 class ProtocolError(ClientError):

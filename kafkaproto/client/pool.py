@@ -17,6 +17,8 @@ from kafkaproto.client.config import ClientConfig
 from kafkaproto.client.connect import Connector, open_connection, raise_if_sasl_required
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import AuthenticationError, ClientError, ConnectionLostError, NodeUnreachableError
+from kafkaproto.client.host_names import find_canonical_names
+from kafkaproto.client.sasl_mechanisms import KERBEROS_MECHANISM
 from kafkaproto.protocol.addresses import Address, AddressMap
 from kafkaproto.sets import SchemaSet
 
@@ -107,10 +109,12 @@ class ConnectionPool:
         try:
             return await open_connection(self.dial, address, self.config, make, deadline)
         except AuthenticationError as error:
-            # Without Kerberos, the canonical name matters only for the server's certificate.
+            # The host name matters only for the server's certificate, and for its Kerberos principal.
+            uses_kerberos = self.config.login is not None and self.config.login.mechanism == KERBEROS_MECHANISM
             may_use_canonical_name = self.config.resolve_canonical_names and address in self._bootstrap
-            if may_use_canonical_name and _is_certificate_error(error):
-                for canonical_address in await _find_canonical_names(address, deadline):
+            if may_use_canonical_name and (uses_kerberos or _is_certificate_error(error)):
+                for name in await find_canonical_names(address.host, deadline):
+                    canonical_address = Address(name, address.port)
                     with suppress(NodeUnreachableError):
                         return await open_connection(self.dial, canonical_address, self.config, make, deadline)
             raise
@@ -132,25 +136,3 @@ def _is_certificate_error(error: BaseException) -> bool:
             return True
         cause = cause.__cause__
     return False
-
-
-async def _find_canonical_names(address: Address, deadline: float) -> list[Address]:
-    """Return the address under each other name that a reverse lookup of the host's IP addresses finds (KIP-235)."""
-    names = []
-    with trio.move_on_at(deadline):
-        for ip in await _resolve(address.host):
-            with suppress(OSError):
-                name, _service = await trio.socket.getnameinfo((ip, address.port), flags=0)
-                # As in Java, a name counts only if it resolves back to the address.
-                if name != address.host and ip in await _resolve(name):
-                    names.append(Address(name, address.port))
-    return names
-
-
-async def _resolve(host: str) -> list[str]:
-    """Return the IP addresses of a host, or an empty list if it can't be resolved."""
-    try:
-        results = await trio.socket.getaddrinfo(host, port=None, type=trio.socket.SOCK_STREAM)
-    except (OSError, UnicodeError):
-        return []
-    return [str(socket_address[0]) for *_, socket_address in results]

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from kafkaproto.client.connection import Connection, check
-from kafkaproto.client.errors import AdminError, NotReadyError, ProtocolError, UnsupportedByServerError
+from kafkaproto.client.errors import AdminError, NoLeaderError, ProtocolError, UnsupportedByServerError
 from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID
 from kafkaproto.messages import FetchRequest, FetchResponse
 from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic
@@ -71,7 +71,7 @@ async def read_leader(connection: Connection, deadline: float) -> ReportedLeader
     response = await send_fetch(connection, deadline)
     leader = get_partition(response, connection).current_leader
     if leader.leader_id < 0:
-        raise NotReadyError(connection.address, "no controller leads")
+        raise NoLeaderError(connection.address, "no controller leads")
     addresses = {endpoint.node_id: Address(endpoint.host, endpoint.port) for endpoint in response.node_endpoints}
     return ReportedLeader(leader.leader_id, addresses.get(leader.leader_id), leader.leader_epoch)
 

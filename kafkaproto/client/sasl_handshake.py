@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Protocol, TypeVar
 
-from kafkaproto.client.errors import AuthenticationError, error_name
-from kafkaproto.client.sasl_mechanisms import SaslCredentials, SaslError
+from kafkaproto.client.errors import AuthenticationError, SaslError, error_name
+from kafkaproto.client.kerberos import KerberosCredentials
+from kafkaproto.client.sasl_mechanisms import SaslCredentials
 from kafkaproto.messages import (
     SaslAuthenticateRequest,
     SaslAuthenticateResponse,
@@ -25,10 +27,11 @@ class Send(Protocol):
     async def __call__(self, message: Message, response: type[R], /) -> R: ...
 
 
-async def authenticate(login: SaslCredentials, address: Address, send: Send) -> float:
+async def authenticate(login: SaslCredentials, address: Address, send: Send, deadline: float = float("inf")) -> float:
     """Authenticate with the credentials in ``login``, and return the session lifetime in seconds.
 
-    The lifetime is infinite if the server sets no limit. Raises ``AuthenticationError``.
+    The lifetime is infinite if the server sets no limit. ``deadline`` limits the wait for a Kerberos KDC.
+    Raises ``AuthenticationError``.
     """
     handshake = await send(SaslHandshakeRequest(mechanism=login.mechanism), SaslHandshakeResponse)
     if handshake.error_code == ErrorCode.UNSUPPORTED_SASL_MECHANISM:
@@ -50,6 +53,8 @@ async def authenticate(login: SaslCredentials, address: Address, send: Send) -> 
         lifetime_ms = response.session_lifetime_ms
         return response.auth_bytes
 
+    if isinstance(login, KerberosCredentials):
+        login = replace(login, host=address.host, deadline=deadline)
     try:
         await login.run(exchange)
     except SaslError as error:

@@ -6,6 +6,9 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Final, Protocol
 
+from kafkaproto.client.credential_cache import CredentialCache
+from kafkaproto.client.errors import SaslError
+
 Ask = Callable[[bytes], Awaitable[bytes]]
 """A function that sends one SASL message to the server, and returns the server's response.
 
@@ -14,14 +17,11 @@ It raises ``AuthenticationError`` if the server rejects the message.
 
 PASSWORD_MECHANISMS: Final = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
 TOKEN_MECHANISM: Final = "OAUTHBEARER"
+KERBEROS_MECHANISM: Final = "GSSAPI"
 
 _OAUTH_HEADER = "n,,"
 """The GS2 header for no channel binding and no authorization identity."""
 _OAUTH_SEPARATOR = "\1"
-
-
-class SaslError(Exception):
-    """The server's SASL message is invalid, or no token is available. The error message contains no secret."""
 
 
 class SaslCredentials(Protocol):
@@ -100,6 +100,13 @@ class TokenCredentials:
         import trio
 
         token = await trio.to_thread.run_sync(self.retrieve, abandon_on_cancel=True)
+        if isinstance(self.retrieve, CredentialCache):
+            with self.retrieve.discard_if_rejected(token):
+                await self._send_token(token, ask)
+        else:
+            await self._send_token(token, ask)
+
+    async def _send_token(self, token: str, ask: Ask) -> None:
         pairs = [f"auth=Bearer {token}"]
         pairs.extend(f"{name}={value}" for name, value in self.extensions.items())
         # The message is a header and the pairs, each followed by a separator, and then one more separator (RFC 7628).

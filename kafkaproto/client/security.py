@@ -1,13 +1,26 @@
-"""Builds a client's TLS context and SASL credentials from ``security.protocol``, ``ssl.*`` and ``sasl.*``."""
+"""Builds a client's TLS context and SASL credentials from ``security.protocol``, ``ssl.*`` and ``sasl.*``.
+
+No SASL setting is ignored silently. The builders look up only the settings and JAAS options that they apply, so any
+other one is reported as unused, without a list that a new Kafka release could outdate.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import re
+from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from kafkaproto.client.sasl_mechanisms import PASSWORD_MECHANISMS, TOKEN_MECHANISM, PasswordCredentials, SaslCredentials
+from kafkaproto.client.sasl_mechanisms import (
+    KERBEROS_MECHANISM,
+    PASSWORD_MECHANISMS,
+    TOKEN_MECHANISM,
+    PasswordCredentials,
+    SaslCredentials,
+)
 from kafkaproto.config.values import ConfigError
 from kafkaproto.constants import SecurityProtocol
+from kafkaproto.security.jaas import SETTING as JAAS
+from kafkaproto.security.jaas import LoginModule, jaas_from_environment, name_class, parse_jaas
 from kafkaproto.security.store_files import get_setting
 
 if TYPE_CHECKING:
@@ -15,7 +28,17 @@ if TYPE_CHECKING:
 
 SETTING: Final = "security.protocol"
 
+_MECHANISM = "sasl.mechanism"
+_MECHANISMS = (*PASSWORD_MECHANISMS, TOKEN_MECHANISM, KERBEROS_MECHANISM)
+_MECHANISM_NAME = re.compile(r"[A-Z0-9_-]{1,20}")
+"""The syntax of RFC 4422. Any other value may be a misplaced secret, and is not quoted."""
+
 _JAVA_CLASS_SETTINGS = ("sasl.client.callback.handler.class", "sasl.login.class")
+_KERBEROS_MODULE = "com.sun.security.auth.module.Krb5LoginModule"
+_KAFKA_PACKAGE = "org.apache.kafka.common.security."
+
+_SATISFIED_OPTIONS = ("doNotPrompt", "refreshKrb5Config", "storeKey")
+"""JAAS options that need no action: the client never prompts, and reads krb5.conf and the keytab when it needs them."""
 
 
 class Security(NamedTuple):
@@ -28,61 +51,102 @@ class Security(NamedTuple):
     login: SaslCredentials | None = None
 
 
-def read_security(settings: Mapping[str, str]) -> Security:
+class _TrackedMapping(Mapping[str, str]):
+    """Settings or JAAS options that record which of them have not been looked up."""
+
+    def __init__(self, values: Mapping[str, str]) -> None:
+        self._values = values
+        self.unused = dict.fromkeys(values)
+
+    def __getitem__(self, name: str) -> str:
+        self.unused.pop(name, None)
+        return self._values[name]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._values)
+
+    def __len__(self) -> int:
+        return len(self._values)
+
+
+def read_security(settings: Mapping[str, str], unused: list[str] | None = None) -> Security:
     """Read the security settings. Raises ``ConfigError``.
 
-    As in Kafka, the settings that the security protocol doesn't use are ignored.
+    As in Kafka, settings that the protocol or the mechanism doesn't use are valid. They are appended to ``unused``.
     """
+    if unused is None:
+        unused = []
     protocol_name = get_setting(settings, SETTING).upper() or SecurityProtocol.PLAINTEXT.name
     if protocol_name not in SecurityProtocol.__members__:
         raise ConfigError(SETTING, f"must be one of {', '.join(SecurityProtocol.__members__)}")
     protocol = SecurityProtocol[protocol_name]
 
     credentials = None
+    tracked_settings = _TrackedMapping(settings)
     if protocol in (SecurityProtocol.SASL_PLAINTEXT, SecurityProtocol.SASL_SSL):
-        credentials = _read_credentials(settings)
+        credentials = _read_credentials(tracked_settings, unused)
+    unused.extend(name for name in tracked_settings.unused if name.startswith("sasl."))
 
     tls = None
     if protocol in (SecurityProtocol.SSL, SecurityProtocol.SASL_SSL):
         from kafkaproto.security.stores import ssl_context
 
         tls = ssl_context(settings, server_side=False)
+    else:
+        unused.extend(name for name in settings if name.startswith("ssl."))
     return Security(tls=tls, login=credentials)
 
 
-def _read_mechanism(settings: Mapping[str, str]) -> str:
-    mechanism = get_setting(settings, "sasl.mechanism")
-    supported_mechanisms = (*PASSWORD_MECHANISMS, TOKEN_MECHANISM)
-    if mechanism not in supported_mechanisms:
-        reason = f"must be one of {', '.join(supported_mechanisms)}"
-        if not mechanism:
-            reason += "; the default, GSSAPI, can't be used here"
-        raise ConfigError("sasl.mechanism", reason)
-    return mechanism
-
-
-def _read_credentials(settings: Mapping[str, str]) -> SaslCredentials:
-    """Build the SASL credentials from ``sasl.jaas.config``, or from the JAAS file that ``KAFKA_OPTS`` names."""
-    from kafkaproto.security.jaas import SETTING as JAAS
-    from kafkaproto.security.jaas import jaas_from_environment, parse_jaas
-
-    mechanism = _read_mechanism(settings)
+def _read_credentials(settings: Mapping[str, str], unused: list[str]) -> SaslCredentials:
+    mechanism = get_setting(settings, _MECHANISM) or KERBEROS_MECHANISM
+    if mechanism not in _MECHANISMS:
+        rejection = f"{mechanism} is not supported; it " if _MECHANISM_NAME.fullmatch(mechanism) else ""
+        raise ConfigError(_MECHANISM, f"{rejection}must be one of {', '.join(_MECHANISMS)}")
     for name in _JAVA_CLASS_SETTINGS:
-        if get_setting(settings, name):
-            raise ConfigError(name, "is a Java class, and can't be used here")
+        if class_name := get_setting(settings, name):
+            raise ConfigError(name, f"{name_class(class_name)} is a Java class, and can't be used here")
 
+    login_module = _read_login_module(settings, mechanism)
+    options = _TrackedMapping(login_module.options)
+    credentials: SaslCredentials
+    if mechanism == KERBEROS_MECHANISM:
+        from kafkaproto.client.kerberos_settings import build_kerberos_credentials
+
+        credentials = build_kerberos_credentials(settings, options)
+    elif mechanism == TOKEN_MECHANISM:
+        from kafkaproto.client.oauth_tokens import build_token_credentials, list_unused_properties
+
+        credentials = build_token_credentials(settings, options)
+        unused.extend(f"{name} in KAFKA_OPTS" for name in list_unused_properties(settings))
+    else:
+        credentials = _build_password_credentials(mechanism, login_module.module, options)
+
+    # A shaded copy of Kafka has a prefix before the package.
+    if mechanism != KERBEROS_MECHANISM and _KAFKA_PACKAGE not in login_module.module:
+        unused.append(f"the JAAS login module ({name_class(login_module.module)})")
+    unused.extend(f"JAAS option {name}" for name in options.unused if name not in _SATISFIED_OPTIONS)
+    return credentials
+
+
+def _read_login_module(settings: Mapping[str, str], mechanism: str) -> LoginModule:
+    """Parse ``sasl.jaas.config``, or else the JAAS file that ``KAFKA_OPTS`` names."""
     jaas = get_setting(settings, JAAS) or jaas_from_environment(["KafkaClient"], mechanism)
     if not jaas:
         raise ConfigError(JAAS, "is missing; set it, or name a JAAS file in KAFKA_OPTS")
-    options = parse_jaas(jaas).options
+    login_module = parse_jaas(jaas)
+    if mechanism == KERBEROS_MECHANISM and login_module.module != _KERBEROS_MODULE:
+        reason = f"GSSAPI, the default, requires {_KERBEROS_MODULE} instead of {name_class(login_module.module)}"
+        raise ConfigError(_MECHANISM, reason)
+    return login_module
 
-    if mechanism == TOKEN_MECHANISM:
-        from kafkaproto.client.oauth_tokens import build_token_credentials
 
-        return build_token_credentials(settings, options)
+def _build_password_credentials(mechanism: str, module: str, options: Mapping[str, str]) -> PasswordCredentials:
     if options.get("tokenauth", "").lower() == "true":
         raise ConfigError(JAAS, "has tokenauth, but delegation tokens are not supported")
     for name in ("username", "password"):
         if not options.get(name):
-            raise ConfigError(JAAS, f"must have {name}=")
+            reason = f"must have {name}= for {mechanism}"
+            if _KAFKA_PACKAGE not in module:
+                reason += f"; {name_class(module)} can't supply it here"
+            raise ConfigError(JAAS, reason)
     return PasswordCredentials(options["username"], options["password"], mechanism)

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from kafkaproto.config.values import ConfigError
-from kafkaproto.security.system_properties import read_system_properties
+from kafkaproto.security.system_properties import read_predefined_properties, read_system_properties
 from kafkaproto.text_files import read_text_file
 
 SETTING = "sasl.jaas.config"
@@ -119,6 +119,7 @@ def jaas_from_environment(sections: Collection[str], mechanism: str) -> str:
 
     modules = _read_first_section(path, sections)
     login_module = _choose_module(modules, mechanism)
+    system_properties = read_predefined_properties() | system_properties
     options = {name: _expand_properties(value, system_properties) for name, value in login_module.options.items()}
     return _format_module(login_module.module, options)
 
@@ -147,6 +148,12 @@ def build_server_jaas(mechanism: str, passwords: Mapping[str, str]) -> str:
     return _format_module(f"{_MODULE_PACKAGE}.{_PASSWORD_MODULES[mechanism]}", options)
 
 
+def name_class(class_name: str) -> str:
+    """Return the name of a Java class for an error message. Any other text may be a misplaced secret."""
+    is_qualified_name = re.fullmatch(r"([a-z][a-z0-9_]*\.)+[A-Z][\w$]*", class_name)
+    return class_name if is_qualified_name else "that class"
+
+
 def _read_first_section(path: str, section_names: Collection[str]) -> list[LoginModule]:
     """Read a JAAS file, and return the login modules of the first of these sections that has any."""
     try:
@@ -167,7 +174,7 @@ def _read_first_section(path: str, section_names: Collection[str]) -> list[Login
 def _choose_module(modules: Sequence[LoginModule], mechanism: str) -> LoginModule:
     """Return the module that is named after the mechanism, such as ``ScramLoginModule``, or else the first module."""
     family, _, _ = mechanism.partition("-")
-    suffix = f"{family.lower()}loginmodule"
+    suffix = "krb5loginmodule" if mechanism == "GSSAPI" else f"{family.lower()}loginmodule"
     for login_module in modules:
         if login_module.module.lower().endswith(suffix):
             return login_module

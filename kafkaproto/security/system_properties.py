@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import os
 import re
+from contextlib import suppress
+from pathlib import Path
 
 _DEFINITION = re.compile(
     r"""
@@ -34,4 +36,16 @@ def read_system_properties() -> dict[str, str]:
             properties[match["name"]] = match["value_in_quotes"]
         else:
             properties[match["name"]] = match["value"]
+    return properties
+
+
+def read_predefined_properties() -> dict[str, str]:
+    """Return the properties that Java sets itself and that JAAS files use, as in ``${user.home}${/}client.keytab``."""
+    import getpass
+
+    properties = {"/": os.sep, "file.separator": os.sep}
+    for name, read in (("user.home", Path.home), ("user.dir", Path.cwd), ("user.name", getpass.getuser)):
+        # In a container, the user may have no name and no home directory.
+        with suppress(OSError, KeyError, RuntimeError):
+            properties[name] = str(read())
     return properties

@@ -94,12 +94,13 @@ def load_config(arguments: argparse.Namespace, tool: str) -> ClientConfig:
 
 
 def read_config(path: str, tool: str) -> ClientConfig:
-    """Read client settings from a file, and warn about unknown ones. Raises ``ConfigError`` if it is invalid."""
+    """Read client settings from a file, and warn about unused ones. Raises ``ConfigError`` if it is invalid."""
     from kafkaproto.client import ClientConfig
+    from kafkaproto.client.librdkafka_names import add_java_names
 
     config = ClientConfig.from_file(path)
-    if config.unknown_settings:
-        print_error(tool, f"warning: {path}: settings that have no effect: {', '.join(config.unknown_settings)}")
+    if names := config.unknown_settings + config.unused_settings:
+        print_error(tool, add_java_names(f"warning: {path}: settings that have no effect: {', '.join(names)}", names))
     print_config_warnings(config, path, tool)
     return config
 

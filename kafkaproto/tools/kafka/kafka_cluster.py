@@ -244,7 +244,8 @@ def _check_decommission_options(arguments: argparse.Namespace) -> None:
 
 def _describe_with_advice(error: ClientError) -> str:
     """Describe the error of a decommission, followed by the action that the operator should take."""
-    from kafkaproto.client import AdminError, DeadlineError, NotReadyError, UnsupportedByServerError
+    from kafkaproto.client import AdminError, DeadlineError, UnsupportedByServerError
+    from kafkaproto.client.errors import NoLeaderError
     from kafkaproto.protocol.error_codes import ErrorCode
 
     # After a timeout, the error of the last attempt determines the advice.
@@ -252,7 +253,7 @@ def _describe_with_advice(error: ClientError) -> str:
     if isinstance(cause, UnsupportedByServerError):
         advice = f"; {_REREGISTER_ADVICE}" if cause.api == "UnregisterController" else ""
         return f"UNSUPPORTED_VERSION (35): {cause}{advice}"
-    if isinstance(cause, NotReadyError):
+    if isinstance(cause, NoLeaderError):
         return f"NOT_CONTROLLER (41): {cause}; {_ADVICE_BY_ERROR_NAME['NOT_CONTROLLER']}"
     if not isinstance(cause, AdminError):
         return str(error)

@@ -11,6 +11,7 @@ import signal
 from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Any, NoReturn, Protocol
 
+from kafkaproto.errors import describe_missing_extra
 from mockcontroller.logs import stdio
 from mockcontroller.options.table import OPTIONS, OptionError, Scope
 
@@ -88,12 +89,7 @@ class Process:
         try:
             from mockcontroller.control.auth import check_token
         except ModuleNotFoundError as error:
-            # The project is not on PyPI, and pip may belong to another environment than this program.
-            text = (
-                f"--control: the package {error.name} is missing; reinstall this project with its control extra: "
-                'give pip, pipx or uv "kafkaproto[control] @ git+URL", or ".[control]" in a clone'
-            )
-            raise OptionError(text) from None
+            raise OptionError(f"--control: {describe_missing_extra('control', error)}") from None
 
         try:
             address = Address.parse(self._options["control"])

@@ -144,6 +144,8 @@ class CommandRestarter:
                 stdin=request,
                 stdout=output,
                 stderr=output,
+                # The process's own environment may have the client's krb5.conf, which must not affect SSH.
+                env=dict(os.environ),
                 pass_fds=[lock],
                 start_new_session=True,
             )

@@ -26,6 +26,9 @@ UNSECURED = f"{_JAVA_PACKAGE_PREFIX}internals.unsecured.OAuthBearerUnsecuredVali
 
 _JWKS_URL_SETTING = "sasl.oauthbearer.jwks.endpoint.url"
 
+_TO_BASE64URL = str.maketrans("+/", "-_", "=~")
+"""Kafka decodes a signature in either base64 alphabet, and skips other characters. PyJWT is stricter."""
+
 _MAX_TIME_S = (2**63 - 1) // 1000
 """Kafka holds a token's times as milliseconds in an int64."""
 
@@ -123,6 +126,9 @@ class TokenRules:
         """Verify the token's signature and standard claims, and return all its claims."""
         import jwt
 
+        if self.keys:
+            signed_part, dot, signature = token.rpartition(".")
+            token = signed_part + dot + signature.translate(_TO_BASE64URL)
         expectations: dict[str, Any] = {
             "leeway": self.leeway_s,
             "issuer": self.issuer or None,

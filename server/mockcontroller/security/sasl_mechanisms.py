@@ -11,13 +11,14 @@ from collections.abc import Callable, Mapping
 from typing import NamedTuple, Protocol
 
 from kafkaproto.protocol.scram import ScramKeys
+from kafkaproto.security.bearer_tokens import TOKEN_PATTERN
 
 _PLAIN_FIELD_COUNT = 3
 
 _BEARER_MESSAGE = re.compile(
     r"n,(?:a=(?P<authorization_id>[^,]+))?,\x01"
     r"(?:[A-Za-z]+=[^\x01]*\x01)*?"
-    r"auth=(?i:bearer) +(?P<token>[-\w.]+)\x01"
+    rf"auth=(?i:bearer) +(?P<token>{TOKEN_PATTERN})\x01"
     r"(?:[A-Za-z]+=[^\x01]*\x01)*\x01",
     re.ASCII,
 )

@@ -69,13 +69,13 @@ def create_claims(options):
         pytest.param(
             {HANDLER: "com.example.OAuthBearerLoginCallbackHandler"},
             SUBJECT,
-            "other classes can't be used",
+            "Handler is not supported",
             id="handler of another package",
         ),
         pytest.param(
             {HANDLER: f"{KAFKA_PACKAGE}.OtherHandler"},
             SUBJECT,
-            "other classes can't be used",
+            "Handler is not supported",
             id="unknown Kafka handler",
         ),
         pytest.param({ENDPOINT: "http://["}, CLIENT, "is not a URL", id="malformed URL"),
@@ -175,7 +175,7 @@ def test_response_that_is_not_json_is_rejected(endpoint):
 def test_backoff_doubles_until_the_time_limit(endpoint, monkeypatch):
     delays = []
     clock = SimpleNamespace(sleep=delays.append, monotonic=lambda: sum(delays))
-    monkeypatch.setattr("kafkaproto.client.oauth_tokens.time", clock)
+    monkeypatch.setattr("kafkaproto.client.oauth_endpoint.time", clock)
     endpoint.status = HTTPStatus.SERVICE_UNAVAILABLE
     with pytest.raises(SaslError, match="returned 503"):
         retrieve_token({"sasl.login.retry.backoff.ms": "1000", "sasl.login.retry.backoff.max.ms": "10000"})

@@ -47,6 +47,7 @@ REQUIRED_COMMANDS = {
     "docs/faults.md": ("mock-controller --register", "kafka-cluster"),
     "docs/mock-controller.md": ("mock-controller --from", "mock-controller --nodes"),
     # L2–L4
+    "docs/authentication.md": ("kafka-cluster",),
     "docs/security.md": ("mock-controller --tls auto", "mock-controller --config", "kafka-cluster"),
     "docs/testing.md": (),
     "docs/tools.md": ("kafka-cluster", "kafka-features", "kafka-metadata-quorum", "mock-broker", "kafkaproto decode"),

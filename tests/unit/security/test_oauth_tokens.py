@@ -162,3 +162,10 @@ def test_invalid_token_settings_are_rejected(tmp_path: Path, keys_url: str) -> N
         with pytest.raises(ConfigError) as raised:
             TokenRules.of(settings)
         assert reason in str(raised.value)
+
+
+def test_signature_may_be_padded_standard_base64(keys_url):
+    signed_part, _, signature = jwt.encode(build_claims(), RSA_KEY, "RS256").rpartition(".")
+    standard = signature.replace("-", "+").replace("_", "/")
+    rules = TokenRules.of({JWKS_URL: keys_url} | ANY_AUDIENCE_AND_ISSUER)
+    assert rules.verify(f"{signed_part}.{standard}==") == Authenticated("alice", EXPIRES)

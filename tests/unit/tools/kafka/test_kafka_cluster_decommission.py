@@ -138,6 +138,15 @@ def test_decommissioning_fails_without_an_active_controller(
     assert "NOT_CONTROLLER (41): no controller is active" in read_error_line(capsys)
 
 
+def test_leader_without_this_listener_is_not_reported_as_not_controller(controller, capsys, one_retry):
+    cluster = build_cluster_response(NODE_ID + 1, (NODE_ID, Address("127.0.0.1", port=1)))
+    controller.node.handlers[ApiKey.DESCRIBE_CLUSTER] = cluster
+    assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "9990", *one_retry]) == 1
+    line = read_error_line(capsys)
+    assert "is not registered under this listener" in line
+    assert "NOT_CONTROLLER" not in line
+
+
 def test_decommissioning_without_the_api_suggests_reregistering(controller: ServedNode, capsys: Capture) -> None:
     controller.stop_advertising(ApiKey.UNREGISTER_CONTROLLER)
     assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "9990"]) == 1
