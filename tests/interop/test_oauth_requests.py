@@ -103,7 +103,9 @@ def test_secret_goes_through_the_proxy(compare, provider):
 
 
 def test_blocked_wait_requests_one_token(provider, make_mock_cluster, tmp_path, capsys):
-    mock = make_mock_cluster(config=write_server_properties(tmp_path), nodes="1,2,3", broker_listen="127.0.0.1:0")
+    mock = make_mock_cluster(
+        config=write_server_properties(tmp_path), nodes="1=4.4,2=4.4,3=4.4", broker_listen="127.0.0.1:0"
+    )
     mock.kill(3)
     path = write_properties(tmp_path / "client.properties", provider.client_settings)
     connection = ["--bootstrap-controller", mock.bootstrap, "--command-config", path]
