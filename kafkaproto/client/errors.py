@@ -116,13 +116,15 @@ class ClusterIdError(ClientError):
 
 
 class AuthenticationError(ClientError):
-    """TLS or SASL failed for a reason that a retry won't fix.
+    """TLS or SASL failed. A retry won't fix it, unless ``is_transient`` is set.
 
     ``reason`` completes a sentence that begins with ``address``.
     """
 
     has_stale_credential = False
     """Whether the server rejected a cached token or ticket. The client then tries once more, with a new one."""
+    is_transient = False
+    """Whether the KDC or the OAuth provider is unavailable, although these settings have worked before."""
 
     def __init__(self, address: Address, reason: str) -> None:
         self.address = address
@@ -135,6 +137,11 @@ class AuthenticationError(ClientError):
 
 class SaslError(Exception):
     """The server's SASL message is invalid, or no token or ticket is available. The message contains no secret."""
+
+    def __init__(self, *args: object, is_outage: bool = False) -> None:
+        super().__init__(*args)
+        self.is_outage = is_outage
+        """Whether the KDC or the OAuth provider is unavailable, and so has rejected nothing."""
 
 
 class NotReadyError(ClientError):

@@ -67,7 +67,7 @@ class KerberosCredentials:
     async def _wait_for_kdc(self, call: Callable[[], T], realm: str) -> T:
         with trio.move_on_at(self.deadline):
             return await trio.to_thread.run_sync(call, abandon_on_cancel=True)
-        raise SaslError(f"no KDC responded in time ({self.config.describe_kdcs(realm)})")
+        raise SaslError(f"no KDC responded in time ({self.config.describe_kdcs(realm)})", is_outage=True)
 
     async def _choose_host_name(self) -> str:
         """Return the host name of the service principal, by Java's rules.

@@ -32,6 +32,8 @@ _KEYTAB_PREFIXES = (b"\5\1", b"\5\2")
 
 # The minor status codes of MIT Kerberos.
 _KDC_UNREACHABLE = 2529639068
+_KDC_UNAVAILABLE = 2529638941
+_PREAUTHENTICATION_FAILED = 2529638936
 _REALM_UNKNOWN = 2529639066
 _NO_CREDENTIALS = (2529639053, 2529639107, 39756044)
 
@@ -62,6 +64,7 @@ class TicketSource:
 
     def __call__(self) -> Issued[Tickets]:
         reasons = []
+        is_outage = False
         for path, acquire in ((self.ticket_cache, self._copy_ticket_cache), (self.keytab, self._use_keytab)):
             if not path:
                 continue
@@ -72,11 +75,12 @@ class TicketSource:
                 reasons.append(f"{kind} {path}: {error.strerror}")
             except SaslError as error:
                 reasons.append(str(error))
+                is_outage = error.is_outage
 
         if not self.keytab:
             reasons.append("run kinit -c with that file, or use a keytab")
         owner = f" for {self.principal}" if self.principal else ""
-        raise SaslError(f"there is no Kerberos ticket{owner}: {'; '.join(reasons)}")
+        raise SaslError(f"there is no Kerberos ticket{owner}: {'; '.join(reasons)}", is_outage=is_outage)
 
     def _copy_ticket_cache(self, memory_cache: str) -> Issued[Tickets]:
         subject = f"ticket cache {self.ticket_cache}"
@@ -171,4 +175,10 @@ def _translate_errors(subject: str, config: Krb5Config, if_not_found: str = "") 
                 reason += f" ({config.describe_kdcs(realm[1])})"
         elif error.min_code in _NO_CREDENTIALS:
             reason = if_not_found or reason
-        raise SaslError(f"{subject}: {reason}") from None
+        elif error.min_code == _PREAUTHENTICATION_FAILED:
+            reason += "; the principal may have a newer key"
+        else:
+            # The library does not name a file that it can't parse.
+            reason += f" (with the settings in {config.location})"
+        is_outage = error.min_code in (_KDC_UNREACHABLE, _KDC_UNAVAILABLE)
+        raise SaslError(f"{subject}: {reason}", is_outage=is_outage) from None

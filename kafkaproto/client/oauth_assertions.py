@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from kafkaproto.client.errors import SaslError
-from kafkaproto.client.oauth_values import TokenFile, read_count, read_secret_file
+from kafkaproto.client.oauth_values import TokenFile, parse_secret_path, read_count, read_flag, read_secret_file
 from kafkaproto.config.values import ConfigError
 from kafkaproto.security.store_files import get_setting
 from kafkaproto.text_files import TextFileError, parse_json
@@ -34,31 +34,25 @@ def has_client_assertion(settings: Mapping[str, str]) -> bool:
 def build_assertion_source(settings: Mapping[str, str]) -> Callable[[], str]:
     """Return a function that returns an assertion, or raises ``SaslError``. Raises ``ConfigError``."""
     if path := get_setting(settings, _FILE):
-        return TokenFile(Path(path))
+        return TokenFile(parse_secret_path(_FILE, path))
 
     key_file = get_setting(settings, _KEY_FILE)
     if not key_file:
         raise ConfigError(_KEY_FILE, f"is missing; set it to sign assertions, or set {_FILE}")
-    # A key that is pasted here must not be quoted as a missing file.
-    if "PRIVATE KEY" in key_file:
-        raise ConfigError(_KEY_FILE, "must be a path, not the key itself")
     algorithm = get_setting(settings, _ALGORITHM).upper() or "RS256"
     if algorithm not in _ALGORITHMS:
         raise ConfigError(_ALGORITHM, f"must be {' or '.join(_ALGORITHMS)}")
-    include_id = get_setting(settings, _INCLUDE_ID).lower() or "false"
-    if include_id not in ("true", "false"):
-        raise ConfigError(_INCLUDE_ID, "must be true or false")
 
     claims = {name: get_setting(settings, f"{_PREFIX}claim.{name}") for name in ("aud", "iss", "sub")}
     return _AssertionSigner(
-        key_file=Path(key_file),
+        key_file=parse_secret_path(_KEY_FILE, key_file),
         passphrase=get_setting(settings, _PASSPHRASE),
         algorithm=algorithm,
         claims={name: value for name, value in claims.items() if value},
         template_file=get_setting(settings, _PREFIX + "template.file"),
         lifetime_s=read_count(settings, _PREFIX + "claim.exp.seconds", default=300),
         backdating_s=read_count(settings, _PREFIX + "claim.nbf.seconds", default=60),
-        includes_id=include_id == "true",
+        includes_id=read_flag(settings, _INCLUDE_ID),
     )
 
 

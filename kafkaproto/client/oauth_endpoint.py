@@ -108,16 +108,15 @@ class TokenEndpoint:
             except (HTTPException, ValueError):
                 reason = f"{host} sent an invalid HTTP response"
             else:
-                if status in (HTTPStatus.OK, HTTPStatus.CREATED):
-                    return _parse_token(body, source=f"the response of {host}")
-                reason = f"{host} returned {status} {phrase}".rstrip()
                 code = _parse_error_code(body)
-                if code and not self.grant.is_secret_in(code, form):
-                    reason += f": {code}"
+                detail = f": {code}" if code and not self.grant.is_secret_in(code, form) else ""
+                if status in (HTTPStatus.OK, HTTPStatus.CREATED):
+                    return _parse_token(body, source=f"the response of {host}{detail}")
+                reason = f"{host} returned {status} {phrase}".rstrip() + detail
 
             wait = min(backoff, deadline - time.monotonic())
             if status in _FINAL_STATUSES or wait <= 0:
-                raise SaslError(f"there is no token: {reason}")
+                raise SaslError(f"there is no token: {reason}", is_outage=status not in _FINAL_STATUSES)
             time.sleep(wait)
             backoff *= 2
 
@@ -164,7 +163,8 @@ def _parse_token(body: bytes, source: str) -> Issued[str]:
 
     # Servers go by the claim, but an opaque token has none. Without either, a token is used until it is rejected.
     claimed_expiry = _parse_seconds(_parse_claims(token).get("exp"))
-    announced_expiry = time.time() + _parse_seconds(document.get("expires_in"))
+    # Some providers send 0 for a lifetime that they do not know.
+    announced_expiry = time.time() + (_parse_seconds(document.get("expires_in")) or math.inf)
     return Issued(token, expires_at=min(claimed_expiry, announced_expiry))
 
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from urllib.parse import quote_plus
 
 from kafkaproto.client.oauth_assertions import build_assertion_source, has_client_assertion
+from kafkaproto.client.oauth_values import read_flag
 from kafkaproto.config.values import ConfigError
 from kafkaproto.security.jaas import SETTING as JAAS
 from kafkaproto.security.store_files import get_setting
@@ -76,7 +77,7 @@ def read_client_credentials_grant(settings: Mapping[str, str], options: Mapping[
             "must have clientId and clientSecret for the token endpoint, "
             "unless sasl.oauthbearer.assertion.file or sasl.oauthbearer.assertion.claim.iss is set",
         )
-    if get_setting(settings, "sasl.oauthbearer.header.urlencode").lower() == "true":
+    if read_flag(settings, "sasl.oauthbearer.header.urlencode"):
         client_id = quote_plus(client_id)
         secret = quote_plus(secret)
     return Grant(_CLIENT_CREDENTIALS, scope, client_id, secret=secret)

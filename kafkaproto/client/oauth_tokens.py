@@ -10,13 +10,12 @@ import json
 import re
 import time
 from collections.abc import Callable, Mapping
-from pathlib import Path
 from urllib.parse import SplitResult, unquote, urlsplit
 
 from kafkaproto.client.credential_cache import CredentialCache
 from kafkaproto.client.oauth_endpoint import TokenEndpoint
 from kafkaproto.client.oauth_grants import read_client_credentials_grant, read_jwt_bearer_grant
-from kafkaproto.client.oauth_values import TokenFile
+from kafkaproto.client.oauth_values import TokenFile, parse_secret_path
 from kafkaproto.client.sasl_mechanisms import TokenCredentials
 from kafkaproto.config.values import ConfigError
 from kafkaproto.security.jaas import SETTING as JAAS
@@ -35,6 +34,8 @@ _SUPPORTED_CLASSES = {
 """The Java classes of Kafka whose behaviour this module implements, by the setting that names them."""
 
 _ALLOWED_URLS = "org.apache.kafka.sasl.oauthbearer.allowed.urls"
+_ALLOWED_FILES = "org.apache.kafka.sasl.oauthbearer.allowed.files"
+_FILE_SETTING = re.compile(r"sasl\.oauthbearer\..*\.file")
 _UNUSED_PROXY_PROPERTY = re.compile(r"https?\.proxy(User|Password)|https\.nonProxyHosts|java\.net\.useSystemProxies")
 
 _EXTENSION_NAME = re.compile(r"[A-Za-z]+")
@@ -45,9 +46,10 @@ _EXTENSION_VALUE = re.compile(r"[\x21-\x7E \t\r\n]+")
 def build_token_credentials(settings: Mapping[str, str], options: Mapping[str, str]) -> TokenCredentials:
     """Build the OAUTHBEARER credentials for these settings and JAAS options. Raises ``ConfigError``."""
     handler = _read_class(settings, _HANDLER)
-    retriever = _read_class(settings, _RETRIEVER)
+    if handler == "OAuthBearerLoginCallbackHandler" and not get_setting(settings, ENDPOINT):
+        raise ConfigError(ENDPOINT, f"is missing, but {handler} requires it")
     if handler != "OAuthBearerUnsecuredLoginCallbackHandler" and get_setting(settings, ENDPOINT):
-        retrieve = _build_retriever(retriever, settings, options)
+        retrieve = _build_retriever(_read_class(settings, _RETRIEVER), settings, options)
         extensions = _read_extensions(options, prefix="extension_")
     else:
         retrieve = _build_unsecured_retriever(options)
@@ -59,9 +61,13 @@ def list_unused_properties(settings: Mapping[str, str]) -> list[str]:
     """Return the system properties in ``KAFKA_OPTS`` that are meant to change a token request, but don't."""
     properties = read_system_properties()
     names = [name for name in properties if _UNUSED_PROXY_PROPERTY.fullmatch(name)]
-    # The list protects a server from its users' settings. Here the settings are the caller's own.
+    # These lists protect a server from its users' settings. Here the settings are the caller's own.
     if _ALLOWED_URLS in properties and get_setting(settings, ENDPOINT) not in properties[_ALLOWED_URLS]:
         names.append(_ALLOWED_URLS)
+    if _ALLOWED_FILES in properties:
+        files = [settings[name] for name in settings if _FILE_SETTING.fullmatch(name)]
+        if any(file.strip() not in properties[_ALLOWED_FILES] for file in files):
+            names.append(_ALLOWED_FILES)
     return names
 
 
@@ -97,7 +103,9 @@ def _build_retriever(retriever: str, settings: Mapping[str, str], options: Mappi
     if url.scheme == "file":
         if is_jwt_bearer:
             raise ConfigError(ENDPOINT, f"must begin with https: or http: for {retriever}")
-        return TokenFile(Path(unquote(url.path)))
+        return TokenFile(parse_secret_path(ENDPOINT, unquote(url.path)))
+    if retriever == "FileJwtRetriever":
+        raise ConfigError(ENDPOINT, f"must begin with file: for {retriever}")
 
     _check_http_url(url)
     grant = read_jwt_bearer_grant(settings) if is_jwt_bearer else read_client_credentials_grant(settings, options)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -13,6 +14,9 @@ from kafkaproto.security.bearer_tokens import TOKEN_PATTERN
 from kafkaproto.security.store_files import get_setting
 from kafkaproto.text_files import read_text_file
 
+_MIN_PASTED_CHARACTERS = 64
+"""No signed JWT or private key is shorter. Neither begins with a slash."""
+
 
 def read_count(settings: Mapping[str, str], name: str, default: int) -> int:
     """Read a setting that counts seconds or milliseconds. Raises ``ConfigError``."""
@@ -20,6 +24,23 @@ def read_count(settings: Mapping[str, str], name: str, default: int) -> int:
     if count is None or count < 0:
         raise ConfigError(name, "must be a non-negative 32-bit integer")
     return count
+
+
+def read_flag(settings: Mapping[str, str], name: str) -> bool:
+    """Read a boolean setting whose default is false. Raises ``ConfigError``."""
+    text = get_setting(settings, name).lower() or "false"
+    if text not in ("true", "false"):
+        raise ConfigError(name, "must be true or false")
+    return text == "true"
+
+
+def parse_secret_path(setting: str, text: str) -> Path:
+    """Return a path that errors may quote. Raises ``ConfigError`` if the text may be the secret itself."""
+    path = Path(text)
+    may_be_secret = len(text) >= _MIN_PASTED_CHARACTERS or text.startswith(("eyJ", "-----BEGIN"))
+    if may_be_secret and not path.is_absolute() and not os.path.lexists(text):
+        raise ConfigError(setting, "is not an existing file; it must be a path, not the token or key itself")
+    return path
 
 
 def read_secret_file(path: Path) -> str:

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Protocol, TypeVar
+from typing import Any, Protocol, TypeVar
 
+from kafkaproto.client.credential_cache import CredentialCache
 from kafkaproto.client.errors import AuthenticationError, SaslError, error_name
 from kafkaproto.client.kerberos import KerberosCredentials
-from kafkaproto.client.sasl_mechanisms import SaslCredentials
+from kafkaproto.client.sasl_mechanisms import SaslCredentials, TokenCredentials
 from kafkaproto.messages import (
     SaslAuthenticateRequest,
     SaslAuthenticateResponse,
@@ -55,11 +56,25 @@ async def authenticate(login: SaslCredentials, address: Address, send: Send, dea
 
     if isinstance(login, KerberosCredentials):
         login = replace(login, host=address.host, deadline=deadline)
+    cache = _get_cache(login)
     try:
         await login.run(exchange)
     except SaslError as error:
-        raise AuthenticationError(address, f"could not complete authentication: {error}") from None
+        failure = AuthenticationError(address, f"could not complete authentication: {error}")
+        # Before the first success, the issuer's address is more likely wrong, and waiting would not help.
+        failure.is_transient = error.is_outage and cache is not None and cache.has_succeeded
+        raise failure from None
+    if cache is not None:
+        cache.record_success(address)
 
     if lifetime_ms <= 0:
         return float("inf")
     return lifetime_ms / 1000
+
+
+def _get_cache(login: SaslCredentials) -> CredentialCache[Any] | None:
+    if isinstance(login, KerberosCredentials):
+        return login.tickets
+    if isinstance(login, TokenCredentials) and isinstance(login.retrieve, CredentialCache):
+        return login.retrieve
+    return None

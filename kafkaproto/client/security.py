@@ -22,6 +22,7 @@ from kafkaproto.constants import SecurityProtocol
 from kafkaproto.security.jaas import SETTING as JAAS
 from kafkaproto.security.jaas import LoginModule, jaas_from_environment, name_class, parse_jaas
 from kafkaproto.security.store_files import get_setting
+from kafkaproto.security.system_properties import read_system_properties
 
 if TYPE_CHECKING:
     import ssl
@@ -33,7 +34,22 @@ _MECHANISMS = (*PASSWORD_MECHANISMS, TOKEN_MECHANISM, KERBEROS_MECHANISM)
 _MECHANISM_NAME = re.compile(r"[A-Z0-9_-]{1,20}")
 """The syntax of RFC 4422. Any other value may be a misplaced secret, and is not quoted."""
 
-_JAVA_CLASS_SETTINGS = ("sasl.client.callback.handler.class", "sasl.login.class")
+_DEFAULT_CLASSES = {
+    "sasl.client.callback.handler.class": (
+        "authenticator.SaslClientCallbackHandler",
+        "kerberos.KerberosClientCallbackHandler",
+        "oauthbearer.internals.OAuthBearerSaslClientCallbackHandler",
+    ),
+    "sasl.login.class": (
+        "authenticator.DefaultLogin",
+        "kerberos.KerberosLogin",
+        "oauthbearer.internals.OAuthBearerRefreshingLogin",
+    ),
+}
+"""The classes that Kafka uses without these settings, so naming one changes nothing."""
+_NATIVE_GSS = "sun.security.jgss.native"
+_OPTION_NAME = re.compile(r"[a-z][A-Za-z]*([._][\w.-]+)?")
+"""Any other name may be the end of a secret that lacks its quotation marks, and is not quoted."""
 _KERBEROS_MODULE = "com.sun.security.auth.module.Krb5LoginModule"
 _KAFKA_PACKAGE = "org.apache.kafka.common.security."
 
@@ -55,18 +71,18 @@ class _TrackedMapping(Mapping[str, str]):
     """Settings or JAAS options that record which of them have not been looked up."""
 
     def __init__(self, values: Mapping[str, str]) -> None:
-        self._values = values
+        self.untracked = values
         self.unused = dict.fromkeys(values)
 
     def __getitem__(self, name: str) -> str:
         self.unused.pop(name, None)
-        return self._values[name]
+        return self.untracked[name]
 
     def __iter__(self) -> Iterator[str]:
-        return iter(self._values)
+        return iter(self.untracked)
 
     def __len__(self) -> int:
-        return len(self._values)
+        return len(self.untracked)
 
 
 def read_security(settings: Mapping[str, str], unused: list[str] | None = None) -> Security:
@@ -97,13 +113,14 @@ def read_security(settings: Mapping[str, str], unused: list[str] | None = None) 
     return Security(tls=tls, login=credentials)
 
 
-def _read_credentials(settings: Mapping[str, str], unused: list[str]) -> SaslCredentials:
+def _read_credentials(settings: _TrackedMapping, unused: list[str]) -> SaslCredentials:
     mechanism = get_setting(settings, _MECHANISM) or KERBEROS_MECHANISM
     if mechanism not in _MECHANISMS:
         rejection = f"{mechanism} is not supported; it " if _MECHANISM_NAME.fullmatch(mechanism) else ""
         raise ConfigError(_MECHANISM, f"{rejection}must be one of {', '.join(_MECHANISMS)}")
-    for name in _JAVA_CLASS_SETTINGS:
-        if class_name := get_setting(settings, name):
+    for name, default_classes in _DEFAULT_CLASSES.items():
+        class_name = get_setting(settings, name)
+        if class_name and class_name.removeprefix(_KAFKA_PACKAGE) not in default_classes:
             raise ConfigError(name, f"{name_class(class_name)} is a Java class, and can't be used here")
 
     login_module = _read_login_module(settings, mechanism)
@@ -113,26 +130,38 @@ def _read_credentials(settings: Mapping[str, str], unused: list[str]) -> SaslCre
         from kafkaproto.client.kerberos_settings import build_kerberos_credentials
 
         credentials = build_kerberos_credentials(settings, options)
+        if read_system_properties().get(_NATIVE_GSS, "").lower() == "true":
+            unused.append(f"{_NATIVE_GSS} in KAFKA_OPTS")
     elif mechanism == TOKEN_MECHANISM:
         from kafkaproto.client.oauth_tokens import build_token_credentials, list_unused_properties
 
         credentials = build_token_credentials(settings, options)
-        unused.extend(f"{name} in KAFKA_OPTS" for name in list_unused_properties(settings))
+        unused.extend(f"{name} in KAFKA_OPTS" for name in list_unused_properties(settings.untracked))
     else:
         credentials = _build_password_credentials(mechanism, login_module.module, options)
 
     # A shaded copy of Kafka has a prefix before the package.
     if mechanism != KERBEROS_MECHANISM and _KAFKA_PACKAGE not in login_module.module:
         unused.append(f"the JAAS login module ({name_class(login_module.module)})")
-    unused.extend(f"JAAS option {name}" for name in options.unused if name not in _SATISFIED_OPTIONS)
+    origin = "" if get_setting(settings, JAAS) else " in the JAAS file of KAFKA_OPTS"
+    unused.extend(_describe_option(name) + origin for name in options.unused if name not in _SATISFIED_OPTIONS)
     return credentials
+
+
+def _describe_option(name: str) -> str:
+    return (
+        f"JAAS option {name}" if _OPTION_NAME.fullmatch(name) else "a JAAS option that may be part of an unquoted value"
+    )
 
 
 def _read_login_module(settings: Mapping[str, str], mechanism: str) -> LoginModule:
     """Parse ``sasl.jaas.config``, or else the JAAS file that ``KAFKA_OPTS`` names."""
     jaas = get_setting(settings, JAAS) or jaas_from_environment(["KafkaClient"], mechanism)
     if not jaas:
-        raise ConfigError(JAAS, "is missing; set it, or name a JAAS file in KAFKA_OPTS")
+        reason = "is missing; set it, or name a JAAS file in KAFKA_OPTS"
+        if not get_setting(settings, _MECHANISM):
+            reason += f" ({_MECHANISM} is {mechanism} by default)"
+        raise ConfigError(JAAS, reason)
     login_module = parse_jaas(jaas)
     if mechanism == KERBEROS_MECHANISM and login_module.module != _KERBEROS_MODULE:
         reason = f"GSSAPI, the default, requires {_KERBEROS_MODULE} instead of {name_class(login_module.module)}"

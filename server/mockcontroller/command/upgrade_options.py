@@ -7,6 +7,7 @@ import json
 import math
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -191,9 +192,11 @@ def build_inputs(options: argparse.Namespace, program: str, *, leader_wait_s: fl
         "broker_config": options.broker_command_config,
         "controller_config": options.controller_command_config,
     }
+    # Options that name the same file share its token or ticket.
+    read_once = cache(read_config)
     for name, path in files.items():
         if path is not None:
-            inputs[name] = apply_connection_options(read_config(path, program), options)
+            inputs[name] = apply_connection_options(read_once(path, program), options)
             inputs[f"{name}_file"] = str(path)
     return inputs | describe_source(options) | {"leader_wait_s": leader_wait_s}
 

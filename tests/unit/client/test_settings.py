@@ -6,7 +6,7 @@ import pytest
 
 from kafkaproto.client import ClientConfig, ConfigError
 from kafkaproto.tools.runner import read_config
-from tests.oauth_provider import write_properties
+from tests.oauth_provider import ASSERTION, PACKAGE, write_properties
 
 PLAIN = {"sasl.mechanism": "PLAIN"}
 LOGIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"
@@ -80,6 +80,10 @@ def test_missing_kerberos_extra_is_named(monkeypatch):
         (SASL | ALICE | {"ssl.keystore.location": "a"}, "ssl.keystore.location"),
         (SASL | ALICE | {"sasl.login.callback.handler.class": "a.B"}, "sasl.login.callback.handler.class"),
         (SASL | PLAIN | {JAAS: f"{LOGIN_MODULE} username=a password=b role=canary;"}, "JAAS option role"),
+        (
+            SASL | PLAIN | {JAAS: f"{LOGIN_MODULE} username=a password=b canary-7=c;"},
+            "a JAAS option that may be part of an unquoted value",
+        ),
         (SASL | PLAIN | {JAAS: "a.B required username=a password=b;"}, "the JAAS login module (a.B)"),
         (
             {"ssl.key.pem": "canary"},
@@ -100,3 +104,25 @@ def test_assertion_leaves_the_secret_unused(provider, monkeypatch):
         "https.proxyPassword in KAFKA_OPTS",
         "sasl.oauthbearer.client.credentials.client.secret",
     )
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "reason"),
+    [
+        (ASSERTION + "file", "eyJcanary.a.b", "must be a path"),
+        (ASSERTION + "private.key.file", "MIIE/canary" * 40, "must be a path"),
+        ("sasl.oauthbearer.token.endpoint.url", "file:eyJcanary.a.b", "must be a path"),
+        ("sasl.oauthbearer.token.endpoint.url", "", "is missing"),
+        ("sasl.oauthbearer.jwt.retriever.class", f"{PACKAGE}.FileJwtRetriever", "must begin with file:"),
+    ],
+    ids=lambda text: text[-20:],
+)
+def test_unusable_oauth_setting_is_rejected_without_its_value(provider, name, value, reason):
+    with pytest.raises(ConfigError, match=reason) as caught:
+        ClientConfig.from_properties(provider.client_settings | {ASSERTION + "claim.iss": "a", name: value})
+    assert "canary" not in str(caught.value)
+
+
+def test_default_login_class_is_accepted():
+    login_class = {"sasl.login.class": "org.apache.kafka.common.security.authenticator.DefaultLogin"}
+    assert ClientConfig.from_properties(SASL | ALICE | login_class) == ClientConfig.from_properties(SASL | ALICE)

@@ -2,6 +2,7 @@
 
 import copy
 import pickle
+import queue
 import time
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
@@ -10,6 +11,7 @@ import pytest
 import trio
 
 from kafkaproto.client import Address, AdminClient, AuthenticationError, ClientConfig, ErrorCode
+from kafkaproto.client.credential_cache import CredentialCache, Issued
 from kafkaproto.client.errors import SaslError
 from kafkaproto.messages import SaslAuthenticateResponse, SaslHandshakeResponse
 from kafkaproto.protocol.api_keys import ApiKey
@@ -22,13 +24,14 @@ REJECTED = SaslAuthenticateResponse(error_code=ErrorCode.SASL_AUTHENTICATION_FAI
 
 @pytest.fixture
 def config(provider):
-    return ClientConfig.from_properties(provider.client_settings)
+    return ClientConfig.from_properties(provider.client_settings | {"sasl.login.retry.backoff.max.ms": "0"})
 
 
 @pytest.fixture
 def clock(monkeypatch):
     clock = SimpleNamespace(elapsed=0, time=lambda: time.time() + clock.elapsed)
     monkeypatch.setattr("kafkaproto.client.credential_cache.time", clock)
+    monkeypatch.setattr("kafkaproto.client.credential_cache._RENEWAL_WAIT_S", None)
     return clock
 
 
@@ -104,3 +107,51 @@ async def test_rejection_of_a_new_token_is_final(nursery, provider, config):
         with pytest.raises(AuthenticationError):
             await admin.describe_cluster()
     assert len(provider.requests) == 1
+
+
+async def describe_once(nursery, config, *responses):
+    async with make_client(nursery, config, *responses) as admin:
+        await admin.describe_cluster()
+
+
+async def test_outage_at_the_expiry_is_retried(nursery, provider, config, clock):
+    await describe_once(nursery, config, ACCEPTED)
+    clock.elapsed = 3601
+    provider.scripted.append((503, {}))
+    await describe_once(nursery, config, ACCEPTED)
+    assert len(provider.requests) == 3
+
+
+async def test_outage_before_the_first_success_is_final(nursery, provider, config):
+    provider.scripted.append((503, {}))
+    with pytest.raises(AuthenticationError, match="503"):
+        await describe_once(nursery, config, ACCEPTED)
+
+
+async def test_server_that_keeps_rejecting_does_not_end_the_reuse(nursery, provider, config, clock):
+    for clock.elapsed, requests in [(0, 1), (1, 2), (2, 2), (3, 2), (100, 3)]:
+        with pytest.raises(AuthenticationError):
+            await describe_once(nursery, config, REJECTED, REJECTED)
+        assert len(provider.requests) == requests
+
+
+async def test_each_revocation_gets_a_new_token(nursery, provider, config):
+    await describe_once(nursery, config, ACCEPTED)
+    for _ in range(2):
+        await describe_once(nursery, config, REJECTED, ACCEPTED)
+    assert len(provider.requests) == 3
+
+
+def test_valid_credential_is_used_while_the_issuer_is_silent(clock, monkeypatch):
+    monkeypatch.setattr("kafkaproto.client.credential_cache._RENEWAL_WAIT_S", 0)
+    responses = queue.SimpleQueue()
+    cache = CredentialCache(responses.get)
+    responses.put(Issued("old", clock.time() + 1000))
+    cache()
+
+    clock.elapsed = 900
+    assert cache() == "old"
+
+    responses.put(Issued("new", clock.time() + 1000))
+    clock.elapsed = 1001
+    assert cache() == "new"

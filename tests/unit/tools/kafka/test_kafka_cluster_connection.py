@@ -58,7 +58,7 @@ def test_http_server_is_reported(controller: ServedNode, capsys: Capture) -> Non
 @pytest.mark.parametrize(
     ("text", "reason"),
     [
-        ("security.protocol=SASL_SSL", "sasl.mechanism: must be one of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTH"),
+        ("security.protocol=SASL_SSL", "sasl.jaas.config: is missing"),
         ("request.timeout.ms=soon", "request.timeout.ms: not an integer"),
     ],
 )
