@@ -116,14 +116,14 @@ class ClusterIdError(ClientError):
 
 
 class AuthenticationError(ClientError):
-    """TLS or SASL failed. A retry won't fix it, unless ``is_transient`` is set.
+    """TLS or SASL failed. A retry won't fix it, unless ``is_outage`` is set.
 
     ``reason`` completes a sentence that begins with ``address``.
     """
 
     has_stale_credential = False
     """Whether the server rejected a cached token or ticket. The client then tries once more, with a new one."""
-    is_transient = False
+    is_outage = False
     """Whether the KDC or the OAuth provider is unavailable, although these settings have worked before."""
 
     def __init__(self, address: Address, reason: str) -> None:

@@ -20,6 +20,7 @@ from kafkaproto.text_files import TextFileError, parse_json
 _PREFIX = "sasl.oauthbearer.assertion."
 _FILE = _PREFIX + "file"
 _KEY_FILE = _PREFIX + "private.key.file"
+_TEMPLATE_FILE = _PREFIX + "template.file"
 _PASSPHRASE = _PREFIX + "private.key.passphrase"
 _ALGORITHM = _PREFIX + "algorithm"
 _INCLUDE_ID = _PREFIX + "claim.jti.include"
@@ -43,13 +44,14 @@ def build_assertion_source(settings: Mapping[str, str]) -> Callable[[], str]:
     if algorithm not in _ALGORITHMS:
         raise ConfigError(_ALGORITHM, f"must be {' or '.join(_ALGORITHMS)}")
 
+    template_file = get_setting(settings, _TEMPLATE_FILE)
     claims = {name: get_setting(settings, f"{_PREFIX}claim.{name}") for name in ("aud", "iss", "sub")}
     return _AssertionSigner(
         key_file=parse_secret_path(_KEY_FILE, key_file),
         passphrase=get_setting(settings, _PASSPHRASE),
         algorithm=algorithm,
         claims={name: value for name, value in claims.items() if value},
-        template_file=get_setting(settings, _PREFIX + "template.file"),
+        template_file=parse_secret_path(_TEMPLATE_FILE, template_file) if template_file else None,
         lifetime_s=read_count(settings, _PREFIX + "claim.exp.seconds", default=300),
         backdating_s=read_count(settings, _PREFIX + "claim.nbf.seconds", default=60),
         includes_id=read_flag(settings, _INCLUDE_ID),
@@ -64,7 +66,7 @@ class _AssertionSigner:
     passphrase: str = field(repr=False)
     algorithm: str
     claims: Mapping[str, str]
-    template_file: str
+    template_file: Path | None
     lifetime_s: int
     backdating_s: int
     includes_id: bool
@@ -93,7 +95,7 @@ class _AssertionSigner:
         if not self.template_file:
             return {}, {}
         try:
-            template = parse_json(read_secret_file(Path(self.template_file)))
+            template = parse_json(read_secret_file(self.template_file))
         except TextFileError as error:
             raise SaslError(f"there is no token: {self.template_file}: {error}") from None
 

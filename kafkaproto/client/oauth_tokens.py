@@ -43,16 +43,21 @@ _EXTENSION_VALUE = re.compile(r"[\x21-\x7E \t\r\n]+")
 """Visible ASCII characters and whitespace (RFC 7628)."""
 
 
-def build_token_credentials(settings: Mapping[str, str], options: Mapping[str, str]) -> TokenCredentials:
-    """Build the OAUTHBEARER credentials for these settings and JAAS options. Raises ``ConfigError``."""
+def build_token_credentials(
+    settings: Mapping[str, str], options: Mapping[str, str], unused: list[str] | None = None
+) -> TokenCredentials:
+    """Build the OAUTHBEARER credentials for these settings and JAAS options. Raises ``ConfigError``.
+
+    A setting that is looked up, but has no effect, is appended to ``unused``.
+    """
     handler = _read_class(settings, _HANDLER)
-    if handler == "OAuthBearerLoginCallbackHandler" and not get_setting(settings, ENDPOINT):
-        raise ConfigError(ENDPOINT, f"is missing, but {handler} requires it")
     if handler != "OAuthBearerUnsecuredLoginCallbackHandler" and get_setting(settings, ENDPOINT):
         retrieve = _build_retriever(_read_class(settings, _RETRIEVER), settings, options)
         extensions = _read_extensions(options, prefix="extension_")
     else:
         retrieve = _build_unsecured_retriever(options)
+        if handler == "OAuthBearerLoginCallbackHandler" and unused is not None:
+            unused.append(f"{_HANDLER} (without {ENDPOINT})")
         extensions = _read_extensions(options, prefix="unsecuredLoginExtension_")
     return TokenCredentials(retrieve, extensions)
 

@@ -37,8 +37,9 @@ def read_flag(settings: Mapping[str, str], name: str) -> bool:
 def parse_secret_path(setting: str, text: str) -> Path:
     """Return a path that errors may quote. Raises ``ConfigError`` if the text may be the secret itself."""
     path = Path(text)
-    may_be_secret = len(text) >= _MIN_PASTED_CHARACTERS or text.startswith(("eyJ", "-----BEGIN"))
-    if may_be_secret and not path.is_absolute() and not os.path.lexists(text):
+    is_long_relative_path = len(text) >= _MIN_PASTED_CHARACTERS and not path.is_absolute()
+    may_be_secret = is_long_relative_path or text.lstrip("/").startswith(("eyJ", "-----BEGIN"))
+    if may_be_secret and not os.path.lexists(text):
         raise ConfigError(setting, "is not an existing file; it must be a path, not the token or key itself")
     return path
 

@@ -26,7 +26,6 @@ from kafkaproto.client.connection import Connection, check, is_message_class, re
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import (
     AdminError,
-    AuthenticationError,
     ClientError,
     ClusterIdError,
     ConfigError,
@@ -345,8 +344,6 @@ def is_retriable(error: ClientError, final: Collection[int] = ()) -> bool:
     """Return whether a retry may succeed after this error. Error codes in ``final`` count as not retriable."""
     if isinstance(error, AdminError):
         return error.retriable and error.code not in final
-    if isinstance(error, AuthenticationError):
-        return error.is_transient
     return isinstance(error, NodeUnreachableError | NotReadyError)
 
 

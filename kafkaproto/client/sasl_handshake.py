@@ -31,7 +31,7 @@ class Send(Protocol):
 async def authenticate(login: SaslCredentials, address: Address, send: Send, deadline: float = float("inf")) -> float:
     """Authenticate with the credentials in ``login``, and return the session lifetime in seconds.
 
-    The lifetime is infinite if the server sets no limit. ``deadline`` limits the wait for a Kerberos KDC.
+    The lifetime is infinite if the server sets no limit. ``deadline`` limits the wait for a ticket or token.
     Raises ``AuthenticationError``.
     """
     handshake = await send(SaslHandshakeRequest(mechanism=login.mechanism), SaslHandshakeResponse)
@@ -54,15 +54,19 @@ async def authenticate(login: SaslCredentials, address: Address, send: Send, dea
         lifetime_ms = response.session_lifetime_ms
         return response.auth_bytes
 
+    cache = _get_cache(login)
+    has_succeeded = cache is not None and cache.has_succeeded
     if isinstance(login, KerberosCredentials):
         login = replace(login, host=address.host, deadline=deadline)
-    cache = _get_cache(login)
+    elif isinstance(login, TokenCredentials) and has_succeeded:
+        # The first request has only its own timeouts, so that its error shows what is wrong with the settings.
+        login = replace(login, deadline=deadline)
     try:
         await login.run(exchange)
     except SaslError as error:
         failure = AuthenticationError(address, f"could not complete authentication: {error}")
         # Before the first success, the issuer's address is more likely wrong, and waiting would not help.
-        failure.is_transient = error.is_outage and cache is not None and cache.has_succeeded
+        failure.is_outage = error.is_outage and has_succeeded
         raise failure from None
     if cache is not None:
         cache.record_success(address)

@@ -89,6 +89,8 @@ class TokenCredentials:
 
     retrieve: Callable[[], str] = field(repr=False)
     extensions: Mapping[str, str] = field(default_factory=dict, repr=False)
+    deadline: float = field(default=float("inf"), repr=False)
+    """The time on trio's clock until which one connection waits for ``retrieve``."""
 
     @property
     def mechanism(self) -> str:
@@ -99,7 +101,11 @@ class TokenCredentials:
         """Authenticate a connection, as `SaslCredentials.run` describes."""
         import trio
 
-        token = await trio.to_thread.run_sync(self.retrieve, abandon_on_cancel=True)
+        try:
+            with trio.fail_at(self.deadline):
+                token = await trio.to_thread.run_sync(self.retrieve, abandon_on_cancel=True)
+        except trio.TooSlowError:
+            raise SaslError("the OAuth provider issued no token in time", is_outage=True) from None
         if isinstance(self.retrieve, CredentialCache):
             with self.retrieve.discard_if_rejected(token):
                 await self._send_token(token, ask)

@@ -48,8 +48,8 @@ _DEFAULT_CLASSES = {
 }
 """The classes that Kafka uses without these settings, so naming one changes nothing."""
 _NATIVE_GSS = "sun.security.jgss.native"
-_OPTION_NAME = re.compile(r"[a-z][A-Za-z]*([._][\w.-]+)?")
-"""Any other name may be the end of a secret that lacks its quotation marks, and is not quoted."""
+_UNQUOTED_SECRET = re.compile(r"""(password|secret)\s*=\s*[^\s"']""", re.IGNORECASE)
+_OPTION_NAME = re.compile(r"[\w.]+")
 _KERBEROS_MODULE = "com.sun.security.auth.module.Krb5LoginModule"
 _KAFKA_PACKAGE = "org.apache.kafka.common.security."
 
@@ -135,7 +135,7 @@ def _read_credentials(settings: _TrackedMapping, unused: list[str]) -> SaslCrede
     elif mechanism == TOKEN_MECHANISM:
         from kafkaproto.client.oauth_tokens import build_token_credentials, list_unused_properties
 
-        credentials = build_token_credentials(settings, options)
+        credentials = build_token_credentials(settings, options, unused)
         unused.extend(f"{name} in KAFKA_OPTS" for name in list_unused_properties(settings.untracked))
     else:
         credentials = _build_password_credentials(mechanism, login_module.module, options)
@@ -143,15 +143,17 @@ def _read_credentials(settings: _TrackedMapping, unused: list[str]) -> SaslCrede
     # A shaded copy of Kafka has a prefix before the package.
     if mechanism != KERBEROS_MECHANISM and _KAFKA_PACKAGE not in login_module.module:
         unused.append(f"the JAAS login module ({name_class(login_module.module)})")
-    origin = "" if get_setting(settings, JAAS) else " in the JAAS file of KAFKA_OPTS"
-    unused.extend(_describe_option(name) + origin for name in options.unused if name not in _SATISFIED_OPTIONS)
+    jaas_setting = get_setting(settings, JAAS)
+    unused.extend(_describe_option(name, jaas_setting) for name in options.unused if name not in _SATISFIED_OPTIONS)
     return credentials
 
 
-def _describe_option(name: str) -> str:
-    return (
-        f"JAAS option {name}" if _OPTION_NAME.fullmatch(name) else "a JAAS option that may be part of an unquoted value"
-    )
+def _describe_option(name: str, jaas_setting: str) -> str:
+    """Name an unused option, unless it may be the end of a secret that has a space but no quotation marks."""
+    origin = "" if jaas_setting else " in the JAAS file of KAFKA_OPTS"
+    if _UNQUOTED_SECRET.search(jaas_setting) or not _OPTION_NAME.fullmatch(name):
+        return f"a JAAS option that may be part of an unquoted value{origin}"
+    return f"JAAS option {name}{origin}"
 
 
 def _read_login_module(settings: Mapping[str, str], mechanism: str) -> LoginModule:

@@ -6,7 +6,13 @@ from contextlib import suppress
 
 from kafkaproto.client.controller_lookup import ControllerLookup
 from kafkaproto.client.discovery import Discovery
-from kafkaproto.client.errors import AdminError, ClientError, DeadlineError, UnsupportedByServerError
+from kafkaproto.client.errors import (
+    AdminError,
+    AuthenticationError,
+    ClientError,
+    DeadlineError,
+    UnsupportedByServerError,
+)
 from kafkaproto.client.features import FeaturesAdmin
 from kafkaproto.client.quorum_info import QuorumInfo, read_quorum
 from kafkaproto.client.router import is_retriable
@@ -42,3 +48,11 @@ class PartialClient(ControllerLookup, FeaturesAdmin):
 def is_transient(error: ClientError) -> bool:
     """Return whether the error may go away by itself, for example once a leader is elected."""
     return isinstance(error, DeadlineError) or is_retriable(error)
+
+
+def is_worth_waiting(error: ClientError) -> bool:
+    """Return whether a wait goes on after the error.
+
+    An outage of the KDC or the OAuth provider is not `is_transient`, because it is no sign that a node is down.
+    """
+    return is_transient(error) or (isinstance(error, AuthenticationError) and error.is_outage)

@@ -53,7 +53,7 @@ class Prober:
 def explain_failure(role: str, error: ClientError) -> Unknown:
     """Convert a client error to an ``Unknown``. For an authentication error, it names the option that may help."""
     reason = str(error).rstrip(". ")
-    if isinstance(error, AuthenticationError):
+    if isinstance(error, AuthenticationError) and not error.is_outage:
         return Unknown(f"a {role} rejected the client settings: {reason}; {_suggest_credentials(role)}")
     return Unknown(reason)
 

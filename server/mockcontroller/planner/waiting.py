@@ -13,7 +13,7 @@ import trio
 from kafkaproto.client.errors import ClientError
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.planner.live import ClusterInspector
-from mockcontroller.planner.partial_client import is_transient
+from mockcontroller.planner.partial_client import is_worth_waiting
 from mockcontroller.upgrade.assessment import Assessment, Outcome
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.rendering.finding_items import list_not_checked
@@ -63,7 +63,7 @@ async def repeat_check(
             facts = await inspect()
         except ClientError as error:
             # The bootstrap node may be the one that was restarted last.
-            if not is_transient(error) or trio.current_time() >= deadline:
+            if not is_worth_waiting(error) or trio.current_time() >= deadline:
                 raise
             passing_since = None
             on_wait(str(error))

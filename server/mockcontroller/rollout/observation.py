@@ -13,7 +13,7 @@ import trio
 
 from kafkaproto.client import ClientError
 from mockcontroller.planner import waiting
-from mockcontroller.planner.partial_client import is_transient
+from mockcontroller.planner.partial_client import is_worth_waiting
 from mockcontroller.rollout.actions import Action, Hold, list_actions, name_start_permit
 from mockcontroller.rollout.approvals import iter_deviations, iter_obstacles, list_additions
 from mockcontroller.rollout.context import RunContext
@@ -102,7 +102,7 @@ async def try_observation(context: RunContext) -> Observation | list[str]:
     try:
         facts = await context.access.inspect_for_plan()
     except ClientError as error:
-        if not is_transient(error):
+        if not is_worth_waiting(error):
             raise
         return [str(error)]
     goal = replace(context.goal, gone=context.approval.tolerances.gone)

@@ -15,6 +15,7 @@ from kafkaproto.client.credential_cache import CredentialCache, Issued
 from kafkaproto.client.errors import SaslError
 from kafkaproto.messages import SaslAuthenticateResponse, SaslHandshakeResponse
 from kafkaproto.protocol.api_keys import ApiKey
+from mockcontroller.planner.partial_client import is_transient, is_worth_waiting
 from tests.unit.client.scripted import CONTROLLER_APIS, Network, ScriptedNode, build_cluster_response
 
 ADDRESS = Address("a", 1)
@@ -114,18 +115,23 @@ async def describe_once(nursery, config, *responses):
         await admin.describe_cluster()
 
 
-async def test_outage_at_the_expiry_is_retried(nursery, provider, config, clock):
-    await describe_once(nursery, config, ACCEPTED)
-    clock.elapsed = 3601
-    provider.scripted.append((503, {}))
-    await describe_once(nursery, config, ACCEPTED)
-    assert len(provider.requests) == 3
-
-
-async def test_outage_before_the_first_success_is_final(nursery, provider, config):
-    provider.scripted.append((503, {}))
-    with pytest.raises(AuthenticationError, match="503"):
+@pytest.mark.parametrize(
+    ("has_succeeded", "status", "waits"), [(True, 503, True), (True, 401, False), (False, 503, False)]
+)
+async def test_wait_goes_on_only_in_an_outage_after_a_success(
+    nursery, provider, config, clock, has_succeeded, status, waits
+):
+    if has_succeeded:
         await describe_once(nursery, config, ACCEPTED)
+    clock.elapsed = 3601
+    provider.scripted.append((status, {}))
+
+    with pytest.raises(AuthenticationError, match=str(status)) as caught:
+        await describe_once(nursery, config, ACCEPTED)
+
+    assert is_worth_waiting(caught.value) == waits
+    # Otherwise a resumed apply would take its node for down, and skip the gate.
+    assert not is_transient(caught.value)
 
 
 async def test_server_that_keeps_rejecting_does_not_end_the_reuse(nursery, provider, config, clock):
