@@ -154,8 +154,13 @@ def test_mock_logs_why_it_rejects_a_java_client(
     results = run_java_clients(kafka_tools, [rejection.client for rejection in rejections], tmp_path)
 
     assert results == [rejection.exception for rejection in rejections]
+    # Only recent updates of the JDK say that the certificate has expired.
+    warnings = [
+        warning.replace("this listener's certificate has expired", "it doesn't accept this listener's certificate")
+        for warning in list_warnings(caplog)
+    ]
     # Retries repeat a warning, so compare the distinct reasons in order.
-    logged_reasons = dict.fromkeys(warning.partition(" closed: ")[2] for warning in list_warnings(caplog))
+    logged_reasons = dict.fromkeys(warning.partition(" closed: ")[2] for warning in warnings)
     expected_reasons = dict.fromkeys(rejection.reason for rejection in rejections)
     for logged_reason, expected_reason in zip(logged_reasons, expected_reasons, strict=True):
         assert expected_reason in logged_reason
