@@ -17,7 +17,7 @@ from kafkaproto.contents import messages
 from kafkaproto.contents.batches import BatchReader, Screen
 from kafkaproto.errors import DecodeError, KafkaProtoError
 from kafkaproto.explanation.rows import Explanation, Kind, Row, Value, shift_rows
-from kafkaproto.explanation.streams import gather_rows, gather_until_error
+from kafkaproto.explanation.streams import gather_rows, gather_until_error, iter_uncounted
 from kafkaproto.protocol.frames import LENGTH_BYTES, detect_response_version, peek, with_length
 from kafkaproto.removed_versions import explain_request, explain_response
 from kafkaproto.sets import SchemaSet
@@ -94,7 +94,14 @@ class _Context(NamedTuple):
 
 def _expand_rows(context: _Context, message_name: str, rows: Sequence[Row]) -> Sequence[Row]:
     """Return the rows of a message, with the content of their values expanded recursively."""
-    return gather_rows(lambda: map(_RowExpander(context, message_name).expand, rows))
+
+    def produce_rows() -> Iterator[Row]:
+        expander = _RowExpander(context, message_name)
+        for row in iter_uncounted(rows):
+            # Most rows are numbers, which neither have content nor determine any.
+            yield row if type(row.value) is int else expander.expand(row)
+
+    return gather_rows(produce_rows)
 
 
 class _RowExpander:

@@ -15,9 +15,9 @@ from functools import lru_cache
 from kafkaproto.constants import METADATA_TOPIC
 from kafkaproto.errors import DecodeError
 from kafkaproto.explanation.outlines import get_outline
+from kafkaproto.explanation.reading import find_end, iter_rows
 from kafkaproto.explanation.rows import Kind, Row
 from kafkaproto.explanation.streams import gather_rows
-from kafkaproto.explanation.tracing import find_end, iter_rows
 from kafkaproto.messages import EndTxnMarker
 from kafkaproto.protocol.prefixes import coordinator_key_type, decode_control_record_key, decode_metadata_record
 from kafkaproto.records.entries import CONTROL_MESSAGES

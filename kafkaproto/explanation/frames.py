@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterator, Mapping
 
 from kafkaproto.errors import DecodeError
 from kafkaproto.explanation.outlines import Outline, get_outline
+from kafkaproto.explanation.reading import find_end, iter_rows
 from kafkaproto.explanation.rows import Explanation, Kind, Row
 from kafkaproto.explanation.streams import gather_rows
-from kafkaproto.explanation.tracing import find_end, iter_rows
 from kafkaproto.messages import RequestHeader
 from kafkaproto.protocol import frames
 from kafkaproto.schema.model import MessageSchema

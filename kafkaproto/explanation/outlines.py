@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import Any
 
+from kafkaproto.explanation.shortcuts import Shortcut, build_shortcut
 from kafkaproto.explanation.types import TypeTable
 from kafkaproto.layout import nodes
 from kafkaproto.layout.resolve import resolve
@@ -38,6 +39,13 @@ class Outline:
     tagged_fields: Mapping[str, Outline] = field(default_factory=dict)
     tag_section: Any = None
     """The construct that reads a struct's tagged fields, or ``None`` if the struct has no tag section."""
+    shortcut: Shortcut = field(init=False)
+    fixed_size: int = field(init=False)
+    """The size of a scalar, for which any bytes are valid. It is 0 for other nodes."""
+
+    def __post_init__(self) -> None:
+        self.shortcut = build_shortcut(self.node)
+        self.fixed_size = self.node.scalar.size if isinstance(self.node, nodes.Fixed) else 0
 
 
 @cache

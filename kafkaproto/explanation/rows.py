@@ -118,8 +118,7 @@ class Row:
         inside = self.inside
         if inside and self.kind is not Kind.COMPRESSED:
             inside = shift_rows(inside, distance)
-        # ``replace`` takes three times as long, and there may be millions of rows.
-        return Row(
+        return make_row(
             self.offset + distance,
             self.raw,
             self.head,
@@ -176,6 +175,47 @@ class Row:
             "inside": _build_json_array(self.inside, show_secrets, make_array),
         }
 
+
+class _UnfrozenRow(Row):
+    """Becomes a plain `Row` at the end of its constructor. A frozen class needs a call to set each field."""
+
+    __slots__ = ()
+    __setattr__ = object.__setattr__
+    __delattr__ = object.__delattr__
+
+    def __init__(
+        self: Any,
+        offset: int,
+        raw: bytes,
+        head: int,
+        path: str,
+        name: str,
+        depth: int,
+        kind: Kind,
+        type_name: str,
+        value: Value,
+        note: str = "",
+        hidden: bool = False,
+        inside: Sequence[Row] = (),
+        /,
+    ) -> None:
+        self.offset = offset
+        self.raw = raw
+        self.head = head
+        self.path = path
+        self.name = name
+        self.depth = depth
+        self.kind = kind
+        self.type = type_name
+        self.value = value
+        self.note = note
+        self.hidden = hidden
+        self.inside = inside
+        self.__class__ = Row
+
+
+make_row: type[Row] = _UnfrozenRow
+"""Builds a `Row` from positional arguments, several times as fast as its class. A message may have millions of rows."""
 
 Rows = tuple[Row, ...]
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from itertools import chain
+from itertools import chain, islice
 from typing import TYPE_CHECKING, overload
 
 from kafkaproto.errors import DecodeError
@@ -24,8 +24,11 @@ Producer = Callable[[], Iterable["Row"]]
 KEPT_BYTES = 32 * 2**20
 """The approximate memory that one sequence of rows may keep, including the rows nested in it.
 
-A stream is decoded three times for the text view. This limit avoids that for a batch of up to 20,000 small records.
+Streamed records are decoded twice: for their error and for the view. This avoids that for up to 20,000 small records.
 """
+
+_KEPT_ROWS = 2**11
+"""The most top-level rows that ``gather_rows`` keeps. Those that it takes from a longer sequence are wasted."""
 
 
 @dataclass(slots=True)
@@ -41,40 +44,42 @@ class Summary:
     has_hidden: bool = False
     """Whether a top-level row is hidden."""
 
-    def add(self, row: Row) -> None:
-        """Add the next row to the totals."""
-        self.length += 1
-        self.end = row.end
-        if row.hidden or row.inside:
-            self.secrets += row.secrets
-            self.has_hidden |= row.hidden
+    def count(self, rows: Iterable[Row]) -> Iterator[Row]:
+        """Yield the rows. The totals are complete when they end."""
+        row = None
+        for row in rows:
+            self.length += 1
+            if row.hidden or row.inside:
+                self.secrets += row.secrets
+                self.has_hidden |= row.hidden
+            yield row
+        if row is not None:
+            self.end = row.end
 
 
 class RowStream(Sequence["Row"]):
     """Rows that are produced again for each iteration. Only indexing holds all of them in memory."""
 
     def __init__(self, produce: Producer, summary: Summary | None = None) -> None:
-        self._produce = produce
+        self.produce = produce
         self._summary = summary
         self._indexed: tuple[Row, ...] | None = None
 
     def __iter__(self) -> Iterator[Row]:
         if self._summary is None:
             return self._iterate_and_summarize()
-        return iter(self._produce())
+        return iter(self.produce())
 
     def _iterate_and_summarize(self) -> Iterator[Row]:
         summary = Summary()
-        for row in self._produce():
-            summary.add(row)
-            yield row
+        yield from summary.count(self.produce())
         self._summary = summary
 
     @property
     def summary(self) -> Summary:
         """The summary of the rows. It takes a pass over them, unless an iteration has already reached the end."""
         if self._summary is None:
-            self._summary = summarize_rows(self._produce())
+            self._summary = summarize_rows(self.produce())
         return self._summary
 
     def __len__(self) -> int:
@@ -84,7 +89,7 @@ class RowStream(Sequence["Row"]):
         if self._summary is not None:
             return self._summary.length > 0
         # The first row is enough, which avoids a full pass.
-        return any(True for _ in self._produce())
+        return any(True for _ in self.produce())
 
     @overload
     def __getitem__(self, index: int) -> Row: ...
@@ -92,12 +97,12 @@ class RowStream(Sequence["Row"]):
     def __getitem__(self, index: slice) -> Sequence[Row]: ...
     def __getitem__(self, index: int | slice) -> Row | Sequence[Row]:
         if self._indexed is None:
-            self._indexed = tuple(self._produce())
+            self._indexed = tuple(self.produce())
         return self._indexed[index]
 
     def __reduce__(self) -> tuple[object, ...]:
         # The producer is a closure, which cannot be pickled.
-        return tuple, (tuple(self._produce()),)
+        return tuple, (tuple(self.produce()),)
 
 
 def summarize_rows(rows: Iterable[Row]) -> Summary:
@@ -105,9 +110,14 @@ def summarize_rows(rows: Iterable[Row]) -> Summary:
     if isinstance(rows, RowStream):
         return rows.summary
     summary = Summary()
-    for row in rows:
-        summary.add(row)
+    for _ in summary.count(rows):
+        pass
     return summary
+
+
+def iter_uncounted(rows: Sequence[Row]) -> Iterable[Row]:
+    """Return the rows for one pass that builds no summary, because only that of derived rows is needed."""
+    return rows.produce() if isinstance(rows, RowStream) else rows
 
 
 def find_rows_end(rows: Sequence[Row]) -> int:
@@ -118,9 +128,9 @@ def find_rows_end(rows: Sequence[Row]) -> int:
 
 
 def gather_rows(produce: Producer) -> Sequence[Row]:
-    """Return the rows as a tuple if they fit into ``KEPT_BYTES``, and otherwise as a ``RowStream``."""
-    rows, is_complete = _take_fitting_rows(iter(produce()))
-    return tuple(rows) if is_complete else RowStream(produce)
+    """Return the rows as a tuple if they are few and fit into ``KEPT_BYTES``, and otherwise as a ``RowStream``."""
+    rows, is_fitting = _take_fitting_rows(islice(produce(), _KEPT_ROWS + 1))
+    return tuple(rows) if is_fitting and len(rows) <= _KEPT_ROWS else RowStream(produce)
 
 
 def _take_fitting_rows(source: Iterator[Row]) -> tuple[list[Row], bool]:

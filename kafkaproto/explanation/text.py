@@ -10,11 +10,10 @@ from __future__ import annotations
 
 import re
 import uuid
-from collections.abc import Iterator, Sequence
-from itertools import islice
-from typing import NamedTuple
+from collections.abc import Callable, Iterator, Sequence
 
 from kafkaproto.explanation.rows import Explanation, Kind, Row, Value, float_text
+from kafkaproto.explanation.table import GAP, Cells, Entry, Line, Segment, render_plain_table, render_table
 from kafkaproto.secrets import HIDDEN
 from kafkaproto.uuids import uuid_to_text
 
@@ -28,63 +27,31 @@ REST_SHOWN = 64
 """The number of bytes shown after the last row, unless the view is ``full``."""
 
 _INDENT = "  "
-_GAP = "  "
-"""The space between two columns, and between a value and its note."""
+_CACHED_ROWS = 2**13
 
 _DUMP_BYTES_PER_LINE = 16
 _DUMP_LINE_WIDTH = 80
 """In a narrower view, the hex dump has half as many bytes per line."""
 _UNPRINTABLE_BYTE = re.compile(rb"[^ -~]")
 
-# The columns of the table, as indexes into _Cells. The value and the note come last, and are not padded.
-_OFFSET_COLUMN = 0
-_LENGTH_COLUMN = 1
-_BYTES_COLUMN = 2
-_FIELD_COLUMN = 3
-_TYPE_COLUMN = 4
-_VALUE_COLUMN = 5
-_NOTE_COLUMN = 6
-
-_HEADINGS = ("offset", "length", "bytes", "field", "type", "value")
-_STYLES = ("place", "place", "bytes", "name", "type", "value")
-_PADDED_COLUMNS = (_OFFSET_COLUMN, _LENGTH_COLUMN, _BYTES_COLUMN, _FIELD_COLUMN, _TYPE_COLUMN)
-_RIGHT_ALIGNED_COLUMNS = (_OFFSET_COLUMN, _LENGTH_COLUMN)
-_OPTIONAL_COLUMNS = (_BYTES_COLUMN, _TYPE_COLUMN, _LENGTH_COLUMN)
-"""The columns that a narrow table omits, in the order in which they are dropped."""
-
-_SUFFICIENT_VALUE_WIDTH = 48
-"""No column is dropped to give values more than this width. Longer values wrap."""
-_MIN_VALUE_WIDTH = 16
-"""Values are never wrapped to fewer characters."""
-
-_PADDING_CHARACTERS = 2**26
-"""The limit for the total size of a column's padded cells.
-
-Without it, one long value among many rows would make the size of the output quadratic.
-"""
-_ALWAYS_PADDED_WIDTH = 128
-"""The width up to which a column is padded in a table of any length."""
-_MEASURED_AT_ONCE = 1024
-"""The number of rows whose cells are measured together, which is several times as fast as cell by cell."""
-
-_Cells = tuple[str, str, str, str, str, str, str]
-"""The text of a row under each heading, and its note."""
-
-
-class Segment(NamedTuple):
-    """Part of a line; ``style`` determines its colour."""
-
-    style: str
-    text: str
-
-
-Line = list[Segment]
-
 
 def plain_text(explanation: Explanation, *, full: bool = False, show_secrets: bool = False) -> str:
     """Return the view without colours. With ``full``, long values are not truncated."""
-    view = lines(explanation, full=full, show_secrets=show_secrets)
-    return "\n".join(_join_segments(line).rstrip() for line in view)
+    return "".join(iter_plain_text(explanation, full=full, show_secrets=show_secrets)).removesuffix("\n")
+
+
+def iter_plain_text(
+    explanation: Explanation, *, full: bool, show_secrets: bool, escape: Callable[[str], str] = str
+) -> Iterator[str]:
+    """Yield `plain_text` in pieces of whole lines. This is several times as fast as joining the segments of `lines`.
+
+    ``escape`` converts the text of each line.
+    """
+    yield escape(_format_title(explanation)) + "\n"
+    entries = _CellFormatter(full=full, show_secrets=show_secrets).iter_entries(explanation.stream)
+    yield from render_plain_table(entries, len(explanation.data), escape)
+    for line in _render_ending(explanation, full=full, show_secrets=show_secrets, width=None):
+        yield escape("".join(segment.text for segment in line)).rstrip() + "\n"
 
 
 def lines(
@@ -94,11 +61,17 @@ def lines(
 
     If the table would be wider than ``width``, it has fewer columns, and its values are wrapped.
     """
-    size = _format_count(len(explanation.data), "byte")
-    yield [Segment("title", f"{explanation.subject}: {size}")]
-    if explanation.stream:
-        yield from _render_table(explanation.stream, full=full, show_secrets=show_secrets, width=width)
+    yield [Segment("title", _format_title(explanation))]
+    entries = _CellFormatter(full=full, show_secrets=show_secrets).iter_entries(explanation.stream)
+    yield from render_table(entries, len(explanation.data), width)
+    yield from _render_ending(explanation, full=full, show_secrets=show_secrets, width=width)
 
+
+def _format_title(explanation: Explanation) -> str:
+    return f"{explanation.subject}: {_format_count(len(explanation.data), 'byte')}"
+
+
+def _render_ending(explanation: Explanation, *, full: bool, show_secrets: bool, width: int | None) -> Iterator[Line]:
     error = explanation.fault
     if error is not None:
         subject = error.path or "the message"
@@ -108,131 +81,50 @@ def lines(
     yield from _render_rest(explanation, full=full, show_secrets=show_secrets, width=width)
 
 
-def _join_segments(line: Line) -> str:
-    return "".join(segment.text for segment in line)
+class _CellFormatter:
+    """Formats rows as cells. Most rows of a large message differ only in their offsets, so short ones are cached."""
 
+    def __init__(self, *, full: bool, show_secrets: bool) -> None:
+        self._full = full
+        self._show_secrets = show_secrets
+        self._cache: dict[object, Cells] = {}
 
-def _render_table(rows: Sequence[Row], *, full: bool, show_secrets: bool, width: int | None) -> Iterator[Line]:
-    """Yield the heading and the lines of the table.
+    def iter_entries(self, rows: Sequence[Row], base_depth: int = 0) -> Iterator[Entry]:
+        """Yield the entry of each row, followed by those of its nested rows."""
+        cache = self._cache
+        for row in rows:
+            depth = base_depth + row.depth
+            # Hashing a member of an enum is slow.
+            key = (row.raw, row.head, row.name, depth, id(row.kind), row.type, row.value, row.note, row.hidden)
+            cells = cache.get(key)
+            if cells is None:
+                cells = self._format(row, depth)
+                if len(cache) == _CACHED_ROWS:
+                    cache.clear()
+                if len(row.raw) <= RAW_SHOWN:
+                    cache[key] = cells
+            yield row.offset, cells
+            if row.inside:
+                yield from self.iter_entries(row.inside, depth + 1)
 
-    A first pass over the rows measures the columns, so that the rows need not be held in memory.
-    """
-    column_widths, widest_value = _measure_columns(_iter_cells(rows, full=full, show_secrets=show_secrets))
-    columns = _select_columns(column_widths, widest_value, width)
-    value_indent = _sum_widths(column_widths, columns)
-    value_width = None if width is None else max(width - value_indent, _MIN_VALUE_WIDTH)
-
-    formats = []
-    for column in columns:
-        align = str.rjust if column in _RIGHT_ALIGNED_COLUMNS else str.ljust
-        formats.append((column, _STYLES[column], align))
-
-    def pad(cells: Sequence[str]) -> Line:
-        return [Segment(style, align(cells[column], column_widths[column]) + _GAP) for column, style, align in formats]
-
-    yield [Segment("head", _join_segments(pad(_HEADINGS)) + _HEADINGS[_VALUE_COLUMN])]
-    for cells in _iter_cells(rows, full=full, show_secrets=show_secrets):
-        line_start = pad(cells)
-        value_and_note = (("value", cells[_VALUE_COLUMN]), ("note", cells[_NOTE_COLUMN]))
-        for line_end in _wrap_segments(value_and_note, value_width):
-            yield line_start + line_end
-            line_start = [Segment("", " " * value_indent)]
-
-
-def _select_columns(column_widths: Sequence[int], widest_value: int, width: int | None) -> list[int]:
-    """Return the padded columns that leave enough of ``width`` for the values."""
-    columns = list(_PADDED_COLUMNS)
-    if width is None:
-        return columns
-
-    value_width = min(widest_value, _SUFFICIENT_VALUE_WIDTH)
-    for column in _OPTIONAL_COLUMNS:
-        if _sum_widths(column_widths, columns) + value_width > width:
-            columns.remove(column)
-    return columns
-
-
-def _sum_widths(column_widths: Sequence[int], columns: Sequence[int]) -> int:
-    return sum(column_widths[column] + len(_GAP) for column in columns)
-
-
-def _flatten_rows(rows: Sequence[Row], base_depth: int = 0) -> Iterator[tuple[Row, int]]:
-    """Yield each row followed by its nested rows, each with its depth in the table."""
-    for row in rows:
-        depth = base_depth + row.depth
-        yield row, depth
-        if row.inside:
-            yield from _flatten_rows(row.inside, depth + 1)
-
-
-def _iter_cells(rows: Sequence[Row], *, full: bool, show_secrets: bool) -> Iterator[_Cells]:
-    for row, depth in _flatten_rows(rows):
-        if row.hidden and not show_secrets:
+    def _format(self, row: Row, depth: int) -> Cells:
+        if row.hidden and not self._show_secrets:
             raw = f"{row.raw[: row.head].hex(' ')}|{HIDDEN}"
             value = HIDDEN
         else:
-            raw = _format_raw_bytes(row, full=full)
-            value = _format_row_value(row, full=full)
+            raw = _format_raw_bytes(row, full=self._full)
+            value = _format_row_value(row, full=self._full)
 
         length = str(len(row.raw)) if row.raw else ""
-        name = _INDENT * depth + row.name
-        note = f"({row.note})" if row.note else ""
-        yield str(row.offset), length, raw, name, row.type, value, note
-
-
-def _measure_columns(table: Iterator[_Cells]) -> tuple[list[int], int]:
-    """Return the width of each padded column, and the width of the widest value with its note."""
-    widths = [len(_HEADINGS[column]) for column in _PADDED_COLUMNS]
-    widest_value = 0
-    row_count = 0
-    gap_width = len(_GAP)
-
-    cell_lengths = (tuple(map(len, cells)) for cells in table)
-    while chunk := list(islice(cell_lengths, _MEASURED_AT_ONCE)):
-        row_count += len(chunk)
-        *padded_lengths, value_lengths, note_lengths = zip(*chunk, strict=True)
-        widths = [max(width, *lengths) for width, lengths in zip(widths, padded_lengths, strict=True)]
-        for value_length, note_length in zip(value_lengths, note_lengths, strict=True):
-            length = value_length + note_length
-            if value_length and note_length:
-                length += gap_width
-            if length > widest_value:
-                widest_value = length
-
-    max_width = max(_PADDING_CHARACTERS // row_count, _ALWAYS_PADDED_WIDTH)
-    return [min(width, max_width) for width in widths], widest_value
-
-
-def _wrap_segments(segments: Sequence[tuple[str, str]], width: int | None) -> Iterator[Line]:
-    """Yield the pairs of style and text, separated by gaps and wrapped to ``width``, preferably at spaces."""
-    line: Line = []
-    line_length = 0
-    for style, text in segments:
-        if text and line:
-            text = _GAP + text
-
-        start = 0
-        while width is not None and line_length + len(text) - start > width:
-            limit = start + width - line_length
-            # The search skips the first character, since a break there would consume no text.
-            last_space = text.rfind(" ", start + 1, limit + 1)
-            end = last_space if last_space > 0 else limit
-            yield [*line, Segment(style, text[start:end])]
-
-            line = []
-            line_length = 0
-            start = end
-            while text[start : start + 1].isspace():
-                start += 1
-
-        if start < len(text):
-            line.append(Segment(style, text[start:]))
-            line_length += len(text) - start
-    yield line
+        gap = GAP if value else ""
+        note = f"{gap}({row.note})" if row.note else ""
+        return length, raw, _INDENT * depth + row.name, row.type, value, note
 
 
 def _format_raw_bytes(row: Row, *, full: bool) -> str:
     """Format the row's bytes, with a bar between the length and the value."""
+    if not row.head and len(row.raw) <= RAW_SHOWN:
+        return row.raw.hex(" ")
     shown = row.raw if full else row.raw[:RAW_SHOWN]
     head = shown[: row.head].hex(" ")
     content = shown[row.head :].hex(" ")
@@ -270,6 +162,8 @@ def value_text(value: Value, *, full: bool = False) -> str:
             return "null"
         case bool():
             return str(value).lower()
+        case int():
+            return str(value)
         case float():
             return float_text(value)
         case str():
@@ -282,8 +176,6 @@ def value_text(value: Value, *, full: bool = False) -> str:
             return f"{value[:RAW_SHOWN].hex(' ')} … ({len(value)} bytes)"
         case uuid.UUID():
             return uuid_to_text(value)
-        case int():
-            return str(value)
 
 
 def visible(text: str) -> str:

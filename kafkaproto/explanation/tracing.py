@@ -1,6 +1,6 @@
 """Reads a message with the constructs of the reference codec, and produces a row for each value as it is read.
 
-Rows are built with positional arguments, which are faster than keywords, because a message may have millions of rows.
+This defines the rows. `kafkaproto.explanation.reading` produces the same rows faster, and tests compare the two.
 
 An *explanation* is the table that ``kafkaproto explain`` prints. Each *row* has the offset, bytes and value of one
 field, or of a structural element such as an array's count.
@@ -9,13 +9,15 @@ field, or of a structural element such as an array's count.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from enum import IntEnum
+from itertools import repeat
 from typing import Any
 
 from kafkaproto.errors import DecodeError
 from kafkaproto.explanation.outlines import Outline, build_outline
-from kafkaproto.explanation.rows import Kind, Row, Value
+from kafkaproto.explanation.rows import Kind, Row, Value, make_row
 from kafkaproto.layout import nodes
 from kafkaproto.layout.varints import write_varint
 from kafkaproto.protocol.api_keys import ApiKey
@@ -32,8 +34,13 @@ def _map_numbers_to_names(enum: type[IntEnum]) -> Mapping[Value, str]:
 MEANINGS: Mapping[str, type[IntEnum]] = {"error_code": ErrorCode, "api_key": ApiKey, "request_api_key": ApiKey}
 """The fields whose numbers have names, each with its enum."""
 
-_NAMES_BY_FIELD = {field: _map_numbers_to_names(enum) for field, enum in MEANINGS.items()}
+NAMES_BY_FIELD = {field: _map_numbers_to_names(enum) for field, enum in MEANINGS.items()}
+TAG_COUNT_NAME = "tagged fields"
+TAG_COUNT_TYPE = "unsigned varint"
+
 _CONTROL_CHARACTER = re.compile(r"[\x00-\x1f\x7f]")
+_name_element = "[{}]".format
+_FIRST_NAMES = tuple(map(_name_element, range(100)))
 _UINT32_MASK = 0xFFFF_FFFF
 _PRESENT_MARKER = b"\x01"
 """The byte that Kafka writes before a nullable struct that is not null."""
@@ -44,55 +51,37 @@ _NO_HEAD = 0
 def trace(
     layout: nodes.Layout, data: bytes, offset: int = 0, part: str = "", *, secrets: bool = False
 ) -> tuple[list[Row], DecodeError | None]:
-    """Return all rows of ``iter_rows``, and the error at which they end, if any."""
-    outline = build_outline(layout)
-    _, error = find_end(outline, data, offset, part)
-    return list(iter_rows(outline, data, offset, part, secrets=secrets)), error
+    """Return all rows of the message at ``offset``, and the error at which they end, if any.
 
-
-def find_end(outline: Outline, data: bytes, offset: int = 0, part: str = "") -> tuple[int, DecodeError | None]:
-    """Return the offset after the message at ``offset`` and ``None``, or the offset of a decode error and the error."""
-    stream = Input(data, offset, keeps_elements=False)
-    try:
-        outline.construct.parse_stream(stream)
-    except Fault as failure:
-        location = (attribute_path(failure.fault_path), failure.offset)
-        error = DecodeError(failure.reason, location, message=outline.message)
-        if part:
-            error = error.within(part)
-        return failure.offset, error
-    return stream.tell(), None
-
-
-def iter_rows(
-    outline: Outline, data: bytes, offset: int = 0, part: str = "", *, secrets: bool = False, depth: int = 0
-) -> Iterator[Row]:
-    """Yield the rows of the message at ``offset``, up to its end or to the error that ``find_end`` returns.
-
-    ``part`` is the message's role in a frame, such as ``header``, and all paths begin with it. Pass ``secrets=True`` if
-    the rest of the frame may hold secrets. ``depth`` is the depth of the first row.
+    The arguments are those of `kafkaproto.explanation.reading.iter_rows`.
     """
-    tracer = _Tracer(data, offset, may_hold_secrets=secrets or may_hold_secrets(outline.message))
+    outline = build_outline(layout)
+    rows = list(Tracer(outline, data, offset, secrets=secrets).read_message(part, depth=0))
     try:
-        if part:
-            yield from tracer.read_value(outline, path=part, name=part, depth=depth)
-        else:
-            yield from tracer.read_members(outline, path="", depth=depth)
-    except Fault:
-        # The caller gets the error from ``find_end``.
-        return
+        outline.construct.parse_stream(Input(data, offset, keeps_elements=False))
+    except Fault as failure:
+        return rows, convert_fault(failure, outline, part)
+    return rows, None
 
 
-class _Tracer(Input):
+def convert_fault(failure: Fault, outline: Outline, part: str) -> DecodeError:
+    """Return the error that decoding raises for a fault in this part of a frame."""
+    location = (attribute_path(failure.fault_path), failure.offset)
+    error = DecodeError(failure.reason, location, message=outline.message)
+    return error.within(part) if part else error
+
+
+class Tracer(Input):
     """An input stream that turns the values which constructs read from it into rows.
 
     Its generators read only as far as they are iterated, and raise ``Fault`` for invalid bytes.
     """
 
-    def __init__(self, data: bytes, offset: int, *, may_hold_secrets: bool) -> None:
+    def __init__(self, outline: Outline, data: bytes, offset: int, *, secrets: bool) -> None:
         super().__init__(data, offset, keeps_elements=False)
         self._data = data
-        self._may_hold_secrets = may_hold_secrets
+        self._root = outline
+        self._may_hold_secrets = secrets or may_hold_secrets(outline.message)
         self._last_value: Value = None
         self._last_head = _NO_HEAD
         self._remarks: list[str] = []
@@ -107,6 +96,19 @@ class _Tracer(Input):
     def remark(self, start: int, text: str) -> None:
         """Remember a construct's remark on an unusual value."""
         self._remarks.append(text)
+
+    def read_message(self, part: str, depth: int) -> Iterator[Row]:
+        """Yield the rows of the message. They end silently at an error, which the caller finds separately."""
+        with suppress(Fault):
+            if part:
+                yield from self.read_value(self._root, path=part, name=part, depth=depth)
+            else:
+                yield from self.read_members(self._root, path="", depth=depth)
+
+    def read_values(self, outlines: Iterable[tuple[str, Outline]], prefix: str, depth: int) -> Iterator[Row]:
+        """Yield the rows of consecutive fields or elements, whose paths are ``prefix`` and their names."""
+        for name, outline in outlines:
+            yield from self.read_value(outline, prefix + name, name, depth)
 
     def read_value(self, outline: Outline, path: str, name: str, depth: int) -> Iterator[Row]:
         """Yield the rows of one value of any type."""
@@ -123,8 +125,7 @@ class _Tracer(Input):
         """Yield the rows of a struct's fields and of its tag section."""
         prefix = f"{path}." if path else ""
         self._scopes.append({})
-        for attribute, member in outline.fields.items():
-            yield from self.read_value(member, prefix + attribute, attribute, depth)
+        yield from self.read_values(outline.fields.items(), prefix, depth)
         if outline.tag_section is not None:
             yield from self._read_tag_section(outline, path, depth)
         self._scopes.pop()
@@ -134,7 +135,7 @@ class _Tracer(Input):
         first_member = next(members, None)
         # A struct has no bytes of its own, so it is shown only if one of its members is.
         if first_member is not None:
-            yield Row(first_member.offset, b"", _NO_HEAD, path, name, depth, Kind.STRUCT, outline.type, None)
+            yield make_row(first_member.offset, b"", _NO_HEAD, path, name, depth, Kind.STRUCT, outline.type, None)
             yield first_member
             yield from members
 
@@ -145,7 +146,7 @@ class _Tracer(Input):
         # How null is written depends on the construct.
         canonical = _PRESENT_MARKER if is_present else outline.construct.build(None)
         note = _describe_encoding(raw, canonical)
-        yield Row(start, raw, _NO_HEAD, path, name, depth, Kind.MARKER, outline.type, is_present, note)
+        yield make_row(start, raw, _NO_HEAD, path, name, depth, Kind.MARKER, outline.type, is_present, note)
 
         if is_present:
             yield from self.read_members(outline, path, depth + 1)
@@ -155,11 +156,9 @@ class _Tracer(Input):
         count = outline.construct.read_count(self, path)
         raw = self._data[start : self.tell()]
         note = _describe_encoding(raw, canonical=outline.construct.length.encode(count))
-        yield Row(start, raw, _NO_HEAD, path, name, depth, Kind.COUNT, outline.type, count, note)
+        yield make_row(start, raw, _NO_HEAD, path, name, depth, Kind.COUNT, outline.type, count, note)
 
-        for index in range(count or 0):
-            element_name = f"[{index}]"
-            yield from self.read_value(element, path + element_name, element_name, depth + 1)
+        yield from self.read_values(name_elements(element, count or 0), path, depth + 1)
 
     def _read_field(self, outline: Outline, path: str, name: str, depth: int) -> Row:
         start = self.tell()
@@ -175,25 +174,20 @@ class _Tracer(Input):
         elif isinstance(value, bool | float):
             # Only these have several encodings: any byte but 0 is true, and there are many NaNs.
             note = _describe_encoding(raw, canonical=construct.build(value))
-        elif name in _NAMES_BY_FIELD:
-            note = _NAMES_BY_FIELD[name].get(value, "")
+        elif name in NAMES_BY_FIELD:
+            note = NAMES_BY_FIELD[name].get(value, "")
         else:
             note = ""
 
-        hidden = False
-        if self._may_hold_secrets:
-            is_array_element = name.startswith("[")
-            if not is_array_element:
-                self._scopes[-1][name] = value
-            hidden = self._is_secret(outline, value)
-        return Row(start, raw, head, path, name, depth, Kind.FIELD, outline.type, value, note, hidden)
+        hidden = self._may_hold_secrets and self._check_secret(outline, name, value)
+        return make_row(start, raw, head, path, name, depth, Kind.FIELD, outline.type, value, note, hidden)
 
     def _read_tag_section(self, outline: Outline, path: str, depth: int) -> Iterator[Row]:
         start = self.tell()
         count = outline.tag_section.read_count(self, path)
         raw = self._data[start : self.tell()]
         note = _describe_encoding(raw, canonical=write_varint(count))
-        yield Row(start, raw, _NO_HEAD, path, "tagged fields", depth, Kind.TAG_COUNT, "unsigned varint", count, note)
+        yield make_row(start, raw, _NO_HEAD, path, TAG_COUNT_NAME, depth, Kind.TAG_COUNT, TAG_COUNT_TYPE, count, note)
 
         history = TagHistory()
         for _ in range(count):
@@ -214,14 +208,14 @@ class _Tracer(Input):
             note = _join_notes(encoding_note, *self._remarks)
             # An unknown tag may be a secret field of another version.
             hidden = self._may_hold_secrets
-            yield Row(start, raw, len(head), path, name, depth, Kind.UNKNOWN_TAG, "unknown", content, note, hidden)
+            yield make_row(start, raw, len(head), path, name, depth, Kind.UNKNOWN_TAG, "unknown", content, note, hidden)
             return
 
         attribute, _ = outline.tag_section.fields[tag.number]
         field_path = f"{path}.{attribute}" if path else attribute
         value_remarks = self._peek_remarks(outline, history, tag, start)
         note = _join_notes(encoding_note, *self._remarks, *value_remarks)
-        yield Row(start, head, _NO_HEAD, field_path, name, depth, Kind.TAG, "tag and size", tag.size, note)
+        yield make_row(start, head, _NO_HEAD, field_path, name, depth, Kind.TAG, "tag and size", tag.size, note)
         yield from self.read_value(outline.tagged_fields[attribute], field_path, attribute, depth)
 
     def _peek_remarks(self, outline: Outline, history: TagHistory, tag: Tag, tag_start: int) -> list[str]:
@@ -234,7 +228,12 @@ class _Tracer(Input):
             return []
         return collector.remarks
 
-    def _is_secret(self, outline: Outline, value: Value) -> bool:
+    def _check_secret(self, outline: Outline, name: str, value: Value) -> bool:
+        """Remember a field for the decisions on later ones, and return whether it is secret."""
+        is_array_element = name.startswith("[")
+        if not is_array_element:
+            self._scopes[-1][name] = value
+
         if value is not None and outline.secret is not None and outline.secret.hides(self._find_nearest):
             return True
         # A string with a bad length may include later fields, and so secrets. It then usually has control characters,
@@ -260,6 +259,12 @@ class _RemarkCollector(Input):
     def remark(self, start: int, text: str) -> None:
         if start == self._tag_start:
             self.remarks.append(text)
+
+
+def name_elements(element: Outline, count: int) -> Iterator[tuple[str, Outline]]:
+    """Return the name and the outline of each element of an array."""
+    names = _FIRST_NAMES if count <= len(_FIRST_NAMES) else map(_name_element, range(count))
+    return zip(names, repeat(element, count))  # noqa: B905 - a keyword argument doubles the time
 
 
 def _describe_sized_encoding(construct: Sized, raw: bytes, head: int, value: Value) -> str:

@@ -13,13 +13,14 @@ import uuid
 from pathlib import Path
 
 import kafkaproto
-from kafkaproto.messages import MetadataResponse
+from kafkaproto.messages import MetadataRequest, MetadataResponse
 from kafkaproto.messages.metadata_response import MetadataResponsePartition, MetadataResponseTopic
 from kafkaproto.records import iter_batches, restamp
 from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.bench import loading, programs, tap, traffic
+from tests.bench.large_messages import build_metadata_response
 from tests.bench.rows import Row
 from tests.bench.targets import Target
 from tests.bench.timing import read_child_cpu_seconds, time_calls
@@ -31,12 +32,17 @@ TARGETS = (
     Target.limit_ratio(PART, "dump-log of 10 MB", against="DumpLogSegments", must=0.6, aim=0.3),
     Target.limit_ratio(PART, "dump-log of 100 MB", against="DumpLogSegments", must=1.5, aim=0.8),
     Target.limit_ratio(PART, "explain of a 50 MB capture", against="tshark", must=1),
+    Target.limit_ratio(PART, "explain of 20,000 partitions", against="tshark -O kafka", must=3),
+    Target.limit_ratio(PART, "explain of 200,000 partitions", against="20,000 partitions", must=11),
     Target.limit_ratio(PART, "tap, 1 MB Fetch responses", against="a direct connection", must=1.5, aim=1.2),
 )
 
 _KAFKAPROTO = str(Path(sys.executable).with_name("kafkaproto"))
 _METADATA_API_VERSION = 12
 _EXPLAIN_ROUNDS = 5
+_PARTITIONS = 20_000
+_TSHARK = ("tshark", "-n", "-d", f"tcp.port=={traffic.BROKER_ADDRESS.port},kafka")
+_TSHARK_METADATA_VERSION = 9
 
 
 def measure_rows():
@@ -109,23 +115,51 @@ def _fill_segment(segment, batches, *, size):
 
 
 def measure_explain(directory):
-    """Time ``explain`` on a capture, against tshark's line per packet from its built-in Kafka dissector."""
+    """Time ``explain`` against tshark's built-in Kafka dissector."""
     if shutil.which("tshark") is None:
-        print("skipping the row that needs tshark")
+        print("skipping the rows that need tshark")
         return
+    yield from measure_listing(directory)
+    yield from measure_one_message(directory)
+
+
+def measure_listing(directory):
+    """Compare a line per request with tshark's line per packet."""
     path = directory / "traffic.pcap"
     with path.open("wb") as file:
         traffic.write_capture(file, traffic.build_mixed_exchanges(), min_bytes=50 * 10**6)
-    explain = [_KAFKAPROTO, "explain", "--file", path]
-    tshark = ["tshark", "-n", "-d", f"tcp.port=={traffic.BROKER_ADDRESS.port},kafka", "-r", path]
+    times = _time_alternately(directory, [_KAFKAPROTO, "explain", "--file", path], [*_TSHARK, "-r", path])
+    yield _build_row("explain of a 50 MB capture", "s of CPU", *times)
+
+
+def measure_one_message(directory):
+    """Compare the rows of a large Metadata response with tshark's tree, and with ten times as many partitions."""
+    commands = []
+    for count in (_PARTITIONS, 10 * _PARTITIONS):
+        body = directory / f"metadata-{count}"
+        body.write_bytes(kafkaproto.encode(build_metadata_response(count), _TSHARK_METADATA_VERSION))
+        commands.append([_KAFKAPROTO, "explain", "MetadataResponse", str(_TSHARK_METADATA_VERSION), "--file", body])
+
+    capture = directory / "metadata.pcap"
+    exchange = traffic.Exchange(MetadataRequest(), build_metadata_response(_PARTITIONS), _TSHARK_METADATA_VERSION)
+    with capture.open("wb") as file:
+        traffic.write_capture(file, [exchange], min_bytes=1)
+    tshark = [*_TSHARK, "-O", "kafka", "-r", capture]
+    assert subprocess.run(tshark, capture_output=True, check=True).stdout.count(b"Leader ID:") == _PARTITIONS
+
+    tshark_s, explain_s, tenfold_s = _time_alternately(directory, tshark, *commands)
+    yield _build_row("explain of 20,000 partitions", "s of CPU", explain_s, tshark_s)
+    yield _build_row("explain of 200,000 partitions", "s of CPU", tenfold_s, explain_s)
+
+
+def _time_alternately(directory, *commands):
+    """Return the best CPU time of each command."""
     # An installed package has cached bytecode, so enable the cache. The first round fills it.
     environment = {**os.environ, "PYTHONPYCACHEPREFIX": str(directory / "bytecode"), "PYTHONDONTWRITEBYTECODE": ""}
-    explain_times = []
-    tshark_times = []
-    for _ in range(_EXPLAIN_ROUNDS):
-        explain_times.append(_time_command(*explain, environment=environment))
-        tshark_times.append(_time_command(*tshark, environment=environment))
-    yield _build_row("explain of a 50 MB capture", "s of CPU", min(explain_times), min(tshark_times))
+    rounds = [
+        [_time_command(*command, environment=environment) for command in commands] for _ in range(_EXPLAIN_ROUNDS)
+    ]
+    return [min(times) for times in zip(*rounds, strict=True)]
 
 
 def measure_tap(directory):

@@ -5,8 +5,9 @@ from typing import NamedTuple
 
 import kafkaproto
 from kafkaproto import UnknownTag
-from kafkaproto.messages import MetadataRequest, RequestHeader
+from kafkaproto.messages import MetadataRequest, MetadataResponse, RequestHeader
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
+from kafkaproto.messages.metadata_response import MetadataResponsePartition, MetadataResponseTopic
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import with_length
 from kafkaproto.records import Compression, Record, encode_batch
@@ -42,6 +43,18 @@ def build_produce_frame(count, compression=Compression.NONE):
     batch = encode_batch([Record(b"a", offset=offset) for offset in range(count)], compression=compression)
     request, _, version = build_produce_exchange(batch)
     return kafkaproto.encode_request(request, version)
+
+
+def build_metadata_response(partition_count):
+    """Build the response of 100 brokers, with ten partitions per topic and three replicas each."""
+    topics = [MetadataResponseTopic(name=f"topic-{number}") for number in range(partition_count // 10)]
+    for number in range(partition_count):
+        replicas = [(number + step) % 100 for step in range(3)]
+        partition = MetadataResponsePartition(
+            partition_index=number % 10, leader_id=replicas[0], replica_nodes=replicas, isr_nodes=replicas
+        )
+        topics[number // 10].partitions.append(partition)
+    return MetadataResponse(topics=topics)
 
 
 class Shape(NamedTuple):

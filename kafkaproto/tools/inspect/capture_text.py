@@ -14,7 +14,7 @@ from kafkaproto.captures.capture import Capture, CapturedConnection
 from kafkaproto.captures.conversations import Exchange
 from kafkaproto.captures.formatter import ExchangeFormatter
 from kafkaproto.captures.pcap_reader import new_tuple
-from kafkaproto.explanation.text import Line, Segment
+from kafkaproto.explanation.table import Line, Segment
 from kafkaproto.jsonform import JsonValue
 from kafkaproto.removed_versions import LABEL, is_removed
 

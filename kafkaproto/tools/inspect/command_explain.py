@@ -23,7 +23,8 @@ from kafkaproto.config.secrets import hide_in_form
 from kafkaproto.contents import expand_nested
 from kafkaproto.contents.bare_batches import explain_batches, resembles_batch, starts_with_batch
 from kafkaproto.explanation.rows import Explanation
-from kafkaproto.explanation.text import Line, lines
+from kafkaproto.explanation.table import Line
+from kafkaproto.explanation.text import iter_plain_text, lines
 from kafkaproto.jsonform import JsonValue
 from kafkaproto.protocol.frames import with_length
 from kafkaproto.removed_versions import add_label, explain_request, explain_response
@@ -52,7 +53,7 @@ from kafkaproto.tools.inspect.command_subject import (
 from kafkaproto.tools.inspect.json_stream import Members, print_json
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
 from kafkaproto.tools.output_format import add_format
-from kafkaproto.tools.runner import SUCCESS, json_text, print_error
+from kafkaproto.tools.runner import SUCCESS, json_text, print_error, visible
 
 _EXAMPLES = """\
 a capture, or the output of tcpdump, Wireshark, xxd, hexdump or a log:
@@ -156,7 +157,7 @@ def _show_explanation(arguments: argparse.Namespace, explanation: Explanation) -
     if arguments.format == "json":
         print_json(_stream_json(arguments, explanation))
     else:
-        print_lines(_iter_text_lines(arguments, [explanation]))
+        _print_text(arguments, [explanation])
     return _report_outcome(arguments, [explanation])
 
 
@@ -164,6 +165,18 @@ def _stream_json(arguments: argparse.Namespace, explanation: Explanation | None)
     if explanation is None:
         return None
     return Members(explanation.iter_json(arguments.show_secrets, make_array=iter))
+
+
+def _print_text(arguments: argparse.Namespace, explanations: Sequence[Explanation]) -> None:
+    if terminal_width() is not None:
+        print_lines(_iter_text_lines(arguments, explanations))
+        return
+    for index, explanation in enumerate(explanations):
+        if index > 0:
+            print()
+        pieces = iter_plain_text(explanation, full=arguments.full, show_secrets=arguments.show_secrets, escape=visible)
+        for piece in pieces:
+            print(piece, end="")
 
 
 def _iter_text_lines(arguments: argparse.Namespace, explanations: Sequence[Explanation]) -> Iterator[Line]:
@@ -290,7 +303,7 @@ def _show_exchange(
     if arguments.format == "json":
         print_json({"request": _stream_json(arguments, request), "answer": _stream_json(arguments, response)})
     else:
-        print_lines(_iter_text_lines(arguments, explanations))
+        _print_text(arguments, explanations)
     return _report_outcome(arguments, explanations)
 
 

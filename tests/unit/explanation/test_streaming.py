@@ -11,13 +11,14 @@ import random
 import tracemalloc
 from contextlib import redirect_stdout
 from dataclasses import replace
+from itertools import islice
 from pathlib import Path
 
 import pytest
 
 import kafkaproto
 from kafkaproto.contents import expand_nested
-from kafkaproto.explanation import Kind, streams, text
+from kafkaproto.explanation import Kind, streams, table, text
 from kafkaproto.explanation.streams import RowStream
 from kafkaproto.tools.inspect import json_stream
 from kafkaproto.tools.inspect.kafkaproto_command import main
@@ -77,7 +78,8 @@ def test_memory_does_not_grow_with_the_rows(shape, output_format, tmp_path, monk
     # Shrink the buffers, so that even the smaller message fills them.
     monkeypatch.setattr(streams, "KEPT_BYTES", 20_000)
     monkeypatch.setattr(json_stream, "_BLOCK_CHARACTERS", 1000)
-    monkeypatch.setattr(text, "_MEASURED_AT_ONCE", 10)
+    monkeypatch.setattr(table, "_BLOCK_ROWS", 10)
+    monkeypatch.setattr(text, "_CACHED_ROWS", 10)
 
     measure_peak_bytes(tmp_path, shape, output_format, element_count=100)  # warms up imports and caches
     smaller_peak = measure_peak_bytes(tmp_path, shape, output_format, element_count=200)
@@ -132,7 +134,7 @@ def test_end_and_the_rest_do_not_visit_every_row(kept_bytes, monkeypatch):
     explanation = kafkaproto.explain("MetadataRequest", version=1, data=topics + b"rest")
     assert explanation.end == len(topics)
     visited = []
-    monkeypatch.setattr(streams.Summary, "add", lambda _, row: visited.append(row))
+    monkeypatch.setattr(streams.Summary, "count", lambda _, rows: visited.extend(rows))
     assert explanation.end == len(topics)
     assert explanation.rest == b"rest"
     assert explanation.open_rest == b"rest"
@@ -159,10 +161,34 @@ def test_one_pass_finds_the_error_and_the_summary_of_a_stream(monkeypatch):
 
 def test_one_long_value_does_not_widen_every_line_of_a_long_table(monkeypatch):
     """The line with the whole record batch is the only long one, once the total padding exceeds its limit."""
-    monkeypatch.setattr(text, "_PADDING_CHARACTERS", 1000)
+    monkeypatch.setattr(table, "_PADDING_CHARACTERS", 1000)
     frame = build_produce_frame(count=100)
-    table = text.plain_text(expand_nested(BUNDLED, kafkaproto.explain_request(frame)), full=True)
-    assert sum(len(line) > 300 for line in table.splitlines()) == 1
+    view = text.plain_text(expand_nested(BUNDLED, kafkaproto.explain_request(frame)), full=True)
+    assert sum(len(line) > 300 for line in view.splitlines()) == 1
+
+
+def test_first_row_is_printed_after_one_block_and_each_row_is_read_once(monkeypatch):
+    monkeypatch.setattr(table, "_BLOCK_ROWS", 10)
+    kept = kafkaproto.explain("MetadataRequest", version=1, data=SHAPES["topics"].build(100))
+    read_rows = []
+    stream = RowStream(lambda: (read_rows.append(row) or row for row in kept.rows))
+    lines = text.lines(replace(kept, rows=stream))
+
+    _title, _heading, _first_row = islice(lines, 3)
+    assert len(read_rows) == 10
+    assert len(list(lines)) == len(kept.rows) - 1
+    assert tuple(read_rows) == kept.rows
+
+
+def test_blocks_and_cached_cells_change_only_the_padding(monkeypatch):
+    for name, version, data in islice(draw_inputs(random.Random(SEED)), 60):
+        explanation = expand_nested(BUNDLED, BUNDLED.explain(name, version, data))
+        with monkeypatch.context() as patch:
+            patch.setattr(table, "_BLOCK_ROWS", 3)
+            patch.setattr(text, "_CACHED_ROWS", 1)
+            joined = "\n".join("".join(segment.text for segment in line).rstrip() for line in text.lines(explanation))
+            assert str(explanation) == joined, SEED
+        assert str(explanation).split() == joined.split(), SEED
 
 
 def test_repeated_tag_shows_its_structs_again():
