@@ -14,7 +14,7 @@ from functools import lru_cache
 
 from kafkaproto.contents.messages import RecordRows
 from kafkaproto.errors import DecodeError
-from kafkaproto.explanation.rows import Kind, Row, collect_rows, shift_rows
+from kafkaproto.explanation.rows import Kind, Row, collect_rows, make_row, shift_rows
 from kafkaproto.explanation.streams import gather_until_error
 from kafkaproto.layout.text import text_in
 from kafkaproto.records.batch import HEADER, RecordBatch, iter_batches
@@ -264,7 +264,7 @@ class BatchReader:
             timestamp = batch.max_timestamp
         raw = fields.data[start : fields.pos]
         note = _format_timestamp(timestamp)
-        yield Row(start, raw, _NO_PREFIX, path, name, _RECORD_DEPTH, Kind.RECORD, "Record", record_offset, note)
+        yield make_row(start, raw, _NO_PREFIX, path, name, _RECORD_DEPTH, Kind.RECORD, "Record", record_offset, note)
 
         key = self._read_content_row(fields, path, "key")
         value = self._read_content_row(fields, path, "value")
@@ -297,7 +297,7 @@ class BatchReader:
         field_path = f"{path}.{name}"
         _, _, label = name.rpartition(".")
         hidden = self._secret and content is not None
-        return Row(
+        return make_row(
             start, raw, prefix_size, field_path, label, _RECORD_FIELD_DEPTH, Kind.FIELD, type_name, value, hidden=hidden
         )
 
@@ -320,7 +320,7 @@ class BatchReader:
         start = fields.pos
         count = fields.varint("headers")
         raw = fields.data[start : fields.pos]
-        yield Row(
+        yield make_row(
             start, raw, _NO_PREFIX, f"{path}.headers", "headers", _RECORD_FIELD_DEPTH, Kind.COUNT, "[]Header", count
         )
         for index in range(count):

@@ -177,45 +177,45 @@ class Row:
 
 
 class _UnfrozenRow(Row):
-    """Becomes a plain `Row` at the end of its constructor. A frozen class needs a call to set each field."""
+    """A row while `make_row` fills it. A frozen class needs a call to set each field."""
 
     __slots__ = ()
     __setattr__ = object.__setattr__
     __delattr__ = object.__delattr__
-
-    def __init__(
-        self: Any,
-        offset: int,
-        raw: bytes,
-        head: int,
-        path: str,
-        name: str,
-        depth: int,
-        kind: Kind,
-        type_name: str,
-        value: Value,
-        note: str = "",
-        hidden: bool = False,
-        inside: Sequence[Row] = (),
-        /,
-    ) -> None:
-        self.offset = offset
-        self.raw = raw
-        self.head = head
-        self.path = path
-        self.name = name
-        self.depth = depth
-        self.kind = kind
-        self.type = type_name
-        self.value = value
-        self.note = note
-        self.hidden = hidden
-        self.inside = inside
-        self.__class__ = Row
+    __init__ = object.__init__
 
 
-make_row: type[Row] = _UnfrozenRow
-"""Builds a `Row` from positional arguments, several times as fast as its class. A message may have millions of rows."""
+def make_row(
+    offset: int,
+    raw: bytes,
+    head: int,
+    path: str,
+    name: str,
+    depth: int,
+    kind: Kind,
+    type_name: str,
+    value: Value,
+    note: str = "",
+    hidden: bool = False,
+    inside: Sequence[Row] = (),
+) -> Row:
+    """Build a `Row` several times as fast as its constructor does. A message may have millions of rows."""
+    row: Any = _UnfrozenRow()
+    row.offset = offset
+    row.raw = raw
+    row.head = head
+    row.path = path
+    row.name = name
+    row.depth = depth
+    row.kind = kind
+    row.type = type_name
+    row.value = value
+    row.note = note
+    row.hidden = hidden
+    row.inside = inside
+    row.__class__ = Row
+    return row  # type: ignore[no-any-return]
+
 
 Rows = tuple[Row, ...]
 

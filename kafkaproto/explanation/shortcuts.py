@@ -6,9 +6,9 @@ about an encoding is defined only there.
 
 from __future__ import annotations
 
+import struct
 import uuid
 from collections.abc import Callable
-from struct import Struct
 from typing import Any
 
 from kafkaproto.compiler.source import CODES
@@ -56,14 +56,14 @@ def _build_struct_shortcut(read_first_field: Shortcut) -> Shortcut:
 
 
 def _build_integer_shortcut(scalar: nodes.Scalar) -> Shortcut:
-    unpack = Struct(f">{CODES[scalar]}").unpack_from
+    unpack = struct.Struct(f">{CODES[scalar]}").unpack_from
     size = scalar.size
 
     def read_integer(data: bytes, start: int) -> Reading | None:
-        end = start + size
-        if end > len(data):
+        try:
+            return unpack(data, start)[0], 0, start + size
+        except struct.error:
             return None
-        return unpack(data, start)[0], 0, end
 
     return read_integer
 
@@ -109,13 +109,14 @@ def _select_length_shortcut(node: nodes.Text | nodes.Blob | nodes.Array) -> Shor
 
 def _build_count_shortcut(node: nodes.Array) -> Shortcut:
     read_length = _select_length_shortcut(node)
+    max_count = nodes.MAX_ELEMENTS
 
     def read_count(data: bytes, start: int) -> Reading | None:
         reading = read_length(data, start)
         if reading is None:
             return None
         count, _, end = reading
-        if 0 <= count <= nodes.MAX_ELEMENTS and end + count <= len(data):
+        if 0 <= count <= max_count and end + count <= len(data):
             return reading
         return (None, 0, end) if count == _NULL_LENGTH and node.nullable else None
 

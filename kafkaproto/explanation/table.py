@@ -7,8 +7,9 @@ a single block. In a longer one, a later block may widen a column.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from itertools import islice
-from operator import itemgetter
+from dataclasses import dataclass, field
+from itertools import islice, repeat
+from operator import add, itemgetter
 from typing import NamedTuple
 
 GAP = "  "
@@ -43,15 +44,9 @@ _ALWAYS_PADDED_WIDTH = 128
 """The width up to which a column is padded in a table of any length."""
 
 _PIECE_CHARACTERS = 2**15
-_BLOCK_ROWS = 2**13
-_BLOCK_CHARACTERS = 2**24
-"""The limit for a block's column of bytes. Decompressed values that are shown in full have no other bound."""
 
 Cells = tuple[str, str, str, str, str, str]
 """The text of a row under each heading, and its note. After a value, the note begins with a gap."""
-
-Entry = tuple[int, Cells]
-"""The offset and the cells of a row."""
 
 
 class Segment(NamedTuple):
@@ -64,107 +59,113 @@ class Segment(NamedTuple):
 Line = list[Segment]
 
 
-class _Block(NamedTuple):
-    """Consecutive entries, and the widths of their columns."""
+@dataclass(slots=True)
+class Block:
+    """Consecutive rows of a table. Most rows of a large message differ only in their offsets, and share their cells."""
 
-    entries: list[Entry]
-    distinct_cells: set[Cells]
-    offset_width: int
-    widths: list[int]
+    offsets: list[int] = field(default_factory=list)
+    cell_indexes: list[int] = field(default_factory=list)
+    """The index into ``cells`` of each row."""
+    cells: list[Cells] = field(default_factory=list)
+    characters: int = 0
+    """The size of the bytes in ``cells``, which also limits that of the values."""
+    is_last: bool = False
+
+    def add_cells(self, cells: Cells) -> int:
+        """Add cells, and return their index."""
+        self.cells.append(cells)
+        self.characters += len(cells[_BYTES_COLUMN])
+        return len(self.cells) - 1
+
+
+class _Widths:
+    """The widths of the offset and of the padded columns, in a table for data of ``size`` bytes."""
+
+    def __init__(self, size: int) -> None:
+        self._size = size
+        self._is_single_block = True
+        self._columns = [len(_HEADINGS[column]) for column in _PADDED_COLUMNS]
+        self.offset = len(_OFFSET_HEADING)
+
+    def fit(self, block: Block) -> None:
+        """Widen the columns for the next block."""
+        self._is_single_block &= block.is_last
+        max_offset = max(block.offsets)
+        max_width = _ALWAYS_PADDED_WIDTH
+        if self._is_single_block:
+            max_width = max(max_width, _PADDING_CHARACTERS // len(block.offsets))
+        else:
+            # The offsets are certain to grow, so they get their final width at once.
+            max_offset = max(max_offset, self._size - 1)
+
+        self.offset = max(self.offset, len(str(max_offset)))
+        for column in _PADDED_COLUMNS:
+            widest_cell = max(map(len, map(itemgetter(column), block.cells)))
+            self._columns[column] = max(self._columns[column], min(widest_cell, max_width))
 
     def build_template(self, column: int) -> str:
         """Return the template for the operator ``%`` that pads a cell of this column."""
         alignment = "" if column == _LENGTH_COLUMN else "-"
-        return f"%{alignment}{self.widths[column]}s{GAP}"
+        return f"%{alignment}{self._columns[column]}s{GAP}"
 
-    def sum_widths(self, columns: Sequence[int]) -> int:
+    def add_up(self, columns: Sequence[int]) -> int:
         """Return the width of the offset and these columns, with their gaps."""
-        return self.offset_width + len(GAP) + sum(self.widths[column] + len(GAP) for column in columns)
+        return self.offset + len(GAP) + sum(self._columns[column] + len(GAP) for column in columns)
 
 
-def render_plain_table(entries: Iterator[Entry], size: int, escape: Callable[[str], str]) -> Iterator[str]:
+def render_plain_table(blocks: Iterator[Block], size: int, escape: Callable[[str], str]) -> Iterator[str]:
     """Yield the table for data of ``size`` bytes in pieces of whole lines, without styles or wrapping."""
-    for index, block in enumerate(_measure_blocks(entries, size)):
-        offset_width = block.offset_width
-        template = GAP + "".join(map(block.build_template, _PADDED_COLUMNS)) + "%s%s"
-        if index == 0:
-            yield _OFFSET_HEADING.rjust(offset_width) + template % _HEADINGS + "\n"
+    widths = _Widths(size)
+    for number, block in enumerate(blocks):
+        widths.fit(block)
+        template = GAP + "".join(map(widths.build_template, _PADDED_COLUMNS)) + "%s%s"
+        if number == 0:
+            yield _OFFSET_HEADING.rjust(widths.offset) + template % _HEADINGS + "\n"
 
-        texts = {cells: escape(template % cells).rstrip() for cells in block.distinct_cells}
-        line_count = _PIECE_CHARACTERS // block.sum_widths(_PADDED_COLUMNS) + 1
-        for start in range(0, len(block.entries), line_count):
-            piece = block.entries[start : start + line_count]
-            yield "".join([f"{repr(offset).rjust(offset_width)}{texts[cells]}\n" for offset, cells in piece])
+        # No Python code runs for each row.
+        texts = [escape(template % cells).rstrip() + "\n" for cells in block.cells]
+        offsets = map(str.rjust, map(repr, block.offsets), repeat(widths.offset))
+        lines = map(add, offsets, map(texts.__getitem__, block.cell_indexes))
+        line_count = _PIECE_CHARACTERS // widths.add_up(_PADDED_COLUMNS) + 1
+        while piece := "".join(islice(lines, line_count)):
+            yield piece
 
 
-def render_table(entries: Iterator[Entry], size: int, width: int | None) -> Iterator[Line]:
+def render_table(blocks: Iterator[Block], size: int, width: int | None) -> Iterator[Line]:
     """Yield the table for data of ``size`` bytes as lines of styled segments, which fit into ``width``."""
+    widths = _Widths(size)
     columns: list[int] = []
-    for index, block in enumerate(_measure_blocks(entries, size)):
-        offset_template = f"%{block.offset_width}s{GAP}"
-        if index == 0:
-            columns = _select_columns(block, width)
-            headings = "".join(block.build_template(column) % _HEADINGS[column] for column in columns)
+    for number, block in enumerate(blocks):
+        widths.fit(block)
+        offset_template = f"%{widths.offset}s{GAP}"
+        if number == 0:
+            columns = _select_columns(block, widths, width)
+            headings = "".join(widths.build_template(column) % _HEADINGS[column] for column in columns)
             yield [Segment("head", offset_template % _OFFSET_HEADING + headings + _HEADINGS[_VALUE_COLUMN])]
 
-        templates = [(column, block.build_template(column)) for column in columns]
-        value_indent = block.sum_widths(columns)
+        templates = [(column, widths.build_template(column)) for column in columns]
+        value_indent = widths.add_up(columns)
         value_width = None if width is None else max(width - value_indent, _MIN_VALUE_WIDTH)
-        continuation = [Segment("", " " * value_indent)]
-        for offset, cells in block.entries:
+        for offset, index in zip(block.offsets, block.cell_indexes, strict=True):
+            cells = block.cells[index]
             line_start = [Segment("place", offset_template % offset)]
             line_start += [Segment(_STYLES[column], template % cells[column]) for column, template in templates]
             value_and_note = (("value", cells[_VALUE_COLUMN]), ("note", cells[_NOTE_COLUMN]))
             for line_end in _wrap_segments(value_and_note, value_width):
                 yield line_start + line_end
-                line_start = continuation
+                line_start = [Segment("", " " * value_indent)]
 
 
-def _measure_blocks(entries: Iterator[Entry], size: int) -> Iterator[_Block]:
-    taken, is_long_table = _take_block(entries)
-    widths = [len(_HEADINGS[column]) for column in _PADDED_COLUMNS]
-    # The offsets of a long table are certain to grow, so they get their final width at once.
-    max_offset = size - 1 if is_long_table else 0
-    padding_characters = 0 if is_long_table else _PADDING_CHARACTERS
-
-    while taken:
-        offsets, all_cells = zip(*taken, strict=True)
-        max_offset = max(max_offset, *offsets)
-        offset_width = max(len(_OFFSET_HEADING), len(str(max_offset)))
-
-        distinct_cells = set(all_cells)
-        max_width = max(padding_characters // len(taken), _ALWAYS_PADDED_WIDTH)
-        for column in _PADDED_COLUMNS:
-            widest_cell = max(map(len, map(itemgetter(column), distinct_cells)))
-            widths[column] = max(widths[column], min(widest_cell, max_width))
-
-        yield _Block(taken, distinct_cells, offset_width, widths)
-        taken, _ = _take_block(entries)
-
-
-def _take_block(entries: Iterator[Entry]) -> tuple[list[Entry], bool]:
-    """Return the entries of the next block, and whether it is full."""
-    taken = []
-    characters = 0
-    for entry in islice(entries, _BLOCK_ROWS):
-        taken.append(entry)
-        _, cells = entry
-        characters += len(cells[_BYTES_COLUMN])
-        if characters > _BLOCK_CHARACTERS:
-            return taken, True
-    return taken, len(taken) == _BLOCK_ROWS
-
-
-def _select_columns(block: _Block, width: int | None) -> list[int]:
+def _select_columns(block: Block, widths: _Widths, width: int | None) -> list[int]:
     """Return the padded columns that leave enough of ``width`` for the values."""
     columns = list(_PADDED_COLUMNS)
     if width is None:
         return columns
 
-    widest_value = max(len(cells[_VALUE_COLUMN]) + len(cells[_NOTE_COLUMN]) for cells in block.distinct_cells)
+    widest_value = max(len(cells[_VALUE_COLUMN]) + len(cells[_NOTE_COLUMN]) for cells in block.cells)
     value_width = min(widest_value, _SUFFICIENT_VALUE_WIDTH)
     for column in _OPTIONAL_COLUMNS:
-        if block.sum_widths(columns) + value_width > width:
+        if widths.add_up(columns) + value_width > width:
             columns.remove(column)
     return columns
 

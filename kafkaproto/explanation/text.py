@@ -13,7 +13,7 @@ import uuid
 from collections.abc import Callable, Iterator, Sequence
 
 from kafkaproto.explanation.rows import Explanation, Kind, Row, Value, float_text
-from kafkaproto.explanation.table import GAP, Cells, Entry, Line, Segment, render_plain_table, render_table
+from kafkaproto.explanation.table import GAP, Block, Cells, Line, Segment, render_plain_table, render_table
 from kafkaproto.secrets import HIDDEN
 from kafkaproto.uuids import uuid_to_text
 
@@ -27,7 +27,10 @@ REST_SHOWN = 64
 """The number of bytes shown after the last row, unless the view is ``full``."""
 
 _INDENT = "  "
-_CACHED_ROWS = 2**13
+
+_BLOCK_ROWS = 2**15
+_BLOCK_CHARACTERS = 2**24
+"""Decompressed values that are shown in full have no other bound."""
 
 _DUMP_BYTES_PER_LINE = 16
 _DUMP_LINE_WIDTH = 80
@@ -48,8 +51,8 @@ def iter_plain_text(
     ``escape`` converts the text of each line.
     """
     yield escape(_format_title(explanation)) + "\n"
-    entries = _CellFormatter(full=full, show_secrets=show_secrets).iter_entries(explanation.stream)
-    yield from render_plain_table(entries, len(explanation.data), escape)
+    blocks = _BlockBuilder(full=full, show_secrets=show_secrets).iter_blocks(explanation.stream)
+    yield from render_plain_table(blocks, len(explanation.data), escape)
     for line in _render_ending(explanation, full=full, show_secrets=show_secrets, width=None):
         yield escape("".join(segment.text for segment in line)).rstrip() + "\n"
 
@@ -62,8 +65,8 @@ def lines(
     If the table would be wider than ``width``, it has fewer columns, and its values are wrapped.
     """
     yield [Segment("title", _format_title(explanation))]
-    entries = _CellFormatter(full=full, show_secrets=show_secrets).iter_entries(explanation.stream)
-    yield from render_table(entries, len(explanation.data), width)
+    blocks = _BlockBuilder(full=full, show_secrets=show_secrets).iter_blocks(explanation.stream)
+    yield from render_table(blocks, len(explanation.data), width)
     yield from _render_ending(explanation, full=full, show_secrets=show_secrets, width=width)
 
 
@@ -81,31 +84,45 @@ def _render_ending(explanation: Explanation, *, full: bool, show_secrets: bool, 
     yield from _render_rest(explanation, full=full, show_secrets=show_secrets, width=width)
 
 
-class _CellFormatter:
-    """Formats rows as cells. Most rows of a large message differ only in their offsets, so short ones are cached."""
+class _BlockBuilder:
+    """Formats rows as the blocks of a table."""
 
     def __init__(self, *, full: bool, show_secrets: bool) -> None:
         self._full = full
         self._show_secrets = show_secrets
-        self._cache: dict[object, Cells] = {}
+        self._block = Block()
+        self._cell_indexes: dict[object, int] = {}
 
-    def iter_entries(self, rows: Sequence[Row], base_depth: int = 0) -> Iterator[Entry]:
-        """Yield the entry of each row, followed by those of its nested rows."""
-        cache = self._cache
+    def iter_blocks(self, rows: Sequence[Row]) -> Iterator[Block]:
+        yield from self._add_rows(rows, base_depth=0)
+        if self._block.offsets:
+            self._block.is_last = True
+            yield self._block
+
+    def _add_rows(self, rows: Sequence[Row], base_depth: int) -> Iterator[Block]:
+        """Add each row, followed by its nested rows, and yield the blocks that become full."""
+        cell_indexes = self._cell_indexes
         for row in rows:
+            block = self._block
+            if len(block.offsets) == _BLOCK_ROWS or block.characters > _BLOCK_CHARACTERS:
+                yield block
+                block = self._block = Block()
+                cell_indexes.clear()
+
             depth = base_depth + row.depth
-            # Hashing a member of an enum is slow.
-            key = (row.raw, row.head, row.name, depth, id(row.kind), row.type, row.value, row.note, row.hidden)
-            cells = cache.get(key)
-            if cells is None:
-                cells = self._format(row, depth)
-                if len(cache) == _CACHED_ROWS:
-                    cache.clear()
+            # The type implies the kind, which is slow to hash.
+            key = (row.raw, row.head, row.name, depth, row.type, row.value, row.note, row.hidden)
+            index = cell_indexes.get(key)
+            if index is None:
+                index = block.add_cells(self._format(row, depth))
+                # A key keeps the row's bytes in memory.
                 if len(row.raw) <= RAW_SHOWN:
-                    cache[key] = cells
-            yield row.offset, cells
+                    cell_indexes[key] = index
+            block.offsets.append(row.offset)
+            block.cell_indexes.append(index)
+
             if row.inside:
-                yield from self.iter_entries(row.inside, depth + 1)
+                yield from self._add_rows(row.inside, depth + 1)
 
     def _format(self, row: Row, depth: int) -> Cells:
         if row.hidden and not self._show_secrets:
