@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from kafkaproto.captures.escapes import parse_escaped_string
 from kafkaproto.errors import KafkaProtoError
 
 _MAX_FOLDED_BYTES = 1024 * 1024
@@ -70,7 +71,10 @@ def read_dump(text: str) -> list[bytes]:
     if data is not None:
         return [data]
     if "\\" in without_comments or _BYTES_LITERAL_START.match(without_comments):
-        return [_parse_escaped_string(text)]
+        try:
+            return [parse_escaped_string(text)]
+        except ValueError as error:
+            raise DumpError(str(error)) from None
     return [_parse_hex_or_base64(without_comments)]
 
 
@@ -293,40 +297,6 @@ def _parse_number_list(text: str) -> bytes | None:
         # A single number is not a list, so it is left to the other formats.
         return None
     return bytes(int(digits, 16) for digits in hex_bytes)
-
-
-_STRING_LITERAL = re.compile(r"""b?(["'])(?P<content>(?:\\.|(?!\1).)*+)\1""", re.DOTALL)
-"""Text in single or double quotes, within which a quote may be escaped."""
-_ESCAPE = re.compile(rb"\\(?:x([0-9a-fA-F]{1,2})|([0-7]{1,3})|(.))", re.DOTALL)
-"""A backslash, followed by hex digits, octal digits or any other character."""
-_ESCAPED_CHARACTERS = {
-    b"a": b"\a",
-    b"b": b"\b",
-    b"e": b"\x1b",
-    b"f": b"\f",
-    b"n": b"\n",
-    b"r": b"\r",
-    b"t": b"\t",
-    b"v": b"\v",
-    b"\n": b"",  # a line continuation
-}
-
-
-def _parse_escaped_string(text: str) -> bytes:
-    """Return the bytes of a string with escapes. If the text has quoted literals, their contents are joined."""
-    literals = [match["content"] for match in _STRING_LITERAL.finditer(text)]
-    if literals:
-        text = "".join(literals)
-    return _ESCAPE.sub(_decode_escape, text.encode("utf-8", "surrogateescape"))
-
-
-def _decode_escape(escape: re.Match[bytes]) -> bytes:
-    hex_digits, octal_digits, character = escape.groups()
-    if hex_digits:
-        return bytes([int(hex_digits, 16)])
-    if octal_digits:
-        return bytes([int(octal_digits, 8) & 0xFF])
-    return _ESCAPED_CHARACTERS.get(character, character)
 
 
 _HEX_SEPARATOR = re.compile(r"""[\s:,;_|\-"']+|0x(?=[0-9a-fA-F])""")
