@@ -142,16 +142,8 @@ class Conversation:
                 yield exchange
 
     def expects_response(self, exchange: Exchange) -> bool:
-        """Return whether the request gets a response, as all do except Produce with acks=0."""
-        if exchange.api_key != ApiKey.PRODUCE or exchange.request is None:
-            return True
-        try:
-            schemas = schemas_for(self._schemas, exchange.api_key, exchange.version)
-            request = schemas.decode_request(exchange.request.data)
-        except KafkaProtoError:
-            # The value of acks is unknown, so a response remains possible.
-            return True
-        return getattr(request.body, "acks", None) != 0
+        """Return whether the request gets a response."""
+        return expects_response(self._schemas, exchange)
 
     def forget(self, exchange: Exchange) -> None:
         """Stop waiting for the exchange's response."""
@@ -205,6 +197,19 @@ class Conversation:
     # Released names.
     asked = add_client_piece
     answered = add_server_piece
+
+
+def expects_response(schemas: SchemaSet, exchange: Exchange) -> bool:
+    """Return whether the request gets a response, as all do except Produce with acks=0."""
+    if exchange.api_key != ApiKey.PRODUCE or exchange.request is None:
+        return True
+    try:
+        schemas = schemas_for(schemas, exchange.api_key, exchange.version)
+        request = schemas.decode_request(exchange.request.data)
+    except KafkaProtoError:
+        # The value of acks is unknown, so a response remains possible.
+        return True
+    return getattr(request.body, "acks", None) != 0
 
 
 def describe_skipped(size: int) -> list[str]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from functools import lru_cache
 
-from kafkaproto.captures.conversations import Exchange
+from kafkaproto.captures.conversations import Exchange, expects_response
 from kafkaproto.captures.frames import Frame
 from kafkaproto.captures.summary import Summarizer
 from kafkaproto.config.secrets import hide_in_form
@@ -65,6 +65,8 @@ class ExchangeFormatter:
 
     def summarize_response(self, exchange: Exchange) -> str:
         """Return a summary of the response, or the reason why it cannot be decoded."""
+        if exchange.answer is None and not expects_response(self._schemas, exchange):
+            return "no response expected"
         response = self._decode_response(exchange)
         if isinstance(response, str):
             return response

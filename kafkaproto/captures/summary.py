@@ -44,6 +44,10 @@ _NAMING_FIELD = re.compile(r"(^|_)(name|id|index|key|topic|partition)$")
 """An attribute that identifies its struct, such as ``name`` or ``partition_index``."""
 _MINOR_FIELD = re.compile(r"_(ms|bytes|version)$|^(cluster_id|endpoint_type)$")
 """An attribute that is shown only if no other is set, such as ``timeout_ms``."""
+_MEANINGFUL_ZERO_FIELD = re.compile(
+    r"acks|election_type|(broker|controller|generation|producer|voter)_id|(member|producer|share_session)_epoch"
+)
+"""An attribute whose 0 is a choice or an identity. It is the default only because the definition names none."""
 _ERROR_NAMES = {code.value: code.name for code in ErrorCode}
 
 _METADATA_RECORD_START = re.compile(
@@ -179,6 +183,8 @@ class Summarizer:
         minor_plans = []
         for field in schema.root.fields:
             default = getattr(default_message, field.attribute)
+            if default == 0 and _MEANINGFUL_ZERO_FIELD.fullmatch(field.attribute):
+                default = None
             plan = self._plan_field(schema, message_class.NAME, field, default=default)
             if _MINOR_FIELD.search(field.attribute):
                 minor_plans.append(plan)

@@ -24,6 +24,7 @@ from kafkaproto.messages import (
     ListGroupsRequest,
     ListGroupsResponse,
     NoOpRecord,
+    ProduceRequest,
     TopicRecord,
     UnregisterControllerRequest,
     UnregisterControllerResponse,
@@ -204,3 +205,18 @@ def test_complete_exchanges_of_a_real_broker_start_are_explained_with_all_record
         record_rows = [row for row in rows if row.kind is Kind.RECORD]
         decoded_rows = [row for row in rows if row.kind is Kind.MESSAGE and row.type in ("metadata", "data")]
         assert len(record_rows) == len(decoded_rows)
+
+
+@pytest.mark.parametrize(("acks", "outcome"), [(0, "no response expected"), (1, "no answer"), (-1, "no answer")])
+def test_produce_without_a_response_shows_whether_one_is_expected(acks: int, outcome: str) -> None:
+    frame = encode_request(ProduceRequest(acks=acks), version=10, correlation_id=1)
+    ((_, exchange),) = read_capture(BUNDLED, build_packets([frame])).exchanges
+    formatter = ExchangeFormatter(BUNDLED)
+    assert formatter.summarize_request(exchange) == f"acks {acks}"
+    assert formatter.summarize_response(exchange) == outcome
+    assert formatter.to_json(exchange)["answer"] == "no answer"
+
+
+def test_line_shows_a_node_id_of_zero() -> None:
+    exchange = (UnregisterControllerRequest(controller_id=0), UnregisterControllerResponse(), 0)
+    assert format_exchanges(exchange) == ["UnregisterController: controller_id 0 → done"]
