@@ -8,6 +8,7 @@ from functools import lru_cache
 from itertools import islice
 
 from kafkaproto.errors import DecodeError, UnknownMessageError
+from kafkaproto.messages import ConfigRecord
 from kafkaproto.protocol.prefixes import METADATA_FRAME_VERSION, decode_metadata_record
 from kafkaproto.records.batch import iter_batches
 from kafkaproto.records.errors import BatchError
@@ -21,6 +22,14 @@ _SAMPLED_RECORDS = 1000
 _FRAME_VERSION_BYTE = bytes([METADATA_FRAME_VERSION])
 _PREFIX_BYTES = 3
 """Frame version, type and version take at least a byte each."""
+
+_CONFIG_RECORD_START = bytes([METADATA_FRAME_VERSION, ConfigRecord.schema().api_key or 0])
+
+_MIN_SECRET_RECORD_BYTES = 9
+"""The size of a ConfigRecord up to the first byte of its value, if its name has one character."""
+
+_MAX_PLAUSIBLE_VERSION = 31
+"""Far above the version of any metadata record, and below the printable characters."""
 
 
 def is_metadata_log(schemas: SchemaSet, data: bytes) -> bool:
@@ -53,6 +62,21 @@ def may_be_secret_metadata(schemas: SchemaSet, key: bytes | None, value: bytes) 
         return False
     with_known_frame_version = _FRAME_VERSION_BYTE + value[1:]
     return _can_decode(schemas, with_known_frame_version)
+
+
+def may_be_undecodable_secret(schemas: SchemaSet, key: bytes | None, value: bytes) -> bool:
+    """Return whether a value that does not decode as metadata may be a damaged or later record with a secret.
+
+    This is for views of ordinary topics. Unlike `may_be_secret_metadata`, it exempts numbers and text that merely
+    begin with the frame version.
+    """
+    if len(value) < _MIN_SECRET_RECORD_BYTES:
+        return False
+    if value.startswith(_CONFIG_RECORD_START):
+        return True
+    version = value[_PREFIX_BYTES - 1]
+    has_plausible_prefix = version <= _MAX_PLAUSIBLE_VERSION or _has_secret_type(schemas, value)
+    return has_plausible_prefix and may_be_secret_metadata(schemas, key, value)
 
 
 def _iter_verified_records(data: bytes) -> Iterator[Record]:

@@ -6,6 +6,7 @@ field, or of a structural element such as an array's count.
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Callable, Iterator, Mapping
 
 from kafkaproto.errors import DecodeError
@@ -18,8 +19,11 @@ from kafkaproto.protocol import frames
 from kafkaproto.schema.model import MessageSchema
 from kafkaproto.secrets import may_hold_secrets
 
-_MIN_REQUEST_BODY_OFFSET = 14
-"""The size of the length prefix and of a request header's fixed fields. These bytes cannot hold a secret."""
+_REQUEST_HEAD = struct.Struct(">6xH4xh")
+"""The length prefix and a request header's fixed fields, of which the version and the client id's length are read."""
+
+_MIN_TEXT_INT16 = 0x0900
+"""Two bytes of text, read as an int16, are at least this large: no character in it is below the tab."""
 
 
 def explain_message(schema: MessageSchema, version: int, data: bytes) -> Explanation:
@@ -69,15 +73,27 @@ def explain_response(
 def _explain_unknown_request(frame: bytes, header_error: DecodeError) -> Explanation:
     """Explain a request frame whose header does not name a known API and version."""
     length_row, length_error = _explain_length(frame)
+    # The fixed fields of a header hold no secret, but other input, such as a SASL token, may begin with one.
+    hidden_from = _REQUEST_HEAD.size if _resembles_request(frame) else 0
     if length_row is None or length_error is not None:
-        return Explanation("request frame", frame, rows=(), fault=length_error, hidden_from=_MIN_REQUEST_BODY_OFFSET)
+        return Explanation("request frame", frame, rows=(), fault=length_error, hidden_from=hidden_from)
 
     # The fields before the invalid one are the same in every header version.
     header_outline = get_outline(RequestHeader.schema(), version=1)
     header_rows = iter_rows(header_outline, frame, frames.LENGTH_BYTES, part="header")
     valid_rows = [row for row in header_rows if row.end <= header_error.offset]
     rows = (length_row, *valid_rows)
-    return Explanation("request frame", frame, rows, fault=header_error, hidden_from=_MIN_REQUEST_BODY_OFFSET)
+    return Explanation("request frame", frame, rows, fault=header_error, hidden_from=hidden_from)
+
+
+def _resembles_request(frame: bytes) -> bool:
+    """Return whether the bytes begin with a length and a request header, even of an unknown API or version."""
+    if len(frame) < _REQUEST_HEAD.size:
+        return False
+    version, client_id_size = _REQUEST_HEAD.unpack_from(frame)
+    # A null client id has the size -1.
+    has_client_id = -1 <= client_id_size <= len(frame) - _REQUEST_HEAD.size
+    return bool(has_client_id and max(version, client_id_size) < _MIN_TEXT_INT16)
 
 
 def _explain_frame(

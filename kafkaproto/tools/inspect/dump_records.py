@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
+from functools import cached_property, partial
 
 from kafkaproto.codec import Read
 from kafkaproto.config.secrets import HIDDEN, hide_in_form
@@ -135,7 +137,8 @@ class Renderer:
 
         key = _decode_text(record.key)
         value = _decode_text(record.value)
-        if self._count_metadata_secrets(record.value):
+        if secret_count := self._count_metadata_secrets(record):
+            self.hidden += secret_count
             value = HIDDEN
         return RenderedRecord(record, sequence, key=key, payload=value, data={"key": key, "value": value})
 
@@ -261,27 +264,37 @@ class Renderer:
         self._hide_secrets(message, form)
         self.unknown_tags += count_unknown_tags(message)
 
-    def _hide_secrets(self, message: Message, form: dict[str, JsonValue]) -> int:
-        """Hide the secrets in the JSON form, add them to ``hidden``, and return their number."""
-        if self._show_secrets:
-            return 0
-        count = hide_in_form(message, form)
-        self.hidden += count
-        return count
+    def _hide_secrets(self, message: Message, form: dict[str, JsonValue]) -> None:
+        """Hide the secrets in the JSON form, and add their number to ``hidden``."""
+        if not self._show_secrets:
+            self.hidden += hide_in_form(message, form)
 
-    def _count_metadata_secrets(self, value: bytes | None) -> int:
-        """Add the secrets to ``hidden`` if the value is a metadata record, and return their number.
+    def _count_metadata_secrets(self, record: Record) -> int:
+        """Return the number of secrets to hide in a value that may be a metadata record.
 
         This protects a metadata log that is dumped without the metadata decoder.
         """
-        if value is None or not value.startswith(_METADATA_FRAME):
+        value = record.value
+        if value is None or self._show_secrets:
             return 0
-        schemas = with_static_configs()
-        try:
-            decoded = decode_metadata_record(schemas, value)
-        except KafkaProtoError:
-            return 0
-        return self._hide_secrets(decoded.message, schemas.to_json(decoded.message, decoded.version))
+
+        if value.startswith(_METADATA_FRAME):
+            schemas = with_static_configs()
+            with suppress(KafkaProtoError):
+                decoded = decode_metadata_record(schemas, value)
+                message = decoded.message
+                if not may_hold_secrets(message.NAME):
+                    return 0
+                # Unlike the JSON form, the text of the value includes its unknown tagged fields.
+                return hide_in_form(message, schemas.to_json(message, decoded.version)) or count_unknown_tags(message)
+        return int(self._may_be_undecodable_secret(record.key, value))
+
+    @cached_property
+    def _may_be_undecodable_secret(self) -> Callable[[bytes | None, bytes], bool]:
+        # That package is slow to import, and most dumps don't need it.
+        from kafkaproto.contents.metadata_detection import may_be_undecodable_secret
+
+        return partial(may_be_undecodable_secret, with_static_configs())
 
     # Released names.
     plain_payloads = render_plain_payloads

@@ -133,7 +133,6 @@ def test_every_byte_of_a_corrupt_message_is_shown_on_request(explanations_by_cor
         ),
         pytest.param(lambda frame: frame[:API_KEY_AT] + UNKNOWN_API_KEY + frame[API_VERSION_AT:], id="unknown API key"),
         pytest.param(lambda frame: frame[API_KEY_AT:], id="no length"),
-        pytest.param(lambda frame: b"\x7f" + frame, id="leading byte"),
     ],
 )
 def test_undecodable_request_is_hidden_after_the_fixed_part_of_its_header(damage) -> None:
@@ -142,6 +141,22 @@ def test_undecodable_request_is_hidden_after_the_fixed_part_of_its_header(damage
     assert not _leaks(_render_all_views(explanation))
     shown_byte_count = explanation.end + len(explanation.open_rest)
     assert shown_byte_count == CLIENT_ID_TEXT_AT
+    assert explanation.hidden == 1
+
+
+@pytest.mark.parametrize(
+    "data",
+    [
+        pytest.param(b"\x7f" + _encode_alter("ssl.key.password"), id="leading byte"),
+        pytest.param(b"\0al\0" + CANARY.encode(), id="PLAIN token"),
+        pytest.param(b"\0\0\0\x0f\0al\0" + CANARY.encode(), id="PLAIN token with its length"),
+        pytest.param(b"\0al\0canary", id="short PLAIN token"),
+    ],
+)
+def test_input_without_a_request_header_is_hidden(data: bytes) -> None:
+    explanation = kafkaproto.explain_request(data)
+    assert explanation.open_rest == b""
+    assert not _leaks(_render_all_views(explanation))
     assert explanation.hidden == 1
 
 
