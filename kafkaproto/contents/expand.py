@@ -7,7 +7,9 @@ field, or of a structural element such as an array's count.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
+from functools import cached_property
 from itertools import islice
 from typing import NamedTuple
 from uuid import UUID
@@ -15,6 +17,7 @@ from uuid import UUID
 from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID
 from kafkaproto.contents import messages
 from kafkaproto.contents.batches import BatchReader, Screen
+from kafkaproto.contents.messages import ASSIGNMENT, SUBSCRIPTION
 from kafkaproto.errors import DecodeError, KafkaProtoError
 from kafkaproto.explanation.rows import Explanation, Kind, Row, Value, shift_rows
 from kafkaproto.explanation.streams import gather_rows, gather_until_error, iter_uncounted
@@ -22,24 +25,25 @@ from kafkaproto.protocol.frames import LENGTH_BYTES, detect_response_version, pe
 from kafkaproto.removed_versions import explain_request, explain_response
 from kafkaproto.sets import SchemaSet
 
-_SUBSCRIPTION = "ConsumerProtocolSubscription"
-_ASSIGNMENT = "ConsumerProtocolAssignment"
-
 _OF_CONSUMERS: Mapping[tuple[str, str], str] = {
-    ("ClassicProtocol", "metadata"): _SUBSCRIPTION,
-    ("DescribedGroupMember", "member_assignment"): _ASSIGNMENT,
-    ("DescribedGroupMember", "member_metadata"): _SUBSCRIPTION,
-    ("JoinGroupRequestProtocol", "metadata"): _SUBSCRIPTION,
-    ("JoinGroupResponseMember", "metadata"): _SUBSCRIPTION,
-    ("MemberMetadata", "assignment"): _ASSIGNMENT,
-    ("MemberMetadata", "subscription"): _SUBSCRIPTION,
-    ("SyncGroupRequestAssignment", "assignment"): _ASSIGNMENT,
-    ("SyncGroupResponse", "assignment"): _ASSIGNMENT,
+    ("ClassicProtocol", "metadata"): SUBSCRIPTION,
+    ("DescribedGroupMember", "member_assignment"): ASSIGNMENT,
+    ("DescribedGroupMember", "member_metadata"): SUBSCRIPTION,
+    ("JoinGroupRequestProtocol", "metadata"): SUBSCRIPTION,
+    ("JoinGroupResponseMember", "metadata"): SUBSCRIPTION,
+    ("MemberMetadata", "assignment"): ASSIGNMENT,
+    ("MemberMetadata", "subscription"): SUBSCRIPTION,
+    ("SyncGroupRequestAssignment", "assignment"): ASSIGNMENT,
+    ("SyncGroupResponse", "assignment"): ASSIGNMENT,
 }
 """The consumer protocol's embedded messages, by struct and field."""
 
-_CONSUMER_PROTOCOL_TYPES = (None, "", "consumer")
-"""The protocol types for which the consumer protocol is tried. Some messages, such as SyncGroup v4, state none."""
+_CONSUMER_PROTOCOL_TYPE = "consumer"
+
+_Content = tuple[Sequence[Row], str]
+"""The rows of an embedded message, and a note on the bytes that they don't cover."""
+
+_NO_CONTENT: _Content = ((), "")
 
 _CONTEXT_FIELDS = frozenset({"name", "protocol_type", "topic", "topic_id"})
 """The fields whose values determine the content of later fields."""
@@ -134,7 +138,8 @@ class _RowExpander:
 
         start = row.offset + row.head
         if not is_records:
-            return row.holding(shift_rows(self._explain_embedded_message(row, data), start))
+            message_rows, note = self._explain_embedded_message(row, data)
+            return row.holding(shift_rows(message_rows, start), note)
 
         reader = build_batch_reader(self._context.schemas, self._find_topic(row.path), secret=row.hidden)
 
@@ -155,32 +160,64 @@ class _RowExpander:
             return self._context.topics.get(topic_id)
         return None
 
-    def _explain_embedded_message(self, row: Row, data: bytes) -> Sequence[Row]:
-        """Return the rows of the message in a field's bytes, or no rows if the field holds no known message."""
+    def _explain_embedded_message(self, row: Row, data: bytes) -> _Content:
+        """Explain the message in a field's bytes, if the field holds one. An invalid message has only a note."""
         schemas = self._context.schemas
         struct_path, _, field_name = row.path.rpartition(".")
         field = (self._find_struct_name(struct_path), field_name)
         try:
             if field in _OF_CONSUMERS:
-                protocol_type = self._find_context_value(row.path, "protocol_type")
-                if protocol_type in _CONSUMER_PROTOCOL_TYPES:
-                    return messages.versioned(schemas.schema(_OF_CONSUMERS[field]), data)
+                return self._explain_member_data(_OF_CONSUMERS[field], row.path, data)
             if field == ("EnvelopeRequest", "request_data"):
                 return _strip_length_row(explain_request(schemas, with_length(data)))
             if field == ("EnvelopeRequest", "request_principal"):
-                return messages.versioned(schemas.schema("DefaultPrincipalData"), data)
-            if field == ("EnvelopeResponse", "response_data") and self._context.request is not None:
-                return self._explain_enveloped_response(self._context.request, with_length(data))
-        except KafkaProtoError:
-            # Other programs may use these fields for their own formats, which are then shown as bytes.
-            pass
-        return ()
+                return messages.versioned(schemas.schema("DefaultPrincipalData"), data), ""
+            if field == ("EnvelopeResponse", "response_data"):
+                return self._explain_enveloped_response(with_length(data))
+        except DecodeError as error:
+            # The error's offset is omitted, since it does not count from the same byte as those of the rows.
+            parts = (f"not a valid {error.message or 'message'}", error.path, error.reason)
+            return (), ": ".join(part for part in parts if part)
+        except KafkaProtoError as error:
+            return (), str(error)
+        return _NO_CONTENT
 
-    def _explain_enveloped_response(self, envelope_request: Explanation, frame: bytes) -> Sequence[Row]:
-        """Return the rows of a forwarded response, whose API key and version only the forwarded request has."""
-        request_data = next(row.value for row in envelope_request.stream if row.name == "request_data")
-        assert isinstance(request_data, bytes)
-        api_key, request_version = peek(with_length(request_data))
+    def _explain_member_data(self, message_name: str, path: str, data: bytes) -> _Content:
+        """Explain a member's subscription or assignment, unless its group has another protocol type."""
+        schemas = self._context.schemas
+        protocol_type = self._find_context_value(path, "protocol_type") or self._implied_protocol_type
+        if protocol_type == _CONSUMER_PROTOCOL_TYPE:
+            return messages.explain_consumer_message(schemas.schema(message_name), data)
+        if not protocol_type:
+            # Some messages, such as SyncGroup v4, state no type. Anything but an exact match may be another protocol.
+            with suppress(KafkaProtoError):
+                return messages.versioned(schemas.schema(message_name), data), ""
+        return _NO_CONTENT
+
+    @cached_property
+    def _implied_protocol_type(self) -> Value:
+        """The protocol type of a message that states none, or ``None`` if it is unknown."""
+        if self._message_name == "ConsumerGroupMemberMetadataValue":
+            return _CONSUMER_PROTOCOL_TYPE
+        return self._find_request_value("protocol_type")
+
+    def _find_request_value(self, field_name: str) -> Value:
+        """Return the value of a field of the request, or ``None`` if the request is unknown or lacks the field."""
+        request = self._context.request
+        if request is None:
+            return None
+        return next((row.value for row in request.stream if row.name == field_name), None)
+
+    def _explain_enveloped_response(self, frame: bytes) -> _Content:
+        """Explain a forwarded response, whose API key and version only the forwarded request has."""
+        request_data = self._find_request_value("request_data")
+        if not isinstance(request_data, bytes):
+            return _NO_CONTENT
+        try:
+            api_key, request_version = peek(with_length(request_data))
+        except DecodeError:
+            # This is a defect of the request, which has its own note.
+            return _NO_CONTENT
         response_version = detect_response_version(frame, api_key, request_version)
         return _strip_length_row(explain_response(self._context.schemas, frame, api_key, response_version))
 
@@ -202,9 +239,12 @@ class _RowExpander:
         return None
 
 
-def _strip_length_row(frame: Explanation) -> Sequence[Row]:
+def _strip_length_row(frame: Explanation) -> _Content:
     """Return the rows of a frame without its length prefix. Raises ``DecodeError`` if the frame is invalid."""
     if frame.fault is not None:
-        raise DecodeError("no frame")
+        raise frame.fault
     # The first row is the length prefix.
-    return gather_rows(lambda: (row.shift(-LENGTH_BYTES) for row in islice(frame.stream, 1, None)))
+    rows = gather_rows(lambda: (row.shift(-LENGTH_BYTES) for row in islice(frame.stream, 1, None)))
+    # A note keeps the enclosing field hidden.
+    has_secret_rest = frame.hidden_from is not None and bool(frame.rest)
+    return rows, "trailing bytes may hold a secret" if has_secret_rest else ""

@@ -1,6 +1,7 @@
 """Builds the rows of embedded messages, most of which have a type or version prefix.
 
-Each function reads all of the bytes, or raises ``DecodeError``. Row offsets count from the start of those bytes.
+Unless it says otherwise, each function reads all of the bytes, or raises ``DecodeError``. Row offsets count from the
+start of those bytes.
 
 An *explanation* is the table that ``kafkaproto explain`` prints. Each *row* has the offset, bytes and value of one
 field, or of a structural element such as an array's count.
@@ -27,7 +28,11 @@ from kafkaproto.sets import SchemaSet
 RecordRows = tuple[Sequence[Row], Sequence[Row]]
 """The rows of the messages in a record's key and in its value."""
 
-_INT16_BYTES = 2
+INT16_BYTES = 2
+
+SUBSCRIPTION = "ConsumerProtocolSubscription"
+ASSIGNMENT = "ConsumerProtocolAssignment"
+CONSUMER_MESSAGES = (SUBSCRIPTION, ASSIGNMENT)
 
 _METADATA_PREFIX = re.compile(rb"(?:[\x80-\xff]*[\x00-\x7f]){3}")
 """Three unsigned varints: the frame version, type and version of a metadata record."""
@@ -42,14 +47,26 @@ _COORDINATOR_MESSAGES: Mapping[str, re.Pattern[str]] = {
 
 def message(schema: MessageSchema, version: int, data: bytes, start: int = 0) -> Sequence[Row]:
     """Return the rows of a message that begins at ``start``. The first row covers the prefix before it."""
-    if version not in schema.valid_versions:
-        raise DecodeError(f"{schema.name} has the versions {schema.valid_versions}, not {version}")
-    outline = get_outline(schema, version)
-    end, error = find_end(outline, data, start)
-    if error is not None:
-        raise error
+    end = _find_valid_end(schema, version, data, start)
     if end != len(data):
         raise DecodeError(f"{len(data) - end} bytes left over", ("", end), message=schema.name)
+    return build_message_rows(schema, version, data, start)
+
+
+def _find_valid_end(schema: MessageSchema, version: int, data: bytes, start: int) -> int:
+    if len(data) < start:
+        raise DecodeError("the data ends inside the version prefix")
+    if version not in schema.valid_versions:
+        raise DecodeError(f"{schema.name} has the versions {schema.valid_versions}, not {version}")
+    end, error = find_end(get_outline(schema, version), data, start)
+    if error is not None:
+        raise error
+    return end
+
+
+def build_message_rows(schema: MessageSchema, version: int, data: bytes, start: int) -> Sequence[Row]:
+    """Return the rows of `message` without validating the bytes. The rows end at the first error."""
+    outline = get_outline(schema, version)
 
     def iter_message_rows() -> Iterator[Row]:
         yield Row(
@@ -70,8 +87,31 @@ def message(schema: MessageSchema, version: int, data: bytes, start: int = 0) ->
 
 def versioned(schema: MessageSchema, data: bytes) -> Sequence[Row]:
     """Return the rows of a message that is prefixed with its version as an int16."""
-    version = int.from_bytes(data[:_INT16_BYTES], "big")
-    return message(schema, version, data, start=_INT16_BYTES)
+    version = int.from_bytes(data[:INT16_BYTES], "big")
+    return message(schema, version, data, start=INT16_BYTES)
+
+
+def read_consumer_version(schema: MessageSchema, data: bytes) -> int:
+    """Return the version in which Kafka reads a subscription or an assignment with this prefix."""
+    # Later versions only append fields, so the highest known version can read them.
+    return min(int.from_bytes(data[:INT16_BYTES], signed=True), schema.valid_versions.highest)
+
+
+def explain_consumer_message(schema: MessageSchema, data: bytes) -> tuple[Sequence[Row], str]:
+    """Return the rows of a subscription or an assignment, and a note on a later version or trailing bytes.
+
+    Kafka accepts both.
+    """
+    version = read_consumer_version(schema, data)
+    end = _find_valid_end(schema, version, data, INT16_BYTES)
+
+    notes = []
+    stated_version = int.from_bytes(data[:INT16_BYTES])
+    if stated_version != version:
+        notes.append(f"version {stated_version} is read as {version}")
+    if end != len(data):
+        notes.append(f"trailing bytes, which Kafka ignores: {len(data) - end}")
+    return build_message_rows(schema, version, data, INT16_BYTES), "; ".join(notes)
 
 
 def record(schemas: SchemaSet, topic: str | None, key: bytes | None, value: bytes | None) -> RecordRows:
@@ -85,12 +125,12 @@ def record(schemas: SchemaSet, topic: str | None, key: bytes | None, value: byte
         return (), _explain_metadata_record(schemas, value)
 
     may_be_coordinator_topic = topic is None or topic in _COORDINATOR_MESSAGES
-    if key is None or len(key) < _INT16_BYTES or not may_be_coordinator_topic:
+    if key is None or len(key) < INT16_BYTES or not may_be_coordinator_topic:
         return (), ()
 
     for key_schema in coordinator_keys(schemas, topic, coordinator_key_type(key)):
         try:
-            key_rows = message(key_schema, version=0, data=key, start=_INT16_BYTES)
+            key_rows = message(key_schema, version=0, data=key, start=INT16_BYTES)
             if value is None:
                 return key_rows, ()
             value_schema = schemas.schema(f"{key_schema.name.removesuffix('Key')}Value")
@@ -143,5 +183,5 @@ def control_record(schemas: SchemaSet, key: bytes | None, value: bytes | None) -
         return (key_row,), versioned(schema, value)
 
     # The other control messages have no prefix: their first field is their version.
-    version = int.from_bytes(value[:_INT16_BYTES], "big")
+    version = int.from_bytes(value[:INT16_BYTES], "big")
     return (key_row,), message(schema, version, value)
