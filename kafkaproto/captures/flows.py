@@ -23,8 +23,11 @@ from kafkaproto.sets import SchemaSet
 _TLS_APPLICATION_DATA = b"\x17\x03\x03"
 """The start of a TLS record after the handshake."""
 
-_REQUEST_CORRELATION_ID = slice(8, 12)
-_RESPONSE_CORRELATION_ID = slice(4, 8)
+REQUEST_CORRELATION_ID = slice(8, 12)
+RESPONSE_CORRELATION_ID = slice(4, 8)
+
+MIN_RESPONSE_BYTES = 8
+"""The length prefix and the correlation id. A shorter frame, such as four zeros, is not a response."""
 
 
 class Flow:
@@ -235,10 +238,10 @@ class Flow:
         streams = self.connection.streams
         for client, server in map(self._pair_with_peer, streams):
             response_packets = {
-                segment.data[_RESPONSE_CORRELATION_ID]: segment.packet for _, segment in streams[server].parts
+                segment.data[RESPONSE_CORRELATION_ID]: segment.packet for _, segment in streams[server].parts
             }
             for _, segment in streams[client].parts:
-                correlation_id = segment.data[_REQUEST_CORRELATION_ID]
+                correlation_id = segment.data[REQUEST_CORRELATION_ID]
                 has_response = response_packets.get(correlation_id, 0) > segment.packet
                 if has_response and is_request(self._schemas, segment.data, from_client=True):
                     return client
@@ -254,7 +257,7 @@ class Flow:
         for address, stream in self.connection.streams.items():
             for packet, time, data, missing in stream.take(horizon):
                 frame_size = LENGTH_BYTES + int.from_bytes(data[:LENGTH_BYTES])
-                is_whole_frame = not missing and len(data) == frame_size
+                is_whole_frame = not missing and len(data) == frame_size and frame_size >= MIN_RESPONSE_BYTES
                 if is_whole_frame and not self._is_tls and server in (None, address):
                     server, client = self._pair_with_peer(address)
                     self.addresses = (client, server)

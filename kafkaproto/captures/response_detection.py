@@ -6,10 +6,15 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from kafkaproto.errors import KafkaProtoError
-from kafkaproto.messages.base import Message
+from kafkaproto.messages.base import Message, Struct
 from kafkaproto.removed_versions import api_versions, removed_schemas, schemas_for
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.sets import SchemaSet
+
+_PLAUSIBLE_ERROR_CODES = range(-1, 256)
+"""Kafka's error codes, with room for those of later releases."""
+
+_PLAUSIBLE_THROTTLE_TIMES_MS = range(3_600_000)
 
 
 class ResponseCandidate(NamedTuple):
@@ -39,6 +44,26 @@ def detect_responses(schemas: SchemaSet, frame: bytes) -> Iterator[ResponseCandi
         if responses_by_version:
             versions = tuple(responses_by_version)
             yield ResponseCandidate(api_key, versions, responses_by_version[max(versions)])
+
+
+def is_plausible_response(schemas: SchemaSet, frame: bytes) -> bool:
+    """Return whether the frame is a valid response with error codes and a throttle time that a broker could send.
+
+    Validity alone is weak evidence: a response that has only numbers matches any bytes of its size.
+    """
+    return any(_has_plausible_values(candidate.answer) for candidate in detect_responses(schemas, frame))
+
+
+def _has_plausible_values(value: object) -> bool:
+    if isinstance(value, list):
+        return all(map(_has_plausible_values, value))
+    if not isinstance(value, Struct):
+        return True
+    return (
+        getattr(value, "error_code", 0) in _PLAUSIBLE_ERROR_CODES
+        and getattr(value, "throttle_time_ms", 0) in _PLAUSIBLE_THROTTLE_TIMES_MS
+        and all(_has_plausible_values(getattr(value, attribute)) for attribute in value.FIELDS)
+    )
 
 
 def _decode_exactly(schemas: SchemaSet, frame: bytes, api_key: int, version: int) -> Message | None:

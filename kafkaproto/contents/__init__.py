@@ -3,6 +3,7 @@
 ``expand_nested`` adds this content to an explanation. The module ``expand`` knows the content of each field,
 ``batches`` reads record batches, and ``messages`` reads embedded messages. ``bare_batches`` explains batches that are
 not part of a message, and ``metadata_detection`` decides whether such batches are cluster metadata.
+``stored_messages`` explains a single message with its version or type prefix.
 """
 
 from __future__ import annotations

@@ -52,6 +52,12 @@ from kafkaproto.tools.inspect.command_subject import (
 )
 from kafkaproto.tools.inspect.json_stream import Members, print_json
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
+from kafkaproto.tools.inspect.stored_input import (
+    advise_on_unrecognized,
+    explain_if_stored,
+    report_other_readings,
+    retry_with_prefix,
+)
 from kafkaproto.tools.output_format import add_format
 from kafkaproto.tools.runner import SUCCESS, json_text, print_error, visible
 
@@ -108,12 +114,31 @@ def _explain(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     content = read_packets_or_blocks(arguments, inline_data)
     # A hex dump or raw input is a sequence of blocks of bytes, whereas a capture file is an iterator of packets.
     if isinstance(content, Sequence):
-        data = b"".join(content)
-        if _is_batch_data(schemas, data):
-            if arguments.open is not None:
-                raise UsageError(f"--open {arguments.open}: the input is record batches, which have no requests")
-            return _show_explanation(arguments, explain_batches(schemas, data))
+        return _show_blocks(arguments, schemas, content)
     return _show_capture(arguments, schemas, parse_traffic(schemas, content))
+
+
+def _show_blocks(arguments: argparse.Namespace, schemas: SchemaSet, blocks: Sequence[bytes]) -> int:
+    """Detect whether the blocks are a stored message, record batches or traffic, and show them."""
+    data = b"".join(blocks)
+    if stored := explain_if_stored(schemas, data):
+        if arguments.open is not None:
+            raise UsageError(f"--open {arguments.open}: the input is one {stored.message}, which has no requests")
+        return _show_message(arguments, schemas, stored)
+
+    if _is_batch_data(schemas, data):
+        if arguments.open is not None:
+            raise UsageError(f"--open {arguments.open}: the input is record batches, which have no requests")
+        return _show_explanation(arguments, explain_batches(schemas, data))
+
+    try:
+        exit_code = _show_capture(arguments, schemas, parse_traffic(schemas, blocks))
+    except InputError as error:
+        if not data:
+            raise
+        raise InputError(f"{error}; {advise_on_unrecognized(schemas, data)}") from None
+    report_other_readings(schemas, data)
+    return exit_code
 
 
 def _check_records_option(arguments: argparse.Namespace, schemas: SchemaSet) -> None:
@@ -144,7 +169,9 @@ def _explain_named_message(arguments: argparse.Namespace, schemas: SchemaSet) ->
     name, version, inline_data = read_subject(arguments)
     selected_schemas, is_removed = select_schemas(name, version, schemas)
     explanation = selected_schemas.explain(name, version, read_bytes(arguments, inline_data))
-    removed_api_key = selected_schemas.schema(name).api_key if is_removed else None
+    schema = selected_schemas.schema(name)
+    explanation = retry_with_prefix(schema, version, explanation.data, explanation.fault) or explanation
+    removed_api_key = schema.api_key if is_removed else None
     return add_label(explanation, removed_api_key, version)
 
 

@@ -10,6 +10,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kafkaproto.config.secrets import HIDDEN, count_hidden, hide_in_form
+from kafkaproto.contents.messages import INT16_BYTES
+from kafkaproto.errors import DecodeError
 from kafkaproto.jsonform import JsonValue
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.frames import Request, Response, check_length, peek
@@ -19,6 +21,7 @@ from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.command_input import TOOL, UsageError, add_input, read_bytes, read_json
 from kafkaproto.tools.inspect.command_subject import add_subject, data_word, read_response, read_subject, select_schemas
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
+from kafkaproto.tools.inspect.stored_input import retry_with_prefix
 from kafkaproto.tools.inspect.unknown_tags import count_unknown_tags, describe_unknown_tags
 from kafkaproto.tools.runner import SUCCESS, json_text, print_error
 
@@ -132,7 +135,7 @@ def _read_frame(arguments: argparse.Namespace, schemas: SchemaSet) -> _DecodedFr
 def _print_message(arguments: argparse.Namespace, schemas: SchemaSet) -> None:
     name, version, inline_data = read_subject(arguments)
     selected_schemas, is_removed_version = select_schemas(name, version, schemas)
-    message = selected_schemas.decode(name, version, read_bytes(arguments, inline_data))
+    message = _decode_bare_or_stored(selected_schemas, name, version, read_bytes(arguments, inline_data))
     converter = _JsonConverter(selected_schemas, show_secrets=arguments.show_secrets)
     document = converter.convert(message, version)
 
@@ -140,6 +143,30 @@ def _print_message(arguments: argparse.Namespace, schemas: SchemaSet) -> None:
         _report_removed_version(message, version)
     _report_unknown_tags([message])
     _print_json(arguments, document, converter.hidden_count)
+
+
+def _decode_bare_or_stored(schemas: SchemaSet, name: str, version: int, data: bytes) -> Message:
+    """Decode a message, after its version or type prefix if it has one. Raises ``DecodeError``."""
+    bare: Message | DecodeError
+    try:
+        bare = schemas.decode(name, version, data)
+    except DecodeError as error:
+        bare = error
+
+    bare_error = bare if isinstance(bare, DecodeError) else None
+    stored = retry_with_prefix(schemas.schema(name), version, data, bare_error)
+    if stored is None:
+        if isinstance(bare, DecodeError):
+            raise bare
+        return bare
+    if stored.fault is not None:
+        raise stored.fault
+
+    message, size = schemas.decode_prefix(name, version, data, INT16_BYTES)
+    trailing_bytes = len(data) - INT16_BYTES - size
+    omission = f"; left out: {trailing_bytes} trailing bytes" if trailing_bytes else ""
+    print_error(TOOL, f"read as {stored.subject}{omission}")
+    return message
 
 
 def _print_json(arguments: argparse.Namespace, document: object, hidden_count: int) -> None:

@@ -1,0 +1,103 @@
+"""Recognizes and explains a message in its stored form, which begins with an int16 prefix.
+
+The prefix is the type of a coordinator key, and the version of any other message. A *bare* message has no prefix.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from kafkaproto.contents.messages import CONSUMER_MESSAGES, INT16_BYTES, build_message_rows, read_consumer_version
+from kafkaproto.errors import DecodeError
+from kafkaproto.explanation.outlines import get_outline
+from kafkaproto.explanation.reading import find_end
+from kafkaproto.explanation.rows import Explanation
+from kafkaproto.messages.base import Message
+from kafkaproto.schema.model import MessageKind, MessageSchema
+from kafkaproto.secrets import may_hold_secrets
+from kafkaproto.sets import SchemaSet
+
+_OTHER_VERSIONED_MESSAGES = frozenset({"AbortedTxn", "DefaultPrincipalData", "EndTxnMarker", "ProducerSnapshot"})
+"""The stored messages that belong to neither a coordinator nor the consumer protocol."""
+
+
+class StoredMessage(NamedTuple):
+    """A message that was decoded after its prefix."""
+
+    message: Message
+    version: int
+
+
+def read_stored_version(schema: MessageSchema, data: bytes) -> int | None:
+    """Return the version that the prefix selects, or ``None`` if the message is never stored with this prefix."""
+    if len(data) < INT16_BYTES:
+        return None
+    prefix = int.from_bytes(data[:INT16_BYTES], signed=True)
+    if schema.kind is MessageKind.COORDINATOR_KEY:
+        return 0 if prefix == schema.api_key else None
+
+    if schema.name in CONSUMER_MESSAGES:
+        version = read_consumer_version(schema, data)
+    elif schema.kind is MessageKind.COORDINATOR_VALUE or schema.name in _OTHER_VERSIONED_MESSAGES:
+        version = prefix
+    else:
+        return None
+    return version if version in schema.valid_versions else None
+
+
+def explain_stored_message(schema: MessageSchema, version: int, data: bytes) -> Explanation:
+    """Explain a message with its prefix. Trailing bytes are an error, except in the consumer protocol."""
+    end, error = find_end(get_outline(schema, version), data, INT16_BYTES)
+    if error is None and end != len(data) and schema.name not in CONSUMER_MESSAGES:
+        error = DecodeError(f"{len(data) - end} bytes left over", ("", end), message=schema.name)
+
+    prefix_name = "type" if schema.kind is MessageKind.COORDINATOR_KEY else "version"
+    return Explanation(
+        subject=f"{schema.name}, version {version}, with the {prefix_name} prefix {int.from_bytes(data[:INT16_BYTES])}",
+        data=data,
+        rows=build_message_rows(schema, version, data, INT16_BYTES),
+        fault=error,
+        hidden_from=0 if may_hold_secrets(schema.name) else None,
+        message=schema.name,
+    )
+
+
+def match_stored_messages(schemas: SchemaSet, data: bytes) -> Iterator[StoredMessage]:
+    """Yield each message whose stored form takes exactly these bytes. A few numbers match many by chance."""
+    for schema in schemas.definitions.values():
+        if match := _decode_exactly(schemas, schema, data):
+            yield match
+
+
+def detect_stored_messages(schemas: SchemaSet, data: bytes) -> Iterator[StoredMessage]:
+    """Yield the matches that chance does not explain: consumer protocol messages, and keys with a readable name."""
+    # Zeros are an empty assignment, but also a successful response.
+    if not any(data):
+        return
+    # Selecting by name avoids loading every definition.
+    names = [name for name in schemas.definitions if name in CONSUMER_MESSAGES or name.endswith("Key")]
+    for name in names:
+        match = _decode_exactly(schemas, schemas.schema(name), data)
+        if match is not None and (name in CONSUMER_MESSAGES or _has_readable_name(match.message)):
+            yield match
+
+
+def _decode_exactly(schemas: SchemaSet, schema: MessageSchema, data: bytes) -> StoredMessage | None:
+    version = read_stored_version(schema, data)
+    if version is None:
+        return None
+    # Half of all prefixes would pass for a later version.
+    if schema.name in CONSUMER_MESSAGES and version != int.from_bytes(data[:INT16_BYTES]):
+        return None
+    try:
+        message, size = schemas.decode_prefix(schema.name, version, data, INT16_BYTES)
+    except DecodeError:
+        return None
+    return StoredMessage(message, version) if INT16_BYTES + size == len(data) else None
+
+
+def _has_readable_name(key: Message) -> bool:
+    values = (getattr(key, field.attribute) for field in key.schema().root.fields)
+    text = "".join(value for value in values if isinstance(value, str))
+    return bool(text) and text.isprintable() and "\N{REPLACEMENT CHARACTER}" not in text
