@@ -122,7 +122,7 @@ class JsonForm:
             self._check_python_type(value, (uuid.UUID,), path)
             return uuid_to_text(value)
         self._check_python_type(value, (float, int), path)
-        return _write_float(value)
+        return write_float(value)
 
     def _check_python_type(self, value: object, accepted_types: tuple[type, ...], path: str) -> None:
         """Raise ``EncodeError``, which names the first accepted type, unless the value has one of these types."""
@@ -242,7 +242,8 @@ def _describe_json_type(value: object) -> str:
     return _JSON_TYPE_NAMES.get(type(value), type(value).__name__)
 
 
-def _write_float(value: float) -> JsonValue:
+def write_float(value: float) -> JsonValue:
+    """Return the JSON form of a float64, which is a string if JSON has no such number."""
     if math.isnan(value):
         return "NaN"
     if math.isinf(value):

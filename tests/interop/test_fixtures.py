@@ -1,7 +1,7 @@
 """Kafka 4.4.0's own classes agree with every test vector that ``kafkaproto fixtures`` exports.
 
 A document is the exported JSON file of one message type. Each of its vectors is a valid or invalid encoding, in hex.
-``Serializers.java`` defines the commands that pass these to Kafka, and their results.
+``Serializers.java`` and ``Parsers.java`` define the commands that pass these to Kafka, and their results.
 """
 
 import base64
@@ -48,8 +48,12 @@ def is_record(document):
     return document["type"] in RECORD_COMMANDS
 
 
+def is_consumer_message(document):
+    return document["type"] == "consumer-message"
+
+
 def build_body_command(document, vector):
-    java_class = document["name"] if is_record(document) else f"{document['name']}Data"
+    java_class = f"{document['name']}Data" if document["type"] in ("request", "response") else document["name"]
     return f"read {java_class} {vector['version']} {vector['body']}"
 
 
@@ -124,7 +128,7 @@ def test_kafka_reads_each_valid_body_to_its_value_and_writes_the_same_bytes(docu
 
 
 def test_kafka_reads_and_writes_the_frame_of_each_valid_request_and_response(documents, run_serializers):
-    vectors = [(document, vector) for document, vector in list_vectors(documents, "valid") if not is_record(document)]
+    vectors = [(document, vector) for document, vector in list_vectors(documents, "valid") if "header" in vector]
     results = run_serializers([[build_frame_command(*pair), build_header_command(*pair)] for pair in vectors])
     for (document, vector), (frame_result, header_result) in zip(vectors, results, strict=True):
         name = name_vector(document, vector)
@@ -153,7 +157,8 @@ def test_kafka_rejects_the_body_and_the_frame_of_each_invalid_vector(documents, 
     assert len(vectors) > MIN_INVALID_VECTORS
     lines_by_vector = []
     for document, vector in vectors:
-        lines = [build_frame_command(document, vector)]
+        # The consumer's own parser judges the frames of its messages, in another test.
+        lines = [] if is_consumer_message(document) else [build_frame_command(document, vector)]
         if "body" in vector:
             lines.append(build_body_command(document, vector))
         lines_by_vector.append(lines)
@@ -164,3 +169,28 @@ def test_kafka_rejects_the_body_and_the_frame_of_each_invalid_vector(documents, 
         if not all(result.startswith("error ") for result in results)
     ]
     assert accepted == []
+
+
+def test_kafkas_parsers_reject_no_valid_vector_without_arbitrary_fields(documents, kafka_tools):
+    vectors = [(document, vector) for document, vector in list_vectors(documents, "valid") if "header" in vector]
+    assert len(vectors) > MIN_VALID_VECTORS
+    lines = [
+        f"{document['type']} {vector['body']} {document['apiKey']} {vector['version']}" for document, vector in vectors
+    ]
+    results = run_java(kafka_tools("4.4.0"), "Parsers.java", lines)
+
+    rejected = [pair for pair, result in zip(vectors, results, strict=True) if result != "ok"]
+    assert [name_vector(document, vector) for document, vector in rejected if "arbitraryFields" not in vector] == []
+    # This shows that the parsers do validate.
+    assert "DescribeAclsRequest-v3-defaults" in [name_vector(*pair) for pair in rejected]
+
+
+@pytest.mark.parametrize(("section", "outcome"), [("valid", "ok"), ("invalid", "error")])
+def test_kafkas_consumer_accepts_only_the_valid_frames_of_its_messages(documents, kafka_tools, section, outcome):
+    lines = [
+        f"{document['name']} {vector['frame']}"
+        for document, vector in list_vectors(documents, section)
+        if is_consumer_message(document)
+    ]
+    results = run_java(kafka_tools("4.4.0"), "Parsers.java", lines)
+    assert {result.split()[0] for result in results} == {outcome}

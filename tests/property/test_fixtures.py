@@ -9,6 +9,7 @@ from kafkaproto import DecodeError, SchemaSet
 from kafkaproto.fixtures.files import build_files
 from kafkaproto.fixtures.values import format_value
 from kafkaproto.message_codec import codec_of
+from tests.golden.fixture_files import check_field_types
 
 from .random_messages import ROUNDS
 
@@ -64,6 +65,7 @@ def test_vectors_of_a_random_definition_hold_for_the_reference_codec(seed, tmp_p
     _, exported = build_files(schemas, [schema], on_skipped=pytest.fail)
 
     document = json.loads(exported.text)
+    check_field_types(document)
     assert {vector["version"] for vector in document["valid"]} == {0, 1, 2}
     for vector in document["valid"]:
         body = bytes.fromhex(vector["body"])

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from kafkaproto.fixtures.files import FixtureFile
 
 _EXAMPLES = """\
-  kafkaproto fixtures --out testdata                           every request, response and metadata record
+  kafkaproto fixtures --out testdata                           every message that has fixtures
   kafkaproto fixtures --out testdata Metadata 94 TopicRecord   two APIs and a record
   kafkaproto fixtures --out testdata --overlay decommission    with the fork's definitions
 
@@ -152,7 +152,7 @@ def _explain_missing(selector: str, definitions: Sequence[MessageSchema], availa
         if _matches(selector, schema):
             if not schema.valid_versions:
                 return "it has no versions in these definitions; --schemas takes those of another release"
-            return "only requests, responses and metadata records have fixtures"
+            return "only requests, responses, metadata records and consumer protocol messages have fixtures"
         if schema.replaces and selector in (schema.replaces, schema.replaces.removesuffix("Request")):
             return f"an overlay replaces it with {schema.name}"
 

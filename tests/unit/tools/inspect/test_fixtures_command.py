@@ -18,7 +18,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.schema.directories import data_directory
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.tools.inspect.kafkaproto_command import main
-from tests.golden.fixture_files import list_vectors, read_documents
+from tests.golden.fixture_files import check_field_types, find_valid_vector, has_label, list_vectors, read_documents
 from tests.unit.tools.in_process import run
 
 # The exit codes of the command.
@@ -48,11 +48,6 @@ def write_definition(directory, **definition):
     (directory / f"{definition['name']}.json").write_text(json.dumps(definition))
 
 
-def find_valid_vector(document, name, version):
-    (match,) = [vector for vector in document["valid"] if vector["name"] == name and vector["version"] == version]
-    return match
-
-
 @pytest.fixture(scope="module")
 def full_export(tmp_path_factory):
     directory = tmp_path_factory.mktemp("fixtures")
@@ -66,14 +61,41 @@ def generated(full_export):
     return {path: document for path, document in read_documents(full_export).items() if not path.startswith("key-94")}
 
 
-def test_every_version_of_every_request_response_and_record_has_vectors(generated):
+def test_every_version_of_every_exported_message_has_unlabelled_vectors(generated):
     kinds = (MessageKind.REQUEST, MessageKind.RESPONSE, MessageKind.METADATA)
     schemas = [BUNDLED.schema(name) for name in BUNDLED.names]
-    expected = {
-        (schema.name, version) for schema in schemas if schema.kind in kinds for version in schema.valid_versions
-    }
-    vectors = list_vectors(generated, "valid")
-    assert {(document["name"], vector["version"]) for document, vector in vectors} == expected
+    exported = [schema for schema in schemas if schema.kind in kinds or schema.name.startswith("ConsumerProtocol")]
+    expected = {(schema.name, version) for schema in exported for version in schema.valid_versions}
+    unlabelled = [(document, vector) for document, vector in list_vectors(generated, "valid") if not has_label(vector)]
+    assert {(document["name"], vector["version"]) for document, vector in unlabelled} == expected
+
+
+def test_most_populated_vectors_have_no_label(generated):
+    populated = [vector for _, vector in list_vectors(generated, "valid") if vector["category"] != "defaults"]
+    assert sum(map(has_label, populated)) < len(populated) / 3
+
+
+def test_no_vector_with_all_fields_has_arbitrary_values(generated):
+    categories = {vector["category"] for _, vector in list_vectors(generated, "valid") if "arbitraryFields" in vector}
+    assert "all-fields" not in categories
+
+
+def test_field_types_describe_every_value_and_header(full_export):
+    for document in read_documents(full_export).values():
+        check_field_types(document)
+
+
+def test_key_94_files_have_the_generated_types_and_invalid_vectors(generated):
+    for name, source in read_documents(KEY_94).items():
+        if source["type"] != "exchanges":
+            document = generated[f"{source['type']}s/{name}"]
+            assert source["fieldTypes"] == document["fieldTypes"]
+            assert source["invalid"] == document["invalid"]
+
+
+def test_consumer_message_follows_its_version_in_a_directory_of_its_own(generated):
+    document = generated["consumer-messages/ConsumerProtocolSubscription.json"]
+    assert find_valid_vector(document, "defaults", version=1)["frame"] == "000100000000ffffffff00000000"
 
 
 def test_name_identifies_a_vector_within_its_version(full_export):
@@ -138,6 +160,7 @@ def test_vector_with_all_fields_leaves_none_at_its_default(generated):
         assert list(iter_default_fields(message, vector["value"])) == []
 
 
+@pytest.mark.extended
 def test_export_without_the_c_extension_is_identical(full_export, tmp_path):
     environment = {**os.environ, "KAFKAPROTO_PURE": "1", "PYTHONHASHSEED": "1"}
     command = [sys.executable, "-m", "kafkaproto.tools.inspect.kafkaproto_command"]
@@ -218,7 +241,7 @@ def test_version_that_cannot_be_encoded_is_reported(tmp_path):
         (["Metdata"], "did you mean Metadata?"),
         (["999"], "no such API or message"),
         (["LeaderAndIsr"], "it has no versions in these definitions"),
-        (["RequestHeader"], "only requests, responses and metadata records have fixtures"),
+        (["RequestHeader"], "metadata records and consumer protocol messages have fixtures"),
         (["--overlay", "decommission", "UnregisterController"], "replaces it with DecommissionControllerRequest"),
     ],
 )
