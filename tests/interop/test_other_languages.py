@@ -7,14 +7,22 @@ from __future__ import annotations
 
 import os
 import shutil
+import subprocess
 from pathlib import Path
 
 import pytest
 
+from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 
 pytestmark = pytest.mark.interop
+
+
+def require_program(program: str) -> None:
+    if shutil.which(program) is None:
+        assert "CI" not in os.environ, f"{program} is needed"
+        pytest.skip(f"{program} is not installed")
 
 
 @pytest.mark.parametrize(
@@ -29,9 +37,18 @@ pytestmark = pytest.mark.interop
     ],
 )
 def test_examples_print_the_documented_output(page: str, program: str, tmp_path: Path) -> None:
-    if shutil.which(program) is None:
-        assert "CI" not in os.environ, f"{program} is needed"
-        pytest.skip(f"{program} is not installed")
+    require_program(program)
     with Session(tmp_path) as session:
         # Runs each example, and compares its output with the page.
         Reader(tmp_path, session).read((ROOT / f"docs/{page}.md").read_text("utf-8"))
+
+
+def test_released_go_example_passes_on_todays_fixtures(tmp_path: Path) -> None:
+    require_program("go")
+    shutil.copy(ROOT / "tests/compatibility/data/3cc53e9_fixtures_test.go", tmp_path)
+    assert main(["fixtures", "--out", str(tmp_path / "testdata")]) == 0
+    subprocess.run(["go", "mod", "init", "example.com/fixtures"], cwd=tmp_path, check=True)
+    subprocess.run(["go", "get", "github.com/twmb/franz-go/pkg/kmsg@v1.15.1"], cwd=tmp_path, check=True)
+    result = subprocess.run(["go", "test", "-v"], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert " agrees:" in result.stdout
