@@ -90,7 +90,8 @@ def _encode_container(
 
 def _is_flat(members: dict[str, object]) -> bool:
     """Return whether the object has members, and each of them fits on one line."""
-    return bool(members) and all(type(value) in _SCALAR_TYPES or value == [] for value in members.values())
+    nonempty_values = filter(None, members.values())
+    return bool(members) and _SCALAR_TYPES.issuperset(map(type, nonempty_values))
 
 
 @cache
