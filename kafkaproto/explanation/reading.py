@@ -57,25 +57,28 @@ class _ShortcutTracer(Tracer):
     """A tracer that uses a construct only where the shortcut declines."""
 
     def read_values(self, outlines: Iterable[tuple[str, Outline]], prefix: str, depth: int) -> Iterator[Row]:
-        """Yield the rows of the values. With recursion instead of a stack, each would pass through each level."""
+        """Yield the rows of the values. With recursion instead of a stack, each would pass through each level.
+
+        A struct or an array pushes a level and leaves the inner loop. That loop resumes when the level is exhausted.
+        """
         data = self._data
         may_hold_secrets = self._may_hold_secrets
-        start = self.tell()
+        position = self.tell()
         levels: list[_Level] = [(iter(outlines), prefix, depth, None)]
         while levels:
             members, prefix, depth, struct = levels[-1]
             for name, outline in members:
                 path = prefix + name
-                reading = outline.shortcut(data, start)
+                reading = outline.shortcut(data, position)
                 if reading is None:
-                    start = yield from self._read_at(start, self.read_value, outline, path, name, depth)
+                    position = yield from self._read_at(position, self.read_value, outline, path, name, depth)
                     continue
 
-                offset = start
-                value, head, start = reading
-                raw = data[offset:start]
+                start = position
+                value, head, position = reading
+                raw = data[start:position]
                 if outline.fields:
-                    yield make_row(offset, raw, head, path, name, depth, _STRUCT, outline.type, value)
+                    yield make_row(start, raw, head, path, name, depth, _STRUCT, outline.type, value)
                     self._scopes.append({})
                     levels.append((iter(outline.fields.items()), f"{path}.", depth + 1, outline))
                     break
@@ -83,17 +86,18 @@ class _ShortcutTracer(Tracer):
                     is_named = name in NAMES_BY_FIELD and type(value) is int
                     note = NAMES_BY_FIELD[name].get(value, "") if is_named else ""
                     hidden = may_hold_secrets and self._check_secret(outline, name, value)
-                    yield make_row(offset, raw, head, path, name, depth, _FIELD, outline.type, value, note, hidden)
+                    yield make_row(start, raw, head, path, name, depth, _FIELD, outline.type, value, note, hidden)
                     continue
-                yield make_row(offset, raw, head, path, name, depth, _COUNT, outline.type, value)
+                yield make_row(start, raw, head, path, name, depth, _COUNT, outline.type, value)
                 if value:
                     levels.append((name_elements(outline.element, value), path, depth + 1, None))
                     break
             else:
+                # All members are read.
                 levels.pop()
                 if struct is not None:
-                    start = yield from self._end_struct(struct, start, prefix.removesuffix("."), depth)
-        self.seek(start)
+                    position = yield from self._end_struct(struct, position, prefix.removesuffix("."), depth)
+        self.seek(position)
 
     def _end_struct(self, outline: Outline, start: int, path: str, depth: int) -> Generator[Row, None, int]:
         """Yield the rows of a struct's tag section, if it has one, and return the offset after the struct."""

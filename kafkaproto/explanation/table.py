@@ -44,6 +44,7 @@ _ALWAYS_PADDED_WIDTH = 128
 """The width up to which a column is padded in a table of any length."""
 
 _PIECE_CHARACTERS = 2**15
+"""The approximate size of a piece of plain text. A write for each line is slow, and a padded block can be huge."""
 
 Cells = tuple[str, str, str, str, str, str]
 """The text of a row under each heading, and its note. After a value, the note begins with a gap."""
@@ -122,8 +123,8 @@ def render_plain_table(blocks: Iterator[Block], size: int, escape: Callable[[str
         if number == 0:
             yield _OFFSET_HEADING.rjust(widths.offset) + template % _HEADINGS + "\n"
 
-        # No Python code runs for each row.
         texts = [escape(template % cells).rstrip() + "\n" for cells in block.cells]
+        # With ``map``, no Python code runs for each row.
         offsets = map(str.rjust, map(repr, block.offsets), repeat(widths.offset))
         lines = map(add, offsets, map(texts.__getitem__, block.cell_indexes))
         line_count = _PIECE_CHARACTERS // widths.add_up(_PADDED_COLUMNS) + 1
@@ -144,16 +145,19 @@ def render_table(blocks: Iterator[Block], size: int, width: int | None) -> Itera
             yield [Segment("head", offset_template % _OFFSET_HEADING + headings + _HEADINGS[_VALUE_COLUMN])]
 
         templates = [(column, widths.build_template(column)) for column in columns]
+        padded = [
+            [Segment(_STYLES[column], form % cells[column]) for column, form in templates] for cells in block.cells
+        ]
         value_indent = widths.add_up(columns)
         value_width = None if width is None else max(width - value_indent, _MIN_VALUE_WIDTH)
+        indentation = [Segment("", " " * value_indent)]
         for offset, index in zip(block.offsets, block.cell_indexes, strict=True):
             cells = block.cells[index]
-            line_start = [Segment("place", offset_template % offset)]
-            line_start += [Segment(_STYLES[column], template % cells[column]) for column, template in templates]
+            line_start = [Segment("place", offset_template % offset), *padded[index]]
             value_and_note = (("value", cells[_VALUE_COLUMN]), ("note", cells[_NOTE_COLUMN]))
             for line_end in _wrap_segments(value_and_note, value_width):
                 yield line_start + line_end
-                line_start = [Segment("", " " * value_indent)]
+                line_start = indentation
 
 
 def _select_columns(block: Block, widths: _Widths, width: int | None) -> list[int]:

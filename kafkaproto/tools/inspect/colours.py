@@ -94,15 +94,15 @@ def _write_coloured_lines(lines: Iterable[Sequence[tuple[str, str]]], output: IO
     from rich.text import Text
 
     console = Console(file=output, force_terminal=True, highlight=False, soft_wrap=True)
-    styles = {name: console.get_style(style) for name, style in _STYLES.items()}
-    no_style = console.get_style("none")
+    if console.legacy_windows or console.color_system is None:
+        # These terminals have no escape sequences. On others, a call for each line would take most of the time.
+        for line in lines:
+            console.print(Text.assemble(*[(visible(text), _STYLES.get(style, "")) for style, text in line]))
+        return
+
+    templates = {name: console.get_style(style).render("%s") for name, style in _STYLES.items()}
     for line in lines:
-        segments = [(visible(text), styles.get(style, no_style)) for style, text in line]
-        if console.legacy_windows:
-            # That console has no escape sequences. Elsewhere, this call would take most of the time.
-            console.print(Text.assemble(*segments))
-        else:
-            output.write("".join([style.render(text) for text, style in segments]) + "\n")
+        output.write("".join([templates.get(style, "%s") % visible(text) for style, text in line if text]) + "\n")
 
 
 @contextmanager
