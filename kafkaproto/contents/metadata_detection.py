@@ -28,6 +28,7 @@ _CONFIG_RECORD_START = bytes([METADATA_FRAME_VERSION, ConfigRecord.schema().api_
 _MIN_SECRET_RECORD_BYTES = 9
 """The size of a ConfigRecord up to the first byte of its value, if its name has one character."""
 
+_MAX_PLAUSIBLE_FRAME_VERSION = METADATA_FRAME_VERSION + 2
 _MAX_PLAUSIBLE_VERSION = 31
 """Far above the version of any metadata record, and below the printable characters."""
 
@@ -57,9 +58,13 @@ def may_be_secret_metadata(schemas: SchemaSet, key: bytes | None, value: bytes) 
     if _has_metadata_framing(key, value):
         return True
     # Such a release may also give metadata a key or another frame version. Ordinary records look like that too, so the
-    # value must have a secret type, and must decode once its frame version is replaced with the known one.
+    # value must have a secret type, and either plausible versions or content that decodes.
     if not _has_secret_type(schemas, value):
         return False
+    frame_version, _, version = value[:_PREFIX_BYTES]
+    has_plausible_versions = frame_version <= _MAX_PLAUSIBLE_FRAME_VERSION and version <= _MAX_PLAUSIBLE_VERSION
+    if has_plausible_versions and len(value) >= _MIN_SECRET_RECORD_BYTES:
+        return True
     with_known_frame_version = _FRAME_VERSION_BYTE + value[1:]
     return _can_decode(schemas, with_known_frame_version)
 

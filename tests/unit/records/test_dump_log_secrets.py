@@ -17,6 +17,9 @@ SECRET_RECORDS = {
     "overlong": Record(CONFIG + b"\x00"),
     "later version": Record(b"\x01\x04\x63" + CONFIG[3:]),
     "later frame version": Record(b"\x02" + CONFIG[1:]),
+    "later frame version and version": Record(b"\x02\x04\x01" + CONFIG[3:]),
+    "earlier frame version, truncated": Record(b"\x00" + CONFIG[1:-1]),
+    "damaged SCRAM record, with a key": Record(b"\x01\x0b" + CONFIG[2:], key=b"k"),
     "unknown type": Record(b"\x01\x7f" + CONFIG[2:]),
     "unknown tag": Record(b"\x01\x04\x00\x04\x021\x02a\x00\x01\x05\x07hunter2"),
 }
