@@ -9,6 +9,9 @@ import uuid
 from enum import IntEnum
 from typing import Final
 
+TOPIC_NAME_PATTERN: Final = r"[A-Za-z0-9._-]{1,249}"
+"""The characters and the length that Kafka allows."""
+
 METADATA_TOPIC: Final = "__cluster_metadata"
 METADATA_TOPIC_ID: Final = uuid.UUID(int=1)
 METADATA_PARTITION: Final = f"{METADATA_TOPIC}-0"

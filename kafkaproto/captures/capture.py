@@ -15,20 +15,17 @@ from collections import Counter, deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
-from kafkaproto.captures.conversations import Conversation, Exchange, is_request, may_be_request
-from kafkaproto.captures.flows import MIN_RESPONSE_BYTES, REQUEST_CORRELATION_ID, RESPONSE_CORRELATION_ID, Flow
-from kafkaproto.captures.frames import Frame
+from kafkaproto.captures.conversations import Conversation, Exchange
+from kafkaproto.captures.flows import REQUEST_CORRELATION_ID, Flow
 from kafkaproto.captures.headers import PacketError
 from kafkaproto.captures.packet_counts import Outcome, PacketCounts
 from kafkaproto.captures.packets import FIN, RST, SYN, guess_link, read_segment
+from kafkaproto.captures.pasted_frames import classify_block, drop_chance_frames
 from kafkaproto.captures.pcap_reader import CaptureError, Packet, is_capture, read_packets
 from kafkaproto.captures.preamble import TLS as TLS  # noqa: PLC0414 - a re-export
-from kafkaproto.captures.proxy_protocol import SIGNATURES
-from kafkaproto.captures.response_detection import detect_responses, is_plausible_response
 from kafkaproto.captures.tcp_reassembly import Connection, ConnectionTable
 from kafkaproto.captures.tcp_stream import Piece
 from kafkaproto.protocol.addresses import Address
-from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from kafkaproto.sets import SchemaSet
 
 WINDOW_BYTES = 4 * 2**20
@@ -143,7 +140,7 @@ def _read_frames(schemas: SchemaSet, blocks: Sequence[bytes]) -> Capture:
     server_pieces: list[Piece] = []
     correlation_ids: set[bytes] = set()
     for number, block in enumerate(blocks, 1):
-        data, is_from_client = _classify_block(schemas, block, correlation_ids)
+        data, is_from_client = classify_block(schemas, block, correlation_ids)
         piece = Piece(number, time=0.0, data=data)
         if is_from_client:
             client_pieces.append(piece)
@@ -163,59 +160,10 @@ def _read_frames(schemas: SchemaSet, blocks: Sequence[bytes]) -> Capture:
         exchanges += [exchange for exchange in conversation.add_server_piece(piece) if not exchange.request]
     exchanges += conversation.end()
 
-    unmatched = [exchange.answer for exchange in exchanges if exchange.answer and not exchange.request]
-    has_requests = len(unmatched) < len(exchanges)
-    # A single frame is not listed, so its reader decides what it is.
-    is_kafka = has_requests or len(unmatched) < 2 or _starts_with_responses(schemas, unmatched)
-
-    recognized = []
-    skipped_bytes = 0
-    for exchange in exchanges:
-        frame = None if exchange.request else exchange.answer
-        if frame is None or (is_kafka and frame.size >= MIN_RESPONSE_BYTES):
-            recognized.append(exchange)
-        else:
-            skipped_bytes += len(frame.data)
-
+    recognized, skipped_bytes = drop_chance_frames(schemas, exchanges)
     capture.add(recognized)
     capture.notes += conversation.describe_losses(skipped_bytes)
     return capture
-
-
-def _starts_with_responses(schemas: SchemaSet, frames: Sequence[Frame]) -> bool:
-    """Return whether frames without requests are responses. Any bytes that begin with zeros split into frames."""
-    # Lengths that add up are evidence even for an unknown API. The dump may end within a later frame.
-    has_two_complete_frames = not frames[1].missing
-    if has_two_complete_frames and all(frame.size >= MIN_RESPONSE_BYTES for frame in frames):
-        return True
-    return is_plausible_response(schemas, frames[0].data)
-
-
-def _classify_block(schemas: SchemaSet, block: bytes, correlation_ids: set[bytes]) -> tuple[bytes, bool]:
-    """Return the block with its length prefix, which logs often omit, and whether it comes from a client.
-
-    ``correlation_ids`` are those of the requests in earlier blocks.
-    """
-    if block.startswith(SIGNATURES):
-        return block, True
-
-    framed = with_length(block)
-    for candidate in (block, framed):
-        if is_request(schemas, candidate):
-            return candidate, True
-
-    first_frame_size = LENGTH_BYTES + int.from_bytes(block[:LENGTH_BYTES])
-    if any(detect_responses(schemas, block[:first_frame_size])):
-        # No frame is empty, so before a length of zero the first length may really be a correlation id.
-        precedes_zeros = block.startswith(bytes(LENGTH_BYTES), first_frame_size)
-        if precedes_zeros and is_plausible_response(schemas, framed):
-            return framed, False
-        return block, False
-    # An added length always fits, so the evidence must come from the values or from a matching request.
-    is_awaited = framed[RESPONSE_CORRELATION_ID] in correlation_ids
-    if is_plausible_response(schemas, framed) or (is_awaited and any(detect_responses(schemas, framed))):
-        return framed, False
-    return block, may_be_request(schemas, block)
 
 
 def read_capture(schemas: SchemaSet, packets: Iterable[Packet], *, is_whole: bool = True) -> Capture:

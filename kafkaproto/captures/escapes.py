@@ -1,7 +1,7 @@
 """Parses strings with backslash escapes, as C, Go, Python, Rust, JSON and shells print them.
 
 An escape that is unknown, or on which these languages disagree, is rejected. Errors give its position and not its text,
-which may be secret.
+which may be secret. If all octal escapes have three digits, as C and Python programs print them, they are not Rust's.
 """
 
 from __future__ import annotations
@@ -42,6 +42,7 @@ _ESCAPED_CHARACTERS = {
 }
 
 _MAX_OCTAL_DIGITS = 3
+_INDENTED_CONTINUATION = re.compile(rb"\\\r?\n[ \t]")
 
 
 def parse_escaped_string(text: str) -> bytes:
@@ -56,6 +57,8 @@ def parse_escaped_string(text: str) -> bytes:
     may_be_rust = any(literal[0].startswith('b"') for literal in literals)
     if may_be_rust and _has_ambiguous_octal(parts):
         raise ValueError(r"\0 before a digit is a zero byte in Rust, but octal in Python; write that byte as \xNN")
+    if may_be_rust and any(map(_INDENTED_CONTINUATION.search, parts)):
+        raise ValueError("Rust drops the indentation of a continued line, but Python does not; join the lines")
 
     data = bytearray()
     for part in parts:

@@ -54,6 +54,20 @@ def is_plausible_response(schemas: SchemaSet, frame: bytes) -> bool:
     return any(_has_plausible_values(candidate.answer) for candidate in detect_responses(schemas, frame))
 
 
+def is_evident_response(schemas: SchemaSet, frame: bytes) -> bool:
+    """Return whether the frame is a plausible response with a string or an array, whose length confirms the match."""
+    for candidate in detect_responses(schemas, frame):
+        response = candidate.answer
+        values = (getattr(response, attribute) for attribute in response.FIELDS)
+        if any(map(_is_text_or_array, values)) and _has_plausible_values(response):
+            return True
+    return False
+
+
+def _is_text_or_array(value: object) -> bool:
+    return bool(value) and (isinstance(value, list) or (isinstance(value, str) and value.isprintable()))
+
+
 def _has_plausible_values(value: object) -> bool:
     if isinstance(value, list):
         return all(map(_has_plausible_values, value))

@@ -5,9 +5,11 @@ The prefix is the type of a coordinator key, and the version of any other messag
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from kafkaproto.constants import TOPIC_NAME_PATTERN
 from kafkaproto.contents.messages import CONSUMER_MESSAGES, INT16_BYTES, build_message_rows, read_consumer_version
 from kafkaproto.errors import DecodeError
 from kafkaproto.explanation.outlines import get_outline
@@ -27,6 +29,8 @@ class StoredMessage(NamedTuple):
 
     message: Message
     version: int
+    is_exact: bool
+    """False for a later version or trailing bytes, which Kafka accepts in the consumer protocol."""
 
 
 def read_stored_version(schema: MessageSchema, data: bytes) -> int | None:
@@ -64,37 +68,57 @@ def explain_stored_message(schema: MessageSchema, version: int, data: bytes) -> 
 
 
 def match_stored_messages(schemas: SchemaSet, data: bytes) -> Iterator[StoredMessage]:
-    """Yield each message whose stored form takes exactly these bytes. A few numbers match many by chance."""
+    """Yield each message of which these bytes are the stored form. A few numbers match many by chance."""
     for schema in schemas.definitions.values():
-        if match := _decode_exactly(schemas, schema, data):
+        if match := _match_schema(schemas, schema, data):
             yield match
 
 
-def detect_stored_messages(schemas: SchemaSet, data: bytes) -> Iterator[StoredMessage]:
-    """Yield the matches that chance does not explain: consumer protocol messages, and keys with a readable name."""
+def detect_stored_messages(schemas: SchemaSet, data: bytes) -> list[StoredMessage]:
+    """Return the best of the matches that chance does not explain."""
+    matches = list(_iter_distinctive_matches(schemas, data))
+    matches = [match for match in matches if match.is_exact] or matches
+    # A subscription with empty user data is also an assignment of a topic without partitions.
+    return [match for match in matches if _has_usual_topics(match.message)] or matches
+
+
+def _iter_distinctive_matches(schemas: SchemaSet, data: bytes) -> Iterator[StoredMessage]:
+    """Yield the matches that are consumer protocol messages, or keys with a readable name."""
     # Zeros are an empty assignment, but also a successful response.
     if not any(data):
         return
     # Selecting by name avoids loading every definition.
     names = [name for name in schemas.definitions if name in CONSUMER_MESSAGES or name.endswith("Key")]
     for name in names:
-        match = _decode_exactly(schemas, schemas.schema(name), data)
+        match = _match_schema(schemas, schemas.schema(name), data)
         if match is not None and (name in CONSUMER_MESSAGES or _has_readable_name(match.message)):
             yield match
 
 
-def _decode_exactly(schemas: SchemaSet, schema: MessageSchema, data: bytes) -> StoredMessage | None:
+def _match_schema(schemas: SchemaSet, schema: MessageSchema, data: bytes) -> StoredMessage | None:
     version = read_stored_version(schema, data)
     if version is None:
-        return None
-    # Half of all prefixes would pass for a later version.
-    if schema.name in CONSUMER_MESSAGES and version != int.from_bytes(data[:INT16_BYTES]):
         return None
     try:
         message, size = schemas.decode_prefix(schema.name, version, data, INT16_BYTES)
     except DecodeError:
         return None
-    return StoredMessage(message, version) if INT16_BYTES + size == len(data) else None
+
+    is_consumer_message = schema.name in CONSUMER_MESSAGES
+    is_later_version = is_consumer_message and version != int.from_bytes(data[:INT16_BYTES])
+    is_exact = INT16_BYTES + size == len(data) and not is_later_version
+    # Half of all prefixes would pass for a later version, so an inexact match needs more evidence.
+    if is_exact or (is_consumer_message and _has_usual_topics(message)):
+        return StoredMessage(message, version, is_exact)
+    return None
+
+
+def _has_usual_topics(message: Message) -> bool:
+    """Return whether a subscription or an assignment has topics with valid names, and partitions of assigned ones."""
+    assigned = getattr(message, "assigned_partitions", [])
+    names = getattr(message, "topics", []) or [entry.topic for entry in assigned]
+    has_valid_names = bool(names) and all(re.fullmatch(TOPIC_NAME_PATTERN, name) for name in names)
+    return has_valid_names and all(entry.partitions for entry in assigned)
 
 
 def _has_readable_name(key: Message) -> bool:

@@ -50,18 +50,19 @@ def retry_with_prefix(
 
 def explain_if_stored(schemas: SchemaSet, data: bytes) -> Explanation | None:
     """Explain input without a NAME if it is recognizably a stored message. Raises ``InputError`` if it is ambiguous."""
-    matches = list(detect_stored_messages(schemas, data))
+    matches = detect_stored_messages(schemas, data)
     if not matches:
         return None
-    if len(matches) > 1:
+    message, version, is_exact = matches[0]
+    # A damaged assignment can pass for a subscription with trailing bytes.
+    if len(matches) > 1 or not is_exact:
         raise InputError(f"the input is ambiguous; {_suggest_names(matches)}")
-    message, version = matches[0]
     return explain_stored_message(message.schema(), version, data)
 
 
 def advise_on_unrecognized(schemas: SchemaSet, data: bytes) -> str:
     """Return advice for input that was not recognized, with the stored messages that it could be."""
-    return _suggest_names(list(match_stored_messages(schemas, data)))
+    return f"add the length prefix if a frame lacks it, or {_suggest_names(list(match_stored_messages(schemas, data)))}"
 
 
 def report_other_readings(schemas: SchemaSet, data: bytes) -> None:
@@ -69,12 +70,12 @@ def report_other_readings(schemas: SchemaSet, data: bytes) -> None:
     if int.from_bytes(data[:LENGTH_BYTES]) == len(data) - LENGTH_BYTES:
         return
     if matches := list(match_stored_messages(schemas, data)):
-        print_error(TOOL, _suggest_names(matches))
+        print_error(TOOL, f"if this is not traffic, {_suggest_names(matches)}")
 
 
 def _suggest_names(matches: Sequence[StoredMessage]) -> str:
     advice = "give NAME VERSION for a message without a frame"
     if not matches:
         return advice
-    names = " or ".join(f"{message.NAME} {version}" for message, version in matches)
+    names = " or ".join(f"{message.NAME} {version}" for message, version, _ in matches)
     return f"{advice}: the bytes match {names}"

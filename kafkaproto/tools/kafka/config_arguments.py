@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from itertools import zip_longest
 from typing import Any
 
+from kafkaproto.constants import TOPIC_NAME_PATTERN
 from kafkaproto.tools.arguments import ToolParser
 from kafkaproto.tools.connection_options import add_bootstrap
 from kafkaproto.tools.runner import print_error
@@ -51,8 +52,6 @@ _DEFAULT_OPTIONS = {"client-defaults": CLIENTS, "user-defaults": USERS, "broker-
 _MAX_NODE_ID = 2**31 - 1
 _NODE_ID_PATTERN = "[0-9]{1,10}"
 """At most as many digits as the largest node id has."""
-_TOPIC_NAME_PATTERN = r"[A-Za-z0-9._-]{1,249}"
-"""The characters and the length that Kafka allows."""
 
 
 class _StoreOnce(argparse.Action):
@@ -219,7 +218,7 @@ def _is_node_id(name: str) -> bool:
 
 
 def _is_topic_name(name: str) -> bool:
-    return name not in (".", "..") and re.fullmatch(_TOPIC_NAME_PATTERN, name) is not None
+    return name not in (".", "..") and re.fullmatch(TOPIC_NAME_PATTERN, name) is not None
 
 
 def _check_changes(parser: ToolParser, arguments: argparse.Namespace) -> None:

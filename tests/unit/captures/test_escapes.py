@@ -40,3 +40,8 @@ def test_invalid_escape_is_rejected_with_its_position(escape: str) -> None:
 def test_literal_that_rust_and_python_read_differently_is_rejected(text: str) -> None:
     with pytest.raises(DumpError, match="zero byte in Rust, but octal in Python"):
         read_dump(text)
+
+
+def test_indented_continuation_of_a_byte_string_is_rejected() -> None:
+    with pytest.raises(DumpError, match="join the lines"):
+        read_dump('b"\\x00\\\n    \\x01"')

@@ -20,6 +20,7 @@ OFFSET_COMMIT = "0003 000000000000002a ffffffff 0000 0000018bcfe56800"
 RECOGNIZABLE = [
     ("ConsumerProtocolSubscription", 1, SUBSCRIPTION, "weblog-7"),
     ("ConsumerProtocolAssignment", 0, "0000 00000001 000161 00000001 00000007 ffffffff", 7),
+    ("ConsumerProtocolSubscription", 1, "0001 00000001 000161 00000000 00000000", "a"),
     ("OffsetCommitKey", 0, "0001 000167 000174 00000007", "g"),
     # These bytes are also a valid bare key, with a group id of 3 bytes.
     ("ConsumerGroupMetadataKey", 0, "0003 000167", "g"),
@@ -76,6 +77,8 @@ def test_prefix_of_another_version_is_reported(capsys: Capture) -> None:
         ("0000 0555736572 0261 00 00", "DefaultPrincipalData 0"),
         ("00000000 00010008 7765626c6f67", "give NAME VERSION"),
         ("00000004 deadbeef 12345678 9a", "give NAME VERSION"),
+        ("0000 00000001 000161 00000001 00000007 ffffffff 00", "ConsumerProtocolAssignment 0"),
+        ("00000001 00000000 2712", "add the length prefix"),
         ("deadbeef cafe", "give NAME VERSION"),
         ("00" * 101, "give NAME VERSION"),
     ],
@@ -99,3 +102,9 @@ def test_response_without_a_length_may_have_any_error_code_after_its_request() -
 def test_correlation_id_is_not_taken_for_a_length(capsys: Capture) -> None:
     response = "00000009 00 00000000 0000 0000000000000000 000003e8 00"
     assert "--response-frame AllocateProducerIds 0" in run(capsys, "explain", response)
+
+
+@pytest.mark.parametrize("correlation_id", [0, 6, 10, 18, 1000])
+def test_response_with_arrays_needs_no_length(capsys: Capture, correlation_id: int) -> None:
+    rest = "00 00000000 02 00000001 0a6c6f63616c686f7374 00002384 00 00 04616263 00000001 01 00"
+    assert "--response-frame Metadata 12" in run(capsys, "explain", f"{correlation_id:08x} {rest}")
