@@ -268,7 +268,8 @@ def is_request(schemas: SchemaSet, data: bytes, *, from_client: bool = False) ->
         may_have_trailing_bytes = from_client and size == len(data)
         if not request.trailing or may_have_trailing_bytes:
             return True
-    return bool(_read_client_id(data))
+    # A line break or a tab alone is more likely the length of a compact string.
+    return any(map(str.isprintable, _read_client_id(data) or ""))
 
 
 def may_be_request(schemas: SchemaSet, data: bytes) -> bool:

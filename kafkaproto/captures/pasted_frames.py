@@ -22,12 +22,13 @@ def classify_block(schemas: SchemaSet, block: bytes, correlation_ids: set[bytes]
         return block, True
 
     framed = with_length(block)
-    # A correlation id passes for a length, but then the lengths rarely add up.
-    if not _has_whole_frames(block) and not is_request(schemas, framed) and is_evident_response(schemas, framed):
-        return framed, False
     for candidate in (block, framed):
         if is_request(schemas, candidate):
             return candidate, True
+
+    # A correlation id passes for a length, but then the lengths rarely add up.
+    if not _has_whole_frames(block) and is_evident_response(schemas, framed):
+        return framed, False
 
     first_frame_size = LENGTH_BYTES + int.from_bytes(block[:LENGTH_BYTES])
     if any(detect_responses(schemas, block[:first_frame_size])):
@@ -44,13 +45,14 @@ def classify_block(schemas: SchemaSet, block: bytes, correlation_ids: set[bytes]
 
 
 def _has_whole_frames(block: bytes) -> bool:
+    """Return whether the lengths add up, apart from a few last bytes such as a line break."""
     offset = 0
-    while offset < len(block):
+    while offset + LENGTH_BYTES <= len(block):
         frame_size = LENGTH_BYTES + int.from_bytes(block[offset : offset + LENGTH_BYTES])
         if frame_size < MIN_RESPONSE_BYTES:
             return False
         offset += frame_size
-    return offset == len(block)
+    return offset <= len(block)
 
 
 def drop_chance_frames(schemas: SchemaSet, exchanges: Sequence[Exchange]) -> tuple[list[Exchange], int]:

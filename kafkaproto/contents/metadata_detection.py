@@ -28,7 +28,9 @@ _CONFIG_RECORD_START = bytes([METADATA_FRAME_VERSION, ConfigRecord.schema().api_
 _MIN_SECRET_RECORD_BYTES = 9
 """The size of a ConfigRecord up to the first byte of its value, if its name has one character."""
 
-_MAX_PLAUSIBLE_FRAME_VERSION = METADATA_FRAME_VERSION + 2
+_MAX_NEAR_VERSION = 3
+"""The highest frame version and record version that a record with secrets is likely to reach."""
+
 _MAX_PLAUSIBLE_VERSION = 31
 """Far above the version of any metadata record, and below the printable characters."""
 
@@ -62,8 +64,10 @@ def may_be_secret_metadata(schemas: SchemaSet, key: bytes | None, value: bytes) 
     if not _has_secret_type(schemas, value):
         return False
     frame_version, _, version = value[:_PREFIX_BYTES]
-    has_plausible_versions = frame_version <= _MAX_PLAUSIBLE_FRAME_VERSION and version <= _MAX_PLAUSIBLE_VERSION
-    if has_plausible_versions and len(value) >= _MIN_SECRET_RECORD_BYTES:
+    has_near_versions = max(frame_version, version) <= _MAX_NEAR_VERSION
+    # With a key and another first byte, it is more likely a coordinator's value, whose version 4 is 00 04.
+    has_one_deviation = key is None or frame_version == METADATA_FRAME_VERSION
+    if has_near_versions and has_one_deviation and len(value) >= _MIN_SECRET_RECORD_BYTES:
         return True
     with_known_frame_version = _FRAME_VERSION_BYTE + value[1:]
     return _can_decode(schemas, with_known_frame_version)

@@ -20,6 +20,8 @@ from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.command_input import TOOL, InputError
 from kafkaproto.tools.runner import print_error
 
+_LENGTH_ADVICE = "add the length prefix if a frame lacks it"
+
 
 def retry_with_prefix(
     schema: MessageSchema, version: int, data: bytes, bare_error: DecodeError | None
@@ -53,16 +55,18 @@ def explain_if_stored(schemas: SchemaSet, data: bytes) -> Explanation | None:
     matches = detect_stored_messages(schemas, data)
     if not matches:
         return None
+    if len(matches) > 1:
+        raise InputError(f"the input is ambiguous; {_LENGTH_ADVICE}, or {_suggest_names(matches)}")
     message, version, is_exact = matches[0]
     # A damaged assignment can pass for a subscription with trailing bytes.
-    if len(matches) > 1 or not is_exact:
-        raise InputError(f"the input is ambiguous; {_suggest_names(matches)}")
+    if not is_exact:
+        raise InputError(f"the input has a later version or trailing bytes; {_suggest_names(matches)}")
     return explain_stored_message(message.schema(), version, data)
 
 
 def advise_on_unrecognized(schemas: SchemaSet, data: bytes) -> str:
     """Return advice for input that was not recognized, with the stored messages that it could be."""
-    return f"add the length prefix if a frame lacks it, or {_suggest_names(list(match_stored_messages(schemas, data)))}"
+    return f"{_LENGTH_ADVICE}, or {_suggest_names(list(match_stored_messages(schemas, data)))}"
 
 
 def report_other_readings(schemas: SchemaSet, data: bytes) -> None:

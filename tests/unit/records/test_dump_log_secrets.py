@@ -42,8 +42,17 @@ def test_possible_config_is_shown_only_on_request(tmp_path: Path, dump, name: st
     assert "hunter2" in "".join(dump(*arguments, "--show-secrets").lines)
 
 
-@pytest.mark.parametrize("value", [b"\x01ordinary text", (1).to_bytes(8, "little"), b"\x02\x04ordinary text"])
-def test_ordinary_value_is_shown(tmp_path: Path, dump, value: bytes) -> None:
-    lines = dump(write_record(tmp_path, Record(value)), "--print-data-log").lines
+@pytest.mark.parametrize(
+    "record",
+    [
+        Record(b"\x01ordinary text"),
+        Record((1).to_bytes(8, "little")),
+        Record(b"\x02\x04ordinary text"),
+        pytest.param(Record(b"\x02\x04\x0ahello\x00\x00"), id="Avro"),
+        pytest.param(Record(b"\x00\x04" + bytes(20), key=b"k"), id="coordinator value"),
+    ],
+)
+def test_ordinary_value_is_shown(tmp_path: Path, dump, record: Record) -> None:
+    lines = dump(write_record(tmp_path, record), "--print-data-log").lines
     assert "payload: " in lines[-1]
     assert "[hidden]" not in lines[-1]

@@ -108,3 +108,18 @@ def test_correlation_id_is_not_taken_for_a_length(capsys: Capture) -> None:
 def test_response_with_arrays_needs_no_length(capsys: Capture, correlation_id: int) -> None:
     rest = "00 00000000 02 00000001 0a6c6f63616c686f7374 00002384 00 00 04616263 00000001 01 00"
     assert "--response-frame Metadata 12" in run(capsys, "explain", f"{correlation_id:08x} {rest}")
+
+
+@pytest.mark.parametrize(
+    ("digits", "expected"),
+    [
+        ("00000019 0003 0001 00000001 000772646b61666b61 00000000", "the length says 25 bytes"),
+        ("00000015 0003 0001 00000001 000772646b61666b61 ffff", "MetadataRequest"),
+        ("00000011 0012 0000 00000001 000772646b61666b61 0000", "ApiVersionsRequest"),
+        ("0000000f 0003 0005 00000001 0000 00000000 01 0a", "MetadataRequest"),
+        ("0000000d 00000001 00 00000000 0000 01 00 0a", "AddPartitionsToTxn 5"),
+    ],
+)
+def test_frame_with_missing_or_extra_bytes_keeps_its_length(capsys: Capture, digits: str, expected: str) -> None:
+    main(["explain", digits])
+    assert expected in capsys.readouterr().out
