@@ -214,9 +214,9 @@ def test_error_names_the_stopped_kdc(operator, tmp_path):
     assert f"{config} has 127.0.0.1:{port} for {REALM}" in operator.read_error()
 
 
-def test_error_names_the_invalid_krb5_config(operator, tmp_path):
-    config = write_krb5_config(tmp_path / "krb5.conf", reserve_port())
-    config.write_text(config.read_text() + "[libdefaults]\nforwardable =\nrdns = false\n")
+def test_error_names_the_invalid_krb5_config(realm, operator, tmp_path):
+    config = tmp_path / "krb5.conf"
+    config.write_text(realm.config.read_text() + "[libdefaults]\nforwardable =\nrdns = false\n")
     operator.env["KAFKA_OPTS"] = f"-Djava.security.krb5.conf={config}"
 
     assert str(config) in operator.read_error()
