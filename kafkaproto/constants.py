@@ -9,6 +9,11 @@ import uuid
 from enum import IntEnum
 from typing import Final
 
+SUBSCRIPTION: Final = "ConsumerProtocolSubscription"
+ASSIGNMENT: Final = "ConsumerProtocolAssignment"
+CONSUMER_MESSAGES: Final = (SUBSCRIPTION, ASSIGNMENT)
+"""The names of the messages that the members of a consumer group exchange with each other."""
+
 TOPIC_NAME_PATTERN: Final = r"[A-Za-z0-9._-]{1,249}"
 """The characters and the length that Kafka allows."""
 

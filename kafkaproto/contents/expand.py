@@ -14,10 +14,9 @@ from itertools import islice
 from typing import NamedTuple
 from uuid import UUID
 
-from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID
+from kafkaproto.constants import ASSIGNMENT, METADATA_TOPIC, METADATA_TOPIC_ID, SUBSCRIPTION
 from kafkaproto.contents import messages
 from kafkaproto.contents.batches import BatchReader, Screen
-from kafkaproto.contents.messages import ASSIGNMENT, SUBSCRIPTION
 from kafkaproto.errors import DecodeError, KafkaProtoError
 from kafkaproto.explanation.rows import Explanation, Kind, Row, Value, shift_rows
 from kafkaproto.explanation.streams import gather_rows, gather_until_error, iter_uncounted

@@ -16,7 +16,7 @@ from functools import lru_cache
 from kafkaproto.constants import METADATA_TOPIC
 from kafkaproto.errors import DecodeError
 from kafkaproto.explanation.outlines import get_outline
-from kafkaproto.explanation.reading import find_end, iter_rows
+from kafkaproto.explanation.reading import build_leftover_error, find_end, iter_rows
 from kafkaproto.explanation.rows import Kind, Row
 from kafkaproto.explanation.streams import gather_rows
 from kafkaproto.messages import EndTxnMarker
@@ -29,10 +29,6 @@ RecordRows = tuple[Sequence[Row], Sequence[Row]]
 """The rows of the messages in a record's key and in its value."""
 
 INT16_BYTES = 2
-
-SUBSCRIPTION = "ConsumerProtocolSubscription"
-ASSIGNMENT = "ConsumerProtocolAssignment"
-CONSUMER_MESSAGES = (SUBSCRIPTION, ASSIGNMENT)
 
 _METADATA_PREFIX = re.compile(rb"(?:[\x80-\xff]*[\x00-\x7f]){3}")
 """Three unsigned varints: the frame version, type and version of a metadata record."""
@@ -49,7 +45,7 @@ def message(schema: MessageSchema, version: int, data: bytes, start: int = 0) ->
     """Return the rows of a message that begins at ``start``. The first row covers the prefix before it."""
     end = _find_valid_end(schema, version, data, start)
     if end != len(data):
-        raise DecodeError(f"{len(data) - end} bytes left over", ("", end), message=schema.name)
+        raise build_leftover_error(schema.name, data, end)
     return build_message_rows(schema, version, data, start)
 
 

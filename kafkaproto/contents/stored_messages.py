@@ -9,11 +9,11 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from kafkaproto.constants import TOPIC_NAME_PATTERN
-from kafkaproto.contents.messages import CONSUMER_MESSAGES, INT16_BYTES, build_message_rows, read_consumer_version
+from kafkaproto.constants import CONSUMER_MESSAGES, TOPIC_NAME_PATTERN
+from kafkaproto.contents.messages import INT16_BYTES, build_message_rows, read_consumer_version
 from kafkaproto.errors import DecodeError
 from kafkaproto.explanation.outlines import get_outline
-from kafkaproto.explanation.reading import find_end
+from kafkaproto.explanation.reading import build_leftover_error, find_end
 from kafkaproto.explanation.rows import Explanation
 from kafkaproto.messages.base import Message
 from kafkaproto.schema.model import MessageKind, MessageSchema
@@ -54,7 +54,7 @@ def explain_stored_message(schema: MessageSchema, version: int, data: bytes) -> 
     """Explain a message with its prefix. Trailing bytes are an error, except in the consumer protocol."""
     end, error = find_end(get_outline(schema, version), data, INT16_BYTES)
     if error is None and end != len(data) and schema.name not in CONSUMER_MESSAGES:
-        error = DecodeError(f"{len(data) - end} bytes left over", ("", end), message=schema.name)
+        error = build_leftover_error(schema.name, data, end)
 
     prefix_name = "type" if schema.kind is MessageKind.COORDINATOR_KEY else "version"
     return Explanation(

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Mapping
 
 from kafkaproto.errors import DecodeError
 from kafkaproto.explanation.outlines import Outline, get_outline
-from kafkaproto.explanation.reading import find_end, iter_rows
+from kafkaproto.explanation.reading import build_leftover_error, find_end, iter_rows
 from kafkaproto.explanation.rows import Explanation, Kind, Row
 from kafkaproto.explanation.streams import gather_rows
 from kafkaproto.messages import RequestHeader
@@ -34,7 +34,7 @@ def explain_message(schema: MessageSchema, version: int, data: bytes) -> Explana
     outline = get_outline(schema, version)
     end, error = find_end(outline, data)
     if error is None and end != len(data):
-        error = DecodeError(f"{len(data) - end} bytes left over", ("", end), message=schema.name)
+        error = build_leftover_error(schema.name, data, end)
     return Explanation(
         subject=f"{schema.name}, version {version}",
         data=data,

@@ -42,6 +42,11 @@ def find_end(outline: Outline, data: bytes, offset: int = 0, part: str = "") -> 
         return failure.offset, convert_fault(failure, outline, part)
 
 
+def build_leftover_error(message_name: str, data: bytes, end: int) -> DecodeError:
+    """Return the error that decoding raises for the bytes after the ``end`` of a message."""
+    return DecodeError(f"{len(data) - end} bytes left over", ("", end), message=message_name)
+
+
 def iter_rows(
     outline: Outline, data: bytes, offset: int = 0, part: str = "", *, secrets: bool = False, depth: int = 0
 ) -> Iterator[Row]:
