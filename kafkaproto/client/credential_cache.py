@@ -102,7 +102,7 @@ class CredentialCache(Generic[T]):
             raise
 
     def _discard(self, rejected: T, server: Address) -> bool:
-        """Forget the credential, and return whether a new one may succeed."""
+        """Forget the credential, unless the server keeps rejecting them. Return whether a new one may succeed."""
         with self._lock:
             now = time.time()
             last_rejected_at = self._rejected_at.get(server, 0.0)

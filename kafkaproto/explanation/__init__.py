@@ -1,6 +1,6 @@
 """The annotated view of a message's bytes: the field of each byte, and the location and cause of any error.
 
-``SchemaSet.explain``, ``explain_request`` and ``explain_response`` build it from a trace of the reference codec.
+``SchemaSet.explain``, ``explain_request`` and ``explain_response`` build it from the message's layout.
 Secrets are hidden by default.
 """
 

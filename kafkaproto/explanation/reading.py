@@ -1,7 +1,7 @@
 """Finds the end of a message and produces its rows, with the shortcuts of its outline.
 
 Whatever a shortcut declines is read by the reference codec, one value at a time. So an error at the end of a large
-message costs no more than one at its start.
+message does not make the reference codec read all of it.
 """
 
 from __future__ import annotations
