@@ -1,4 +1,4 @@
-# How it is used: docs/installing.md
+# How it is used: docs/guides/installing.md
 
 FROM docker.io/library/python:3.13 AS build
 WORKDIR /src

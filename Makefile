@@ -192,13 +192,13 @@ follow-test: setup ## a real broker follows the changes of the mock's leader (RO
 nodes-test: setup ## real nodes of each release at the mock, and at a real controller in turn (NODES="options" as --rounds 3)
 	$(BIN)/python -m tests.soak.nodes $(NODES)
 
-clients-test: setup ## clients in five languages at the mock, as docs/clients.md has them (needs Go, Node and Rust)
+clients-test: setup ## clients in five languages at the mock, as docs/reference/clients.md has them (needs Go, Node and Rust)
 	$(BIN)/python -m tests.clients
 
 suites-test: setup ## the integration suites of kafka-python and franz-go, with --real-brokers, its proxy and real Kafka (needs Go)
 	$(BIN)/python -u -m tests.clients.suites
 
-failure-points: setup ## how clients handle every fault, into docs/client-fault-results.md (needs Go, Node and Rust)
+failure-points: setup ## how clients handle every fault, into docs/reference/client-fault-results.md (needs Go, Node and Rust)
 	$(BIN)/python -m tests.clients.failure_points
 
 wireshark-test: setup ## more than 10,000 random messages in tshark, compared with the codec (ROUNDS=20, KAFKAPROTO_SEED=n)
@@ -223,7 +223,7 @@ pictures: setup ## retake the pictures in docs, and draw the plots of docs/bench
 	KAFKAPROTO_PICTURES=docs/pictures $(BIN)/pytest -q tests/unit/control/test_page.py tests/unit/failure_points/test_page.py
 
 # Its own directory holds only the newest wheel, whose path is the only output.
-wheel: setup ## write a wheel for this machine, and print where it is: docs/installing.md
+wheel: setup ## write a wheel for this machine, and print where it is: docs/guides/installing.md
 	@rm -rf build/wheel
 	@$(BIN)/python -m hatchling build --target wheel --directory build/wheel
 	@echo "$(CURDIR)"/build/wheel/*.whl

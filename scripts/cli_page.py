@@ -1,4 +1,4 @@
-"""Generates the table of subcommand options at the end of ``docs/cli.md``."""
+"""Generates the table of subcommand options at the end of ``docs/reference/cli.md``."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from pathlib import Path
 from mockcontroller.command.main import COMMANDS
 from mockcontroller.options.table import OPTIONS
 
-CLI_PAGE = Path(__file__).resolve().parent.parent / "docs/cli.md"
+CLI_PAGE = Path(__file__).resolve().parent.parent / "docs/reference/cli.md"
 _HEADER = "| subcommand | option | description |\n| --- | --- | --- |\n"
 
 
@@ -28,7 +28,7 @@ def render_cli_page() -> str:
 
 
 def _is_specific_option(action: argparse.Action) -> bool:
-    """Whether this is a visible option of the subcommand itself. The mock's options are in ``docs/options.md``."""
+    """Whether this is a visible option of the subcommand itself."""
     is_positional = not action.option_strings
     is_standard_option = action.dest in ("help", "version")
     is_hidden = action.help == argparse.SUPPRESS

@@ -1,4 +1,4 @@
-"""Generates the tables of ``docs/upgrade-notes.md`` from ``upgrade_notes.toml`` and the planner's notices."""
+"""Generates the tables of ``docs/reference/upgrade-notes.md`` from ``upgrade_notes.toml`` and the planner's notices."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from mockcontroller.upgrade.checks.notes.table import NOTICES
 
-NOTES_PAGE = Path(__file__).resolve().parent.parent / "docs/upgrade-notes.md"
+NOTES_PAGE = Path(__file__).resolve().parent.parent / "docs/reference/upgrade-notes.md"
 _NOTES_FILE = Path(__file__).with_name("upgrade_notes.toml")
 _HEADING = "\n## Kafka "
 

@@ -1,4 +1,4 @@
-"""Generates ``docs/options.md`` and the parameter table of ``docs/faults.md``."""
+"""Generates ``docs/reference/options.md`` and the parameter table of ``docs/guides/testing/faults.md``."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from mockcontroller.options.faults import PARAMETERS
 from mockcontroller.options.table import NUMBER, OPTIONS, Option, Scope
 from scripts.drift import ROOT
 
-OPTIONS_PAGE = ROOT / "docs/options.md"
-FAULTS_PAGE = ROOT / "docs/faults.md"
+OPTIONS_PAGE = ROOT / "docs/reference/options.md"
+FAULTS_PAGE = ROOT / "docs/guides/testing/faults.md"
 
 _OPTIONS_HEADER = """\
 # Options of mock-controller

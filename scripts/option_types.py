@@ -39,11 +39,13 @@ from mockcontroller.exchange.received import ReceivedRequest
 
 
 class FaultOptions(TypedDict, total=False):
-    """The keyword parameters of a fault, which ``docs/faults.md`` describes."""
+    """The keyword parameters of a fault, which ``docs/guides/testing/faults.md`` describes."""
 
 '''
 
-_OPTION_LIST_HEADING = "    The options, which ``docs/options.md`` describes (``make generate`` writes this list):\n\n"
+_OPTION_LIST_HEADING = (
+    "    The options, which ``docs/reference/options.md`` describes (``make generate`` writes this list):\n\n"
+)
 
 
 def _select_options(scope: Scope) -> list[Option]:
@@ -93,7 +95,11 @@ def render_option_types() -> str:
 
 
 def _render_class(name: str, options: Iterable[Option], *, bases: str, summary: str) -> str:
-    lines = [f"class {name}({bases}, total=False):", f'    """{summary}, which ``docs/options.md`` describes."""', ""]
+    lines = [
+        f"class {name}({bases}, total=False):",
+        f'    """{summary}, which ``docs/reference/options.md`` describes."""',
+        "",
+    ]
     lines += [f"    {option.name}: {option.type.annotation}" for option in options]
     return "\n".join(lines) + "\n"
 

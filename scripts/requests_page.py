@@ -1,4 +1,4 @@
-"""Generates ``docs/requests.md`` from the mock's handlers."""
+"""Generates ``docs/reference/requests.md`` from the mock's handlers."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from mockcontroller.handlers.registry import Handler, handler_of
 from mockcontroller.options.listener_config import ListenerKind
 from scripts.drift import ROOT
 
-REQUESTS_PAGE = ROOT / "docs/requests.md"
+REQUESTS_PAGE = ROOT / "docs/reference/requests.md"
 
 _APIS = release_facts(RELEASES[-1]).apis
 _LINE_WIDTH = 130
@@ -36,7 +36,7 @@ what a real node does and the mock does not.
 _BROKER_HEADER = """
 ## As a broker
 
-These APIs are served at `--broker-listen` ([brokers.md](brokers.md)).
+These APIs are served at `--broker-listen` ([setups](../guides/testing/setups.md)).
 
 | request | API key | versions | handled by | not simulated |
 | --- | --- | --- | --- | --- |
@@ -44,7 +44,7 @@ These APIs are served at `--broker-listen` ([brokers.md](brokers.md)).
 
 _DATA_PLANE_HEADER = """
 The following APIs need records, group members or transactions. They return a retriable error, so that clients wait for
-a [real broker](real-brokers.md):
+a [real broker](../guides/testing/real-brokers.md):
 
 """
 

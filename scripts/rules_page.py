@@ -1,4 +1,4 @@
-"""Generates the table of the planner's rules at the end of ``docs/upgrade-rules.md``."""
+"""Generates the table of the planner's rules at the end of ``docs/reference/upgrade-rules.md``."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from pathlib import Path
 
 from mockcontroller.upgrade.checks.rule_sets import list_all_rules
 
-RULES_PAGE = Path(__file__).resolve().parent.parent / "docs/upgrade-rules.md"
+RULES_PAGE = Path(__file__).resolve().parent.parent / "docs/reference/upgrade-rules.md"
 _HEADER = "| Rule | Reason | Source |\n| --- | --- | --- |\n"
 
 

@@ -1,4 +1,4 @@
-"""Checks that work grows linearly, by comparing the CPU times for two input sizes (K5 in docs/requirements.md).
+"""Checks that work grows linearly, by comparing the CPU times for two input sizes (K5 in docs/dev/requirements.md).
 
 Only the ratio counts, so the result depends on neither the machine nor its load.
 """

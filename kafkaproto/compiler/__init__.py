@@ -3,6 +3,6 @@
 These functions are fast, but only detect errors. The reference codec (``kafkaproto.reference``), which is slow,
 locates and describes them on demand.
 
-``docs/performance.md`` explains what makes the functions fast. ``python -m kafkaproto.compiler NAME VERSION`` shows
+``docs/reference/performance.md`` explains what makes the functions fast. ``python -m kafkaproto.compiler NAME VERSION`` shows
 their source.
 """

@@ -47,7 +47,7 @@ def _collect_pages() -> None:
 def _render_messages() -> Iterator[str]:
     yield "# All messages"
     yield ""
-    yield "Their classes are in `kafkaproto.messages`. [The codec](codec.md) says how they are used."
+    yield "Their classes are in `kafkaproto.messages`. [The codec](guides/libraries/codec.md) says how they are used."
     yield ""
     yield "| message | kind | API key | versions |"
     yield "| --- | --- | --- | --- |"

@@ -66,7 +66,7 @@ def render_reference() -> Iterator[str]:
     """Yield the lines of the page, in MyST Markdown."""
     yield "# API reference"
     yield ""
-    yield "These are the [public names](compatibility.md#public-names)."
+    yield "These are the [public names](reference/compatibility.md#public-names)."
     yield "The message classes have [their own page](messages.md)."
     for section in SECTIONS:
         yield f"\n## {section.title}\n"

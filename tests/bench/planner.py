@@ -1,7 +1,7 @@
 """Measures ``kafka-upgrade plan`` for a large cluster.
 
 Its CPU time is compared with that of only loading the metadata. Its lists of topics must stay within the limit that
-docs/upgrading.md gives, however many topics a step affects.
+docs/reference/plans.md gives, however many topics a step affects.
 """
 
 import gc

@@ -1,4 +1,4 @@
-"""Runs ``mock-controller every-fault`` with commands of many clients, and writes ``docs/client-fault-results.md``.
+"""Runs ``mock-controller every-fault`` with many clients, and writes ``docs/reference/client-fault-results.md``.
 
 ``every-fault`` repeats a command with each fault at each of its requests. It fills in placeholders such as
 ``{bootstrap_server}`` and ``{directory:ID}`` from the mock. The mock's behaviour is "vanilla" (Apache Kafka) for

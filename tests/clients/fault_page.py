@@ -1,4 +1,4 @@
-"""Writes the two tables of ``docs/client-fault-results.md`` from the reports of ``mock-controller every-fault``."""
+"""Writes the two tables of ``docs/reference/client-fault-results.md`` from the reports of ``every-fault``."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple, TypedDict
 
-PAGE_PATH = Path(__file__).parents[2] / "docs/client-fault-results.md"
+PAGE_PATH = Path(__file__).parents[2] / "docs/reference/client-fault-results.md"
 
 _SUMMARY_HEADER = "| client | command | cases | wrong |\n"
 _FAILURES_HEADER = "| client | command | what happens | where |\n"

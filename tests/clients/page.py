@@ -1,4 +1,4 @@
-"""Writes the client compatibility table of ``docs/clients.md``."""
+"""Writes the client compatibility table of ``docs/reference/clients.md``."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from tests.clients.clients import OPERATIONS
 
-PAGE_PATH = Path(__file__).parents[2] / "docs/clients.md"
+PAGE_PATH = Path(__file__).parents[2] / "docs/reference/clients.md"
 
 COLUMN_TITLES: Mapping[str, str] = {
     "topics": "list topics",

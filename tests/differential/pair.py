@@ -230,7 +230,7 @@ def _replaces_own_registration(message: Message) -> bool:
 def _has_complete_error_message(message: Message, responses: Responses) -> bool:
     """Return whether the mock's UpdateFeatures error mentions every feature and number that Kafka's does.
 
-    This is F2 in docs/requirements.md. The error messages of other APIs are not compared.
+    This is F2 in docs/dev/requirements.md. The error messages of other APIs are not compared.
     """
     if not isinstance(message, UpdateFeaturesRequest):
         return True

@@ -1,6 +1,6 @@
 """Compares reading and writing of record batches with Kafka 4.4.0's classes, for every compression.
 
-This covers K3 and K5 in docs/requirements.md.
+This covers K3 and K5 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

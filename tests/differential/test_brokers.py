@@ -1,6 +1,6 @@
 """Sends the same seeded requests to the broker listeners of a real 4.4.0 node and a mock.
 
-This covers L1 in docs/requirements.md. `pair.compare` fails if the two responses differ.
+This covers L1 in docs/dev/requirements.md. `pair.compare` fails if the two responses differ.
 """
 
 import random

@@ -1,7 +1,7 @@
 """Runs generated command lines through our five tools and Kafka 4.4.0's, each side with a real cluster of its own.
 
 Both must give the same exit code and output, append the same records to the metadata log, and format directories with
-the same records. docs/tools.md lists the intended differences.
+the same records. docs/reference/tools.md lists the intended differences.
 """
 
 import random

@@ -71,7 +71,7 @@ def test_our_rules_accept_every_config_that_kafka_accepts(configs, verdicts_by_r
 
 @pytest.mark.parametrize("release", RELEASES)
 def test_our_rules_reject_nearly_every_newly_rejected_config(configs, verdicts_by_release, release):
-    """docs/upgrade-tests.md states this limit for the releases from 3.9 on."""
+    """docs/dev/upgrade-tests.md states this limit for the releases from 3.9 on."""
     verdicts = verdicts_by_release[release]
     missed = verdicts.newly_rejected - verdicts.rejected_by_us
     limit = len(verdicts.newly_rejected) * MAX_MISSED_PERCENT // 100

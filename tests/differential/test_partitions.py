@@ -1,6 +1,6 @@
 """Compares the partition records that a real controller and the mock write for the same broker history.
 
-This covers N2 in docs/requirements.md.
+This covers N2 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

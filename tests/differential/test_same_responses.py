@@ -3,7 +3,7 @@
 `pair.compare` fails if the two responses differ. A normal run sends a few hundred requests. `make differential`
 (ROUNDS=20, KAFKAPROTO_SEED=n) sends thousands, from more initial states.
 
-This covers F1, D11 and U1 in docs/requirements.md.
+This covers F1, D11 and U1 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

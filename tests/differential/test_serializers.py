@@ -4,7 +4,7 @@ Apart from the known differences, both must have the same verdict, value, traili
 A normal run tries one message per schema version. `make differential` (ROUNDS=20, KAFKAPROTO_SEED=n) tries more.
 
 `compare` fails on any other difference. It returns the number of cases by subject and outcome, with which the tests
-check that the comparison was not vacuous. This covers K1, K3 and K5 in docs/requirements.md.
+check that the comparison was not vacuous. This covers K1, K3 and K5 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Replays requests recorded at a real 4.4.0 broker against the mock's broker listener, and compares the responses.
 
 Error texts, addresses, epochs, topic ids and the order of lists may differ. ``sessions/README.md`` describes the
-recordings. This covers L1 in docs/requirements.md.
+recordings. This covers L1 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

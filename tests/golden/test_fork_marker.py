@@ -1,4 +1,4 @@
-"""Tests the tools on a controller that the fork aiven/kafka has decommissioned (see docs/proposals.md).
+"""Tests the tools on a controller that the fork aiven/kafka has decommissioned (see docs/reference/proposals.md).
 
 The fork rewrites the registration with permissive feature ranges, and with a pseudo-feature as a marker. Unlike the
 mock, it also adds Kafka's test features, and does not put the marker last.

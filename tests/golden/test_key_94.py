@@ -2,7 +2,7 @@
 
 API key 94 is UnregisterController upstream (KIP-1312), and DecommissionController in the fork aiven/kafka. Both have
 the same bytes. A vector is one encoded message, and an exchange is a sequence of requests with their responses and the
-records that they write. This covers D14 in docs/requirements.md.
+records that they write. This covers D14 in docs/dev/requirements.md.
 """
 
 import pytest

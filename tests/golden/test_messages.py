@@ -1,4 +1,4 @@
-"""Tests the bytes and JSON of every message version against Kafka 4.4.0 (K1 in docs/requirements.md).
+"""Tests the bytes and JSON of every message version against Kafka 4.4.0 (K1 in docs/dev/requirements.md).
 
 Each row of ``corpus/messages.jsonl.gz`` has a message's JSON in ``value`` and its bytes in ``hex``. Its ``style`` says
 how the field values were chosen.

@@ -2,7 +2,7 @@
 
 Each row of ``corpus/mutated.jsonl.gz`` has the damaged bytes in ``hex``, and Kafka's ``error`` or decoded ``value``.
 Kafka then encoded that value, which gave the bytes in ``again`` or the error in ``again_error``.
-This covers K1 and K5 in docs/requirements.md.
+This covers K1 and K5 in docs/dev/requirements.md.
 """
 
 import pytest

@@ -2,7 +2,7 @@
 
 A recording has the brokers' own and forwarded requests, and every batch that the real controller wrote.
 Offsets, broker epochs and topic ids are translated, and replicas are assigned as in the recording.
-``sessions/README.md`` describes the rows. This covers N2 and N5 in docs/requirements.md.
+``sessions/README.md`` describes the rows. This covers N2 and N5 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Replays the recorded sessions of real tools and nodes against the mock (S1, U5 and D13 in docs/requirements.md).
+"""Replays the recorded sessions of real tools and nodes against the mock (S1, U5 and D13 in docs/dev/requirements.md).
 
 The responses, their absence and the state of the connection must match those of the real controllers. Error texts,
 hosts, ports, epochs, offsets, times, UUIDs and the order of features may differ.
@@ -250,7 +250,7 @@ def _check_response(request: Row, *, actual: bytes, recorded: bytes) -> None:
     expected = _normalize_response(recorded, request, ignored_fields)
     assert _normalize_response(actual, request, ignored_fields) == expected
     if request["api_key"] == ApiKey.UPDATE_FEATURES:
-        # The wording may differ, but it must name everything that Kafka's does (F2 in docs/requirements.md).
+        # The wording may differ, but it must name everything that Kafka's does (F2 in docs/dev/requirements.md).
         assert _extract_error_details(actual, request) >= _extract_error_details(recorded, request)
 
 

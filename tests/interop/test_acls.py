@@ -1,4 +1,4 @@
-"""Tests how the mock stores and enforces ACLs, with Kafka's own tools (S4, U5 and D11 in docs/requirements.md)."""
+"""Tests how the mock stores and enforces ACLs, with Kafka's own tools (S4, U5 and D11 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Compares the decisions of the mock's authorizer with those of Kafka's (S4 in docs/requirements.md)."""
+"""Compares the decisions of the mock's authorizer with those of Kafka's (S4 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The recipes of docs/automation.md, with stand-ins for ssh, sudo and systemctl."""
+"""The recipes of docs/guides/upgrades/automation.md, with stand-ins for ssh, sudo and systemctl."""
 
 import json
 import re
@@ -15,7 +15,7 @@ from .real_kafka import RealCombined, Voter, random_uuid, reserve_port
 from .real_quorum import start_voters
 from .stand_in_hosts import running_hosts
 
-PAGE = (ROOT / "docs/automation.md").read_text("utf-8")
+PAGE = (ROOT / "docs/guides/upgrades/automation.md").read_text("utf-8")
 BLOCKS = dict(re.findall(r"^```\w+ (\S+)\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL))
 """The page's code blocks, by the file name that follows the language."""
 PAGE_BOOTSTRAP = "kafka1:9093,kafka2:9093,kafka3:9093"

@@ -1,7 +1,7 @@
 """Tests the config audit, which rejects a change of metadata.version if a config is invalid at the target level.
 
 Mock broker processes report static configs, and Kafka's tools make the changes. Covers C1, C2 and C5 of
-docs/requirements.md.
+docs/dev/requirements.md.
 """
 
 from __future__ import annotations

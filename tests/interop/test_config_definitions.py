@@ -1,6 +1,6 @@
 """Compares our config definitions with Kafka's: the values that each config accepts, and their text form.
 
-Covers C3 and C7 of docs/requirements.md.
+Covers C3 and C7 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Runs Kafka's `kafka-configs` for groups, client metrics and loggers against the mock and a real controller.
 
-Covers S1 of docs/requirements.md.
+Covers S1 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

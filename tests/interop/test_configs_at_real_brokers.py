@@ -1,7 +1,7 @@
 """Compares our `kafka-configs` with Kafka's against a real 4.4.0 broker and controller.
 
 The nodes are shared, so each test uses unique names or undoes its changes. Two differences are documented: our tool
-prints passwords and unknown configs as `[hidden]` (C8 in docs/requirements.md), and its errors are one line that never
+prints passwords and unknown configs as `[hidden]` (C8 in docs/dev/requirements.md), and its errors are one line that never
 repeats the arguments.
 """
 

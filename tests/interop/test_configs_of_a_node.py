@@ -1,6 +1,6 @@
 """Compares the configs that the mock and a real 4.4.0 controller describe: value, source, type and synonyms.
 
-Covers F1 and C8 of docs/requirements.md.
+Covers F1 and C8 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests the mock's config validation with Kafka's `kafka-configs` and `kafka-features`.
 
-Ids such as C4 refer to docs/requirements.md.
+Ids such as C4 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

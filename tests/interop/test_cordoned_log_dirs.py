@@ -1,6 +1,6 @@
 """Compares how the mock and a real 4.4.0 controller record cordoned log directories (KIP-1066).
 
-Covers C1 of docs/requirements.md.
+Covers C1 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

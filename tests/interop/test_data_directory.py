@@ -1,4 +1,4 @@
-"""Tests that real Kafka and the mock can use each other's metadata directories (S2, D13 in docs/requirements.md).
+"""Tests that real Kafka and the mock can use each other's metadata directories (S2, D13 in docs/dev/requirements.md).
 
 Below metadata.version 33 (Kafka 4.4), the mock unregisters a controller by "marking" its registration with a
 pseudo-feature, the marker. From that level on, it deletes the registration.

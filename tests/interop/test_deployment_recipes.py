@@ -1,4 +1,4 @@
-"""The scripts of docs/deployments.md, with stand-ins for kubectl and docker."""
+"""The scripts of docs/guides/upgrades/deployments.md, with stand-ins for kubectl and docker."""
 
 import os
 import re
@@ -12,7 +12,7 @@ from mockcontroller import running, running_cluster
 from tests.certificates import Certificates
 from tests.unit.docs.console import PATH, ROOT
 
-PAGE = (ROOT / "docs/deployments.md").read_text("utf-8")
+PAGE = (ROOT / "docs/guides/upgrades/deployments.md").read_text("utf-8")
 BLOCKS = dict(re.findall(r"^```\w+ (\S+)\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL))
 """The page's code blocks, by the file name that follows the language."""
 

@@ -5,7 +5,7 @@ pseudo-feature, the marker. A "patched" controller, which the mock simulates by 
 A "vanilla" (Apache Kafka) controller still checks their ranges: MARKED_4_0 keeps the ranges of 4.0, and PERMISSIVE_*
 widens those of a release to the highest possible level.
 
-Covers S1, D2, D13, D16 and D17 of docs/requirements.md.
+Covers S1, D2, D13, D16 and D17 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Compares our validation of group and client metrics configs with Kafka's, under default node configs.
 
-Covers C3 and C4 of docs/requirements.md.
+Covers C3 and C4 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Tests that importing real Kafka releases reproduces the files in schemas/ (K1 and K2 in docs/requirements.md).
+"""Tests that importing real Kafka releases reproduces the files in schemas/ (K1 and K2 in docs/dev/requirements.md).
 
 These are the message definitions of 4.4.0, and the "facts" of each release, such as its APIs and feature ranges.
 """

@@ -13,7 +13,9 @@ import pytest
 
 from tests.unit.docs.console import ROOT
 
-(DOCUMENTED_INSTALL,) = re.findall(r"```sh\n(.*?)```", (ROOT / "docs/installing.md").read_text("utf-8"), re.DOTALL)
+(DOCUMENTED_INSTALL,) = re.findall(
+    r"```sh\n(.*?)```", (ROOT / "docs/guides/installing.md").read_text("utf-8"), re.DOTALL
+)
 
 PURE_SDIST_INSTALL = f"""
 rm -rf build/sources

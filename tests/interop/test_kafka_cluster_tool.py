@@ -1,7 +1,7 @@
 """Runs our ``kafka-cluster`` as a process against the mock, and against real controllers and brokers.
 
 Where Kafka 4.4.0's tool has the same command, stdout and exit code are compared. A "vanilla" mock simulates Apache
-Kafka, and a "patched" one the fork that can decommission controllers. Ids such as D7 refer to docs/requirements.md.
+Kafka, and a "patched" one the fork that can decommission controllers. Ids such as D7 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

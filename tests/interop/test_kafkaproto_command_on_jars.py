@@ -1,6 +1,6 @@
 """Tests the ``kafkaproto`` command with message definitions from Kafka's jars.
 
-Covers K2 of docs/requirements.md.
+Covers K2 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

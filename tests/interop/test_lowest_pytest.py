@@ -1,4 +1,4 @@
-"""The pytest plugins work on the lowest pytest and pluggy that docs/compatibility.md names."""
+"""The pytest plugins work on the lowest pytest and pluggy that docs/reference/compatibility.md names."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ import pytest
 from tests.unit.docs.console import ROOT
 from tests.unit.testing.sample_tests import SYNC_TESTS, TRIO_TESTS
 
-PAGE = (ROOT / "docs/compatibility.md").read_text("utf-8")
+PAGE = (ROOT / "docs/reference/compatibility.md").read_text("utf-8")
 [(PYTEST_VERSION, PLUGGY_VERSION)] = re.findall(r"need pytest (\S+) and pluggy (\S+),", PAGE)
 SAMPLE_TEST_COUNT = 6
 """The number of test cases in each of SYNC_TESTS and TRIO_TESTS, two sample modules that use the plugin's fixtures."""

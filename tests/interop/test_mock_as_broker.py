@@ -1,6 +1,6 @@
 """Tests clients that know only the mock's broker listener, and stay open while a real broker joins.
 
-Covers L1 of docs/requirements.md.
+Covers L1 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests that the records of a ``mock-broker`` registration match those of a real broker, and that Kafka loads them.
 
-Covers C1 and C2 of docs/requirements.md.
+Covers C1 and C2 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
 """Runs Kafka's `kafka-cluster` against the mock, and checks exit codes, exceptions and written records.
 
 A "patched" controller simulates the fork, which decommissions a controller by adding a marker feature to its
-registration (docs/decommissioning.md). A "vanilla" controller behaves like Apache Kafka.
+registration (docs/guides/upgrades/stale-controller.md). A "vanilla" controller behaves like Apache Kafka.
 By default a mock is a patched 4.4, whose guards reject the removal of a voter.
 
-Covers S1 of docs/requirements.md. Ids such as U5 and D6 name other requirements there.
+Covers S1 of docs/dev/requirements.md. Ids such as U5 and D6 name other requirements there.
 """
 
 from __future__ import annotations

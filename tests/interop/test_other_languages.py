@@ -1,6 +1,6 @@
 """Runs the examples of the documentation pages that need curl, Java, Go or Node.js.
 
-Covers P2 and P3 of docs/requirements.md.
+Covers P2 and P3 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations
@@ -28,12 +28,12 @@ def require_program(program: str) -> None:
 @pytest.mark.parametrize(
     ("page", "program"),
     [
-        ("control", "curl"),
-        ("java", "mvn"),
-        ("go", "go"),
-        ("fixtures", "go"),
-        ("nodejs", "node"),
-        ("client-fault-results", "mvn"),
+        ("reference/control", "curl"),
+        ("guides/testing/java", "mvn"),
+        ("guides/testing/go", "go"),
+        ("guides/libraries/fixtures", "go"),
+        ("guides/testing/nodejs", "node"),
+        ("reference/client-fault-results", "mvn"),
     ],
 )
 def test_examples_print_the_documented_output(page: str, program: str, tmp_path: Path) -> None:

@@ -1,6 +1,6 @@
 """Tests that the message definitions in each release's jars load, and agree with the bundled ones.
 
-Covers K2 of docs/requirements.md.
+Covers K2 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

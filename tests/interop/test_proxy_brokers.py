@@ -1,6 +1,6 @@
 """Tests that ``--proxy-brokers`` records and injects faults into a client's requests to a real broker.
 
-docs/faults.md and docs/broker-faults.md describe the syntax of faults.
+docs/guides/testing/faults.md and docs/guides/testing/broker-faults.md describe the syntax of faults.
 """
 
 import pytest

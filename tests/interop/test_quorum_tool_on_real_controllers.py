@@ -1,6 +1,6 @@
 """Tests our ``kafka-metadata-quorum`` with real controllers.
 
-Covers U4 of docs/requirements.md.
+Covers U4 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests Kafka's ``kafka-metadata-quorum`` against the mock, and compares ours with it.
 
-Covers S1 and U4 of docs/requirements.md.
+Covers S1 and U4 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests our readers on the log, snapshots and state files of a real controller.
 
-Covers K3 of docs/requirements.md.
+Covers K3 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

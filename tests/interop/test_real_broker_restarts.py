@@ -1,4 +1,4 @@
-"""Tests ``kill``, ``stop`` and ``start`` on real brokers. docs/real-brokers.md has the tests with three brokers."""
+"""Tests ``kill``, ``stop`` and ``start`` on real brokers. The manual has the tests with three brokers."""
 
 import json
 import os

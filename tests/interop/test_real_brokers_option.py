@@ -1,4 +1,4 @@
-"""Tests the real brokers that a mock starts with ``--real-brokers`` (docs/real-brokers.md)."""
+"""Tests the real brokers that a mock starts with ``--real-brokers`` (docs/guides/testing/real-brokers.md)."""
 
 import pytest
 import trio
@@ -54,7 +54,7 @@ def test_documented_examples_work(tmp_path, kafka_tools, page):
     kafka_tools("4.4.0")  # Skips the test if this release cannot run.
     with Session(tmp_path) as session:
         # Runs each example, and compares its output with the page.
-        Reader(tmp_path, session).read((ROOT / "docs" / page).read_text("utf-8"))
+        Reader(tmp_path, session).read((ROOT / "docs/guides/testing" / page).read_text("utf-8"))
 
 
 @pytest.fixture(scope="module")

@@ -1,6 +1,6 @@
 """Tests unmodified Kafka brokers that have the mock as their controller.
 
-Covers N1 and N4 of docs/requirements.md.
+Covers N1 and N4 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests that Kafka's tools and controllers read the logs and snapshots that we write.
 
-Covers K3, S2 and D13 of docs/requirements.md.
+Covers K3, S2 and D13 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ from .real_kafka import CLUSTER_ID, RealController
 
 NOW_MS = 1_790_000_000_000
 MARKED_ID = 9990
-"""A controller whose registration has the feature that marks it as decommissioned (docs/decommissioning.md)."""
+"""A controller whose registration has the feature that marks it as decommissioned."""
 MARKED_HOST = "gone"
 MARKED_PORT = 9093
 MARKER_TEXT = f"{DECOMMISSION_MARKER}: 1-1"

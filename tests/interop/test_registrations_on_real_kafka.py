@@ -1,6 +1,6 @@
 """Tests how Apache Kafka keeps, lists and deletes controller registrations.
 
-A stale registration is that of a controller which no longer runs. Covers F1 of docs/requirements.md.
+A stale registration is that of a controller which no longer runs. Covers F1 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Tests that Kafka's tool does not fail over from a stopped rehearsal to the cluster that was copied.
 
 A rehearsal is a mock that runs on a copy of a cluster's metadata, in which the original controllers are registered.
-Covers S3 of docs/requirements.md.
+Covers S3 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Runs docs/rehearsal.md on a copy of a running Kafka cluster, which must not be affected.
+"""Runs docs/guides/upgrades/rehearsal.md on a copy of a running Kafka cluster, which must not be affected.
 
 The cluster has the real broker 1, and the mock brokers 2 and 3. `make live-test` runs this with more releases than the
-newest. Covers N4 of docs/requirements.md.
+newest. Covers N4 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from tests.unit.mock_broker.process import running_broker_process
 
 from .real_kafka import RealBroker, RealController, RealNode, reserve_port
 
-PAGE = (ROOT / "docs" / "rehearsal.md").read_text("utf-8")
+PAGE = (ROOT / "docs/guides/upgrades/rehearsal.md").read_text("utf-8")
 FROM_ASSIGNMENTS = -1
 """The partition count and replication factor that CreateTopics requires with explicit assignments."""
 

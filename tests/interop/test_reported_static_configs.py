@@ -1,4 +1,4 @@
-"""Tests which static configs a mock broker reports when it registers (C1, C2 and C7 in docs/requirements.md)."""
+"""Tests which static configs a mock broker reports when it registers (C1, C2 and C7 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

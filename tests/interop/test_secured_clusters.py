@@ -9,7 +9,7 @@ The module `secured` gives both nodes these listeners:
     LOGIN       SASL_SSL
     OPEN_LOGIN  SASL_PLAINTEXT
 
-Alice has a password for PLAIN, and Carol for SCRAM. Covers L3 of docs/requirements.md.
+Alice has a password for PLAIN, and Carol for SCRAM. Covers L3 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

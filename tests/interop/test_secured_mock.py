@@ -1,6 +1,6 @@
 """Tests Kafka's tools, clients and brokers against a mock with TLS and SASL.
 
-Covers L2 and N1 of docs/requirements.md.
+Covers L2 and N1 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Compares the static configs that we collect from a server.properties with those of a real 4.4.0 broker.
 
-Covers C7 of docs/requirements.md.
+Covers C7 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

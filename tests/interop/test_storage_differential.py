@@ -1,7 +1,7 @@
 """Compares ``format`` and ``info`` of our ``kafka-storage`` with Kafka's on valid and invalid inputs.
 
 The exit code, stdout and the written files must match. The wording on stderr may differ.
-Covers C6 of docs/requirements.md.
+Covers C6 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Compares our ``kafka-storage`` with Kafka's on the command lines that need no config file.
 
-The exit code and stdout must match. The wording on stderr may differ. Covers C6 of docs/requirements.md.
+The exit code and stdout must match. The wording on stderr may differ. Covers C6 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Starts real nodes on directories that our ``kafka-storage`` formatted.
 
-Covers C6 of docs/requirements.md.
+Covers C6 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """Tests that Kafka's tools reach the current leader of a mock quorum, whose first node leads initially.
 
 A "patched" controller simulates the fork, which decommissions a controller by adding a marker feature to its
-registration (docs/decommissioning.md). A "vanilla" controller behaves like Apache Kafka.
+registration (docs/guides/upgrades/stale-controller.md). A "vanilla" controller behaves like Apache Kafka.
 
-Covers S1, D2 and D16 of docs/requirements.md.
+Covers S1, D2 and D16 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

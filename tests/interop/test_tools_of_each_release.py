@@ -1,6 +1,6 @@
-"""Tests Kafka's tools of every release against a mock of that release and of the newest (docs/clients.md).
+"""Tests Kafka's tools of every release against a mock of that release and of the newest (docs/reference/clients.md).
 
-`test_mock_with_real_tools` has more tests of `kafka-cluster`. Covers S1 of docs/requirements.md.
+`test_mock_with_real_tools` has more tests of `kafka-cluster`. Covers S1 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

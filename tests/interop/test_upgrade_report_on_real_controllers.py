@@ -1,6 +1,6 @@
 """Tests ``explain-upgrade`` on the data directory of a real controller.
 
-Covers F2 and C5 of docs/requirements.md.
+Covers F2 and C5 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,13 +1,13 @@
 """End-to-end upgrade scenarios with Kafka's tools against the mock, in the order in which an operator works.
 
 A "patched" controller simulates the fork, which decommissions a controller by adding a marker feature to its
-registration (docs/decommissioning.md). A "vanilla" controller behaves like Apache Kafka.
+registration (docs/guides/upgrades/stale-controller.md). A "vanilla" controller behaves like Apache Kafka.
 A mock is patched by default, and the first node of a cluster leads. `STALE` is the id of a dead controller.
 
 Intermediate checks send requests directly, since a Java process takes about a second. Single steps are tested in
 `test_features_with_real_tools`, `test_quorum_tools` and `test_mock_with_real_tools`.
 
-Ids such as D16, and prefixes such as ``test_d16_``, name requirements in docs/requirements.md.
+Ids such as D16, and prefixes such as ``test_d16_``, name requirements in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

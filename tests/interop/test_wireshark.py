@@ -130,7 +130,7 @@ def test_removed_versions_are_read_and_labelled(tmp_path):
 
 def test_documented_tshark_commands_work(tmp_path: Path) -> None:
     write_tshark_inputs(tmp_path, load_capture("programs.pcap"))
-    _, _, page = (ROOT / "docs" / "traffic.md").read_text("utf-8").partition("## In Wireshark")
+    _, _, page = (ROOT / "docs/guides/libraries/traffic.md").read_text("utf-8").partition("## In Wireshark")
     assert "tshark" in page
     with Session(tmp_path) as session:
         # Runs each example, and compares its output with the page.
@@ -189,7 +189,7 @@ def build_damaged_requests(seed: int) -> CaptureBuilder:
 
 
 def test_damaged_frames_break_off_where_the_codec_does(tmp_path, seed):
-    """Any input yields fields, trailing bytes, or an error with an offset (K5 in docs/requirements.md)."""
+    """Any input yields fields, trailing bytes, or an error with an offset (K5 in docs/dev/requirements.md)."""
     capture = build_damaged_requests(seed)
     tshark = Tshark(tmp_path, capture.to_bytes())
     assert tshark.packets("_ws.malformed || _ws.lua.error") == []

@@ -1,4 +1,4 @@
-"""Tests that random ACLs are found in the metadata image, directly and by filters (S4 in docs/requirements.md)."""
+"""Tests that random ACLs are found in the metadata image, directly and by filters (S4 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Tests that the C, compiled Python and reference codecs agree on every valid and invalid message.
 
 `decode_with_all` and `encode_with_all` fail unless the codecs agree on acceptance, the decoded value and its end, the
-encoded bytes, and each error with its location. This covers K1, K3 and K5 in docs/requirements.md.
+encoded bytes, and each error with its location. This covers K1, K3 and K5 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

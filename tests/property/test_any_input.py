@@ -1,6 +1,6 @@
 """Tests that any bytes, frame, JSON or definition either parses or raises its parser's own error.
 
-This covers K2 and K5 in docs/requirements.md. ``PAIRS`` has the name and version of every bundled message version.
+This covers K2 and K5 in docs/dev/requirements.md. ``PAIRS`` has the name and version of every bundled message version.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Tests the authorizer against a naive model of Kafka's rules, over random ACLs (S4 in docs/requirements.md)."""
+"""Tests the authorizer against a naive model of Kafka's rules, over random ACLs (S4 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tests the audit of a cluster's configs against a brute-force search (C5 and C8 in docs/requirements.md).
+"""Tests the audit of a cluster's configs against a brute-force search (C5 and C8 in docs/dev/requirements.md).
 
 A broken rule is labelled "type" if the text does not parse, "base" if the rule applies at every metadata.version level,
 and "rule N" if it applies from level N.

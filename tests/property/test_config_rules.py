@@ -1,4 +1,4 @@
-"""Tests which of a config's rules applies at each metadata.version level (C3 in docs/requirements.md)."""
+"""Tests which of a config's rules applies at each metadata.version level (C3 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Tests that a frame is the same whether it is processed in one step, or in parts: as a header and a body.
 
 `SchemaSet` chooses between the two itself, so the test calls its private members.
-This covers K1, K3 and K5 in docs/requirements.md.
+This covers K1, K3 and K5 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

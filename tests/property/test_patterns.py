@@ -1,4 +1,4 @@
-"""Tests that random config patterns accept the same texts as ``re`` does (K5 and C3 in docs/requirements.md)."""
+"""Tests that random config patterns accept the same texts as ``re`` does (K5 and C3 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tests that random ``.properties`` files parse as with ``javaproperties`` (K5 in docs/requirements.md)."""
+"""Tests that random ``.properties`` files parse as with ``javaproperties`` (K5 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tests that every message version survives a round trip through bytes and JSON (K1 and K3 in docs/requirements.md).
+"""Every message version survives a round trip through bytes and JSON (K1 and K3 in docs/dev/requirements.md).
 
 ``PAIRS`` lists each bundled message name with each of its versions, and ``ROUNDS`` scales the number of samples.
 """

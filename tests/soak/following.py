@@ -1,7 +1,7 @@
 """``python -m tests.soak.following [--rounds N] [--seed N] [--version V]``: a real broker follows leader changes.
 
 In each round the leader of three nodes resigns, is killed or is replaced, or a single mock restarts on its directory.
-The broker must then send its fetches and heartbeats to the new leader (N1 in docs/requirements.md).
+The broker must then send its fetches and heartbeats to the new leader (N1 in docs/dev/requirements.md).
 """
 
 from __future__ import annotations

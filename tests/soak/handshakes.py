@@ -1,7 +1,7 @@
 """``python -m tests.soak.handshakes [--count N] [--seed N]``: tests stalled, truncated and invalid TLS handshakes.
 
 While many such clients are connected, valid clients keep authenticating over TLS, and one long-lived client keeps
-sending requests. No valid client may fail or wait long (L2 in docs/requirements.md).
+sending requests. No valid client may fail or wait long (L2 in docs/dev/requirements.md).
 """
 
 from __future__ import annotations

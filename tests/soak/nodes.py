@@ -2,7 +2,7 @@
 
 Each scenario runs against the mock and against a real controller of the same release. The run fails if a node logs a
 warning only under the mock, or if the mock needs over half of a real controller's CPU time or memory for many topics.
-This covers N1 and N2 in docs/requirements.md.
+This covers N1 and N2 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Tests that acknowledged writes survive kills, power cuts and disk failures (S2 and S3 in docs/requirements.md)."""
+"""Acknowledged writes survive kills, power cuts and disk failures (S2 and S3 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tests that bad TLS handshakes do not delay valid clients (L2 in docs/requirements.md).
+"""Tests that bad TLS handshakes do not delay valid clients (L2 in docs/dev/requirements.md).
 
 ``make handshake-test`` is the long form.
 """

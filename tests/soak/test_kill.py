@@ -1,4 +1,4 @@
-"""Tests that acknowledged writes survive ``kill -9`` (S2 in docs/requirements.md).
+"""Tests that acknowledged writes survive ``kill -9`` (S2 in docs/dev/requirements.md).
 
 ``make kill-test`` runs more rounds.
 """

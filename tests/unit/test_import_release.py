@@ -1,6 +1,6 @@
 """The release importer reads definitions, writes them in canonical form, and reports what has changed.
 
-It replaces Kafka's descriptions (the ``about`` keys) with this project's. See K2 in docs/requirements.md.
+It replaces Kafka's descriptions (the ``about`` keys) with this project's. See K2 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

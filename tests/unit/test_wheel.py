@@ -1,6 +1,6 @@
 """The wheel is complete: the codec and the commands run from it, and its metadata links to the release's files.
 
-The message definitions are inside the package (K2 in docs/requirements.md).
+The message definitions are inside the package (K2 in docs/dev/requirements.md).
 """
 
 from __future__ import annotations
@@ -125,7 +125,7 @@ def test_links_on_a_package_index_lead_to_the_files_of_the_release(installed: Pa
     project_urls = re.findall(r"^Project-URL: \w+, (.*)$", metadata, re.MULTILINE)
     links = {*markdown_links, *project_urls}
     files = {link.removeprefix(f"{_URL}/blob/v{version}/") for link in links} - {_URL, f"{_URL}/issues"}
-    assert {"docs", "CHANGELOG.md", "docs/installing.md"} <= files
+    assert {"docs", "CHANGELOG.md", "docs/guides/installing.md"} <= files
     assert [file for file in files if not (_ROOT / file.partition("#")[0]).exists()] == []
 
 

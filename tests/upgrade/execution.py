@@ -3,7 +3,7 @@
 COMMAND stops, changes and launches a node. Only ``apply`` finds out whether the node has recovered. The observer waits
 only before and after a plan, and while a node is stopped.
 
-docs/applying.md describes the events.
+docs/reference/apply.md describes the events.
 """
 
 from __future__ import annotations

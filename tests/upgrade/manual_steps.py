@@ -2,7 +2,7 @@
 
 Those are snapshots, voter repairs, reassignments, the way back, and each step of a plan that ``apply`` does not take.
 
-docs/upgrading.md describes the JSON fields of a step.
+docs/reference/plans.md describes the JSON fields of a step.
 """
 
 from __future__ import annotations

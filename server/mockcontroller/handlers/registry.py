@@ -28,7 +28,7 @@ Each decorator takes the API key, and optionally:
   CLUSTER_AUTHORIZATION_FAILED (31). For other resources, the handler calls ``node.permits``.
 * ``refuses_at_once``: a check of the request body. If it returns a reason, that is logged and the connection is closed
   without a response, as Kafka does for values that it rejects while parsing.
-* ``left_out``: the behaviour of a real controller that the mock omits for this API, for ``docs/requests.md``.
+* ``left_out``: the behaviour of a real controller that the mock omits for this API, for ``docs/reference/requests.md``.
 * ``listener``: ``"controller"`` (the default) or ``"broker"``. Forwarded APIs need no broker handler.
 
 ``data_plane`` rejects the APIs that need records, group members or transactions. ``unserved`` handles the rest.

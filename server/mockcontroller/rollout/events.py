@@ -14,7 +14,7 @@ from mockcontroller.upgrade.text.document import Section
 
 
 class EventKind(StrEnum):
-    """The kinds of events. docs/applying.md describes each."""
+    """The kinds of events. docs/reference/apply.md describes each."""
 
     RESUMED = "resumed"
     PLAN = "plan"

@@ -5,7 +5,7 @@ frames after version 0. One ApiVersions request may precede that. Anything else 
 
 A client with a limited session re-authenticates on the same connection, as the same user.
 
-This is how Kafka 4.4 responds (``docs/kafka-behaviour.md`` § 13).
+This is how Kafka 4.4 responds (``docs/dev/kafka-behaviour.md`` § 13).
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The property that a plan has only the effects that it announces, and completes the upgrade.
 
-docs/upgrading.md describes the JSON of a plan. ``counts`` tallies the situations that a run has covered.
+docs/reference/plans.md describes the JSON of a plan. ``counts`` tallies the situations that a run has covered.
 """
 
 from __future__ import annotations

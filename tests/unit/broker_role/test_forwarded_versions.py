@@ -1,4 +1,4 @@
-"""The versions that a broker advertises and forwards under another controller: docs/kafka-behaviour.md."""
+"""The versions that a broker advertises and forwards under another controller: docs/dev/kafka-behaviour.md."""
 
 import pytest
 import trio

@@ -1,4 +1,4 @@
-"""Tests how frames are recognized, and responses matched to their requests (K4 in docs/requirements.md)."""
+"""Tests how frames are recognized, and responses matched to their requests (K4 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tests reading bytes from hex dumps and from the literals that programs print (K4 in docs/requirements.md).
+"""Tests reading bytes from hex dumps and from the literals that programs print (K4 in docs/dev/requirements.md).
 
 The files in ``DUMPS`` are named after tools. Each shows the frame ``REQUEST``, and packet dumps also ``RESPONSE``.
 """

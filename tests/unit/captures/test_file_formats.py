@@ -1,4 +1,4 @@
-"""Tests reading pcap and pcapng files of each link type (K4 in docs/requirements.md)."""
+"""Tests reading pcap and pcapng files of each link type (K4 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

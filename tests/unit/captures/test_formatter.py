@@ -1,4 +1,4 @@
-"""Tests how ``ExchangeFormatter`` presents a request and its response (K4 in docs/requirements.md)."""
+"""Tests how ``ExchangeFormatter`` presents a request and its response (K4 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ ENVELOPE_VERSION = 0
 ALTER_CONFIGS_VERSION = 2
 FETCH_VERSION = 17
 PASSWORD = "hunter2"
-"""The value of a sensitive config, which must be hidden (C8 in docs/requirements.md)."""
+"""The value of a sensitive config, which must be hidden (C8 in docs/dev/requirements.md)."""
 
 
 def format_exchanges(*exchanges: tuple[Message, Message, int]) -> list[str]:

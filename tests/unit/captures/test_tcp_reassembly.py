@@ -94,7 +94,7 @@ def corrupt_packet(packet: Packet, rng: random.Random) -> Packet:
 
 
 def test_corrupt_and_missing_packets_never_raise() -> None:
-    """Covers K5 in docs/requirements.md.
+    """Covers K5 in docs/dev/requirements.md.
 
     Each round takes 50 consecutive packets, drops about a tenth, and corrupts every fifth of the rest.
     """

@@ -71,7 +71,7 @@ async def test_describe_cluster_at_a_controller_lists_controllers_by_id(nursery:
 async def test_change_goes_to_the_active_controller(
     nursery: trio.Nursery, call: Callable[[AdminClient, int], Awaitable[object]]
 ) -> None:
-    """Unregistering and decommissioning send the same bytes: UnregisterController v0 (D14 in docs/requirements.md)."""
+    """Unregistering and decommissioning both send UnregisterController v0 (D14 in docs/dev/requirements.md)."""
     follower = ScriptedNode(handlers={ApiKey.DESCRIBE_CLUSTER: B_IS_ACTIVE})
     active = make_controller(describe=B_IS_ACTIVE, unregister=UNREGISTERED)
     async with make_controller_client(Network(nursery, {A: follower, B: active}), A) as admin:

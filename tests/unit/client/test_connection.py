@@ -174,7 +174,7 @@ async def test_unsupported_request_is_not_sent(connect: Opener, apis: dict[int, 
 
 
 async def test_unregister_controller_has_the_expected_bytes(connect: Opener) -> None:
-    """The wire format is that of KIP-1312 (D14 in docs/requirements.md)."""
+    """The wire format is that of KIP-1312 (D14 in docs/dev/requirements.md)."""
     node = ScriptedNode(handlers={ApiKey.UNREGISTER_CONTROLLER: build_unregister_controller_response()})
     connection = await connect(node, ClientConfig(client_id="op"))
     await connection.handshake()

@@ -45,7 +45,7 @@ def test_every_type_in_a_signature_is_exported():
 
 
 def test_admin_interface_has_only_the_upstream_calls() -> None:
-    """Decommissioning is not part of Apache Kafka's interface (D14 in docs/requirements.md)."""
+    """Decommissioning is not part of Apache Kafka's interface (D14 in docs/dev/requirements.md)."""
     calls = {name for name in vars(Admin) if not name.startswith("_")}
     assert calls == {"describe_cluster", "api_versions", "unregister_broker", "unregister_controller"}
     assert hasattr(AdminClient, "decommission_controller")

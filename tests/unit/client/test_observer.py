@@ -1,6 +1,6 @@
 """Tests the observer of the metadata log against scripted controllers.
 
-See N6 in docs/requirements.md.
+See N6 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

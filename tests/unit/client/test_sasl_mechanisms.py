@@ -1,6 +1,6 @@
 """Tests the client's SASL authentication, re-authentication and authentication errors.
 
-See L3 in docs/requirements.md.
+See L3 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests the blocking and asyncio clients, which run the trio client in a thread.
 
-See L3 in docs/requirements.md.
+See L3 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests that decoding uses memory in proportion to the size of the input, not to the lengths that it declares.
 
-See K5 in docs/requirements.md.
+See K5 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests the path, offset and text of decoding errors.
 
-See K4 in docs/requirements.md.
+See K4 in docs/dev/requirements.md.
 UnregisterControllerRequest, the usual sample, is an int32 controller id followed by a tag section.
 """
 

@@ -1,6 +1,6 @@
 """Tests that an untrusted definition costs time in proportion to its size, or is rejected.
 
-See K5 in docs/requirements.md.
+See K5 in docs/dev/requirements.md.
 ``build_definition`` defines a message named Sample, by default with the flexible versions 0 to 2.
 ``build_field`` takes a name and a type, by default int32, and defines the field for all versions.
 """

@@ -1,6 +1,6 @@
 """Tests which values the encoder rejects, and the path and text of its errors.
 
-See K4 in docs/requirements.md.
+See K4 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

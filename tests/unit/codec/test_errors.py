@@ -1,6 +1,6 @@
 """Tests what the errors of all the codec's entry points have in common.
 
-See K4 in docs/requirements.md.
+See K4 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

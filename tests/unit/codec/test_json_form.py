@@ -1,6 +1,6 @@
 """Tests the conversion of messages to and from Kafka's JSON form, and its errors.
 
-See K3 in docs/requirements.md.
+See K3 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests the defaults, equality, repr and copying of generated message classes.
 
-See K2 and K3 in docs/requirements.md.
+See K2 and K3 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

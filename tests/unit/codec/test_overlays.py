@@ -1,6 +1,6 @@
 """Tests overlays: directories of definitions that replace those of a schema set.
 
-See D14, C1 and C2 in docs/requirements.md.
+See D14, C1 and C2 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

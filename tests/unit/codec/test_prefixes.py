@@ -1,6 +1,6 @@
 """Tests the type and version prefixes of metadata records, coordinator records and control record keys.
 
-See K3 in docs/requirements.md.
+See K3 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations
@@ -158,7 +158,7 @@ def test_every_metadata_record_round_trips_in_every_version() -> None:
 
 
 def test_record_version_of_an_overlay_needs_that_overlay() -> None:
-    """Only the overlay defines version 5 of RegisterBrokerRecord (C2 in docs/requirements.md)."""
+    """Only the overlay defines version 5 of RegisterBrokerRecord (C2 in docs/dev/requirements.md)."""
     overlaid = SchemaSet.bundled("static-configs")
     register_broker_key = 0
     data = prefixes.encode_metadata_record(overlaid, overlaid.record(register_broker_key)(), version=5)

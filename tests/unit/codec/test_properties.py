@@ -1,4 +1,4 @@
-"""Tests that ``.properties`` files are read as Java reads them, in linear time (K5 in docs/requirements.md)."""
+"""Tests that ``.properties`` files are read as Java reads them, in linear time (K5 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

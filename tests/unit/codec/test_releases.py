@@ -1,6 +1,6 @@
 """Tests the facts of each Kafka release: metadata versions, features, APIs and errors.
 
-See D8, D12, D13, D15 in docs/requirements.md.
+See D8, D12, D13, D15 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests the message classes that are built from a definition at run time.
 
-See K2 and K3 in docs/requirements.md.
+See K2 and K3 in docs/dev/requirements.md.
 ``build_definition`` defines a message named Sample, by default with the flexible versions 0 to 2.
 ``build_field`` takes a name and a type, by default int32, and defines the field for all versions.
 """

@@ -1,6 +1,6 @@
 """Tests that valid definitions are parsed as by Kafka's generator.
 
-See K2 in docs/requirements.md.
+See K2 in docs/dev/requirements.md.
 ``build_definition`` defines a message named Sample, by default with the flexible versions 0 to 2.
 ``build_field`` takes a name and a type, by default int32, and defines the field for all versions.
 """

@@ -1,6 +1,6 @@
 """Tests the contents of the bundled schema set, and how messages are looked up in it.
 
-See K1 and K2 in docs/requirements.md.
+See K1 and K2 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests the limits on untrusted jars and directories of definitions.
 
-See K5 in docs/requirements.md.
+See K5 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 every-fault runs a client against the controllers 3000 to 3002. A case injects one fault at one of its requests.
 Most clients here send ApiVersions and DescribeCluster, and then unregister the stale controller 9990.
 
-Covers P3 of docs/requirements.md.
+Covers P3 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@
 
 Broker 1 reports its static ``ssl.key.password`` without a value. Broker 2 reports no static configs.
 
-Covers C5, C8, F2 of docs/requirements.md.
+Covers C5, C8, F2 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 ``write_log`` writes a cluster at metadata.version 3.9, whose voters 3000 and 3001 run Kafka 4.4. The target is 4.2
 unless a test gives ``version``, so a node registered with the feature ranges of 4.0 blocks the upgrade.
 
-Covers F2, D16 of docs/requirements.md.
+Covers F2, D16 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

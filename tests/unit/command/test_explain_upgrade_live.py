@@ -3,7 +3,7 @@
 ``write_log`` writes a cluster at metadata.version 3.9 with the voters 3000 and 3001. A mock that starts from it runs
 only 3000. The target is 4.2 unless a test gives ``version``, so a node of Kafka 4.0 blocks the upgrade.
 
-Covers F2, N6 of docs/requirements.md.
+Covers F2, N6 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests ``mock-controller --from-controller``, which copies the metadata of a running cluster.
 
-Covers N6 of docs/requirements.md.
+Covers N6 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

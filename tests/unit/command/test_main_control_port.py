@@ -1,6 +1,6 @@
 """Tests how ``mock-controller`` opens its HTTP control port.
 
-Covers P2 of docs/requirements.md.
+Covers P2 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

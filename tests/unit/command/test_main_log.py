@@ -2,7 +2,7 @@
 
 ``send_request`` and ``describe_cluster`` use the client id "test" by default. The latter sends version 2.
 
-Covers S4 of docs/requirements.md.
+Covers S4 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests the usage errors, help and version of ``mock-controller``.
 
-Covers D18 of docs/requirements.md.
+Covers D18 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

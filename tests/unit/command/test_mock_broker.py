@@ -2,7 +2,7 @@
 
 ``process.ready()`` waits for the ready line. ``process.end()`` sends a signal and waits for the exit.
 
-Covers C1, L3 of docs/requirements.md.
+Covers C1, L3 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 With ``static_configs=True`` the controller accepts BrokerRegistration v6, which carries them, and stores them in
 RegisterBrokerRecord v5. ``process.ready()`` waits for the broker's ready line.
 
-Covers C1, C2, C7, C8 of docs/requirements.md.
+Covers C1, C2, C7, C8 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests `mock-controller --nodes`, which runs several nodes of one quorum in one process.
 
-The first node is the initial leader. Covers D16 and S4 of docs/requirements.md.
+The first node is the initial leader. Covers D16 and S4 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

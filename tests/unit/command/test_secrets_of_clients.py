@@ -1,6 +1,6 @@
 """Tests that a secured mock prints no password, key or token, whether authentication succeeds or fails.
 
-Covers L4, C8 of docs/requirements.md.
+Covers L4, C8 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 ``encode_with_all`` and ``decode_with_all`` check that all codecs agree. For invalid input, the first returns the error
 and the second None. MetadataRequest has fixed-size lengths in version 0, and varint lengths in version 12.
 
-Covers K1, K3, K5 of docs/requirements.md.
+Covers K1, K3, K5 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

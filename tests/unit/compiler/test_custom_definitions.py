@@ -2,7 +2,7 @@
 
 Each definition has the non-flexible version 0 and the flexible version 1.
 
-Covers K1, K3 of docs/requirements.md.
+Covers K1, K3 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests that lengths in the input cannot make the compiled codec use unbounded memory.
 
-Covers K5 of docs/requirements.md.
+Covers K5 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

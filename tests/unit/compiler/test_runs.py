@@ -2,7 +2,7 @@
 
 The shape of a partition is the lengths of its three arrays: replicas, ISR and offline replicas.
 
-Covers K1, K5 of docs/requirements.md.
+Covers K1, K5 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

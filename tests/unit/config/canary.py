@@ -1,6 +1,6 @@
 """Builds messages with a canary as the value of a secret config, and detects the canary in output.
 
-Covers C8 of docs/requirements.md.
+Covers C8 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

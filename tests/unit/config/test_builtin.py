@@ -2,7 +2,7 @@
 
 A fact is the recorded description of one config. "my.own" stands for a config that Kafka does not define.
 
-Covers C3 of docs/requirements.md.
+Covers C3 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

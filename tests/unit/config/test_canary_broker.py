@@ -2,7 +2,7 @@
 
 A canary stands in for the values. The broker exits before it connects to a controller.
 
-Covers C8 of docs/requirements.md.
+Covers C8 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

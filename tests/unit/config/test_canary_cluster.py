@@ -2,7 +2,7 @@
 
 A canary stands in for the secret. The mock runs as a process and logs at debug level.
 
-Covers C8 of docs/requirements.md.
+Covers C8 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 A canary stands in for the secret. Add a row to ``TOOL_ERRORS`` for each new error.
 
-Covers C8 of docs/requirements.md.
+Covers C8 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 A canary stands in for the secret. An unknown config, such as "my.own", counts as secret.
 
-Covers C8 of docs/requirements.md.
+Covers C8 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests that validating the patterns in the client metrics config ``match`` is cheap.
 
-Covers K5, C3 of docs/requirements.md.
+Covers K5, C3 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

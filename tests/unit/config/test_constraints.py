@@ -2,7 +2,7 @@
 
 A level is the number of a metadata.version: 30 is 4.3-IV0, and 33 is the latest of Kafka 4.4.
 
-Covers C3 of docs/requirements.md.
+Covers C3 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 A config's base validator always applies. Of its ``mv_validators``, only the floor validator applies: the one with the
 highest level that does not exceed the current metadata.version.
 
-Covers C3 of docs/requirements.md.
+Covers C3 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests that config patterns match as ``re`` does, in linear time.
 
-Covers K5, C3 of docs/requirements.md.
+Covers K5, C3 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 An entry of ``SECRETS`` names a field. Its ``told_by`` lists the identifying fields, such as a config's name, whose
 values decide whether the field is hidden. An unknown config, such as "my.own", counts as secret.
 
-Covers C8 of docs/requirements.md.
+Covers C8 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

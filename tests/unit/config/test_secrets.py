@@ -2,7 +2,7 @@
 
 A value may be shown (``is_open``) only if Kafka defines its config and does not mark it as sensitive.
 
-Covers C7, C8 of docs/requirements.md.
+Covers C7, C8 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests the static configs that a broker collects from its properties for its registration.
 
-Covers C7 of docs/requirements.md.
+Covers C7 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

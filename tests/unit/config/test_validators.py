@@ -1,6 +1,6 @@
 """Tests the standard config validators.
 
-Covers C3 of docs/requirements.md.
+Covers C3 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

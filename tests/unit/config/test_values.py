@@ -1,6 +1,6 @@
 """Tests that config values are parsed and formatted as in Kafka.
 
-Covers C3, C7 of docs/requirements.md.
+Covers C3, C7 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

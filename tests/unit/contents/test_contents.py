@@ -1,6 +1,6 @@
 """Tests that explanations expand the records and messages nested in bytes fields, and hide their secrets.
 
-Covers K4, C8 of docs/requirements.md.
+Covers K4, C8 of docs/dev/requirements.md.
 
 An *explanation* is the table that ``kafkaproto explain`` prints. Each *row* has the offset, bytes and value of one
 field, or of a structural element such as an array's count.

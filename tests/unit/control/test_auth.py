@@ -1,6 +1,6 @@
 """Tests that the control port rejects web pages and clients without the token (P2).
 
-Requirement ids, such as P2, are defined in docs/requirements.md.
+Requirement ids, such as P2, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

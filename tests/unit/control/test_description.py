@@ -1,6 +1,6 @@
 """Tests the control port's OpenAPI description (P2).
 
-Requirement ids, such as P2, are defined in docs/requirements.md.
+Requirement ids, such as P2, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

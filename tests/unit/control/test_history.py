@@ -1,6 +1,6 @@
 """Tests how the control port reports the requests that a cluster received and the records that it wrote (P2, C8).
 
-Requirement ids, such as P2, are defined in docs/requirements.md.
+Requirement ids, such as P2, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests a single controller that is not active, because it has resigned or its first commits fail (U1).
 
-Requirement ids, such as U1, are defined in docs/requirements.md.
+Requirement ids, such as U1, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests that a request without permission is rejected, writes nothing and is logged once (D11, S4).
 
-Requirement ids, such as D11, are defined in docs/requirements.md.
+Requirement ids, such as D11, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 Such a node acts as a broker only while no real broker is unfenced, and forwards its clients' writes to the leader.
 Here the requests of the real broker are simulated. In a quorum, the first node leads at the start.
 
-Requirement ids, such as L1, are defined in docs/requirements.md.
+Requirement ids, such as L1, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 A write changes the pending state at once, and the committed state when its committer is released. Most tests write by
 unregistering ``STALE_ID``, a controller that the option ``register=[STALE_4_0]`` has registered.
 
-Requirement ids, such as U1, are defined in docs/requirements.md.
+Requirement ids, such as U1, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

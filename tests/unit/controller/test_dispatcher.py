@@ -1,6 +1,6 @@
 """Tests when the dispatcher returns a reply at once, and when it returns an awaitable.
 
-Requirement ids, such as U1, are defined in docs/requirements.md.
+Requirement ids, such as U1, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 The first node, 3000, leads epoch 1. ``lead`` elects a given node, and ``hand_over`` elects the next voter.
 
-Requirement ids, such as U1, are defined in docs/requirements.md.
+Requirement ids, such as U1, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 The first node of a quorum leads epoch 1, and ``hand_over`` passes the leadership to the next voter. As a sample write,
 the tests unregister ``STALE_ID``, which is registered only with ``register=[STALE_4_0]``.
 
-Requirement ids, such as S4, are defined in docs/requirements.md.
+Requirement ids, such as S4, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

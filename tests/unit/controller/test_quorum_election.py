@@ -3,7 +3,7 @@
 `RemoteVoter` responds to the mock's requests. `fetch` and `catch_up` send that voter's fetches, and `add_voter` adds
 it to the voter set.
 
-Requirement ids, such as N3, are defined in docs/requirements.md.
+Requirement ids, such as N3, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

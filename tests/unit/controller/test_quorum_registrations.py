@@ -4,7 +4,7 @@
 unregister a controller, a patched 4.2 leader decommissions it: the registration stays, with a marker that excludes it
 from upgrade checks. Nodes are patched unless they are declared vanilla.
 
-Requirement ids, such as D16, are defined in docs/requirements.md.
+Requirement ids, such as D16, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

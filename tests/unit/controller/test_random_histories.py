@@ -3,7 +3,7 @@
 The invariants are checked after every step of any task. A model tracks live nodes, voters and acknowledged writes.
 `make test` runs a few short histories, and `make histories` (ROUNDS=20, KAFKAPROTO_SEED=n) many more.
 
-Requirement ids, such as S4, are defined in docs/requirements.md.
+Requirement ids, such as S4, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 A real voter is one that has fetched: it acknowledges records by fetching past them. The mock simulates any other voter,
 which acknowledges at once. `fetch` and `catch_up` act as the node ``FOLLOWER``.
 
-Requirement ids, such as N3, are defined in docs/requirements.md.
+Requirement ids, such as N3, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

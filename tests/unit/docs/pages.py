@@ -12,7 +12,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from .console import PATH, Session, parse_steps
+from .console import PATH, ROOT, Session, parse_steps
 
 # A fenced code block, whose language may be followed by a file name.
 _BLOCK = re.compile(r"^```(?P<language>\w*)(?: (?P<name>\S+))?\n(?P<text>.*?)^```$", re.MULTILINE | re.DOTALL)
@@ -41,6 +41,18 @@ def real_broker():
 """Replaces the fixtures for real Kafka, which the interop tests cover."""
 
 
+def read_manual() -> dict[str, str]:
+    """Return the text of each page for users, by its path in the repository."""
+    paths = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
+    pages = {path.relative_to(ROOT).as_posix(): path.read_text("utf-8") for path in paths}
+    return {name: text for name, text in pages.items() if not name.startswith("docs/dev/")}
+
+
+def has_examples(page: str) -> bool:
+    """Whether `Reader` would run a block of the page."""
+    return any(language != "text" and not name for language, name, _ in _BLOCK.findall(page))
+
+
 class Reader:
     """Runs the code blocks of a page, and raises AssertionError if a result differs from the page."""
 
@@ -66,7 +78,7 @@ class Reader:
                 file = self._directory / name
                 file.parent.mkdir(parents=True, exist_ok=True)
                 file.write_text(text, "utf-8")
-            else:
+            elif language != "text":
                 self._runners[language](text)
         if tests:
             (self._directory / "conftest.py").write_text(_CONFTEST, "utf-8")

@@ -35,7 +35,7 @@ def find_citations(text: str) -> Iterator[Citation]:
 
 @cache
 def section_exists(citation: Citation) -> bool:
-    page = ROOT / "docs" / f"{citation.page}.md"
+    page = ROOT / "docs/dev" / f"{citation.page}.md"
     return page.exists() and str(citation.section) in _HEADING.findall(page.read_text("utf-8"))
 
 

@@ -1,6 +1,6 @@
-"""Checks that the tests which docs/clients.md cites exist (S1).
+"""Checks that the tests which docs/reference/clients.md cites exist (S1).
 
-Requirement ids, such as S1, are defined in docs/requirements.md.
+Requirement ids, such as S1, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ def list_defined_tests() -> set[str]:
 
 
 def test_every_test_that_the_page_names_exists() -> None:
-    page = (ROOT / "docs" / "clients.md").read_text("utf-8")
+    page = (ROOT / "docs/reference/clients.md").read_text("utf-8")
     cited_tests = set(re.findall(r"`(test_\w+)`", page))
 
     assert len(cited_tests) > 3, "the page cites several tests, so the pattern must have missed them"

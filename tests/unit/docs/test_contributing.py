@@ -9,7 +9,7 @@ import pytest
 from .console import ROOT
 
 CONTRIBUTING = (ROOT / "CONTRIBUTING.md").read_text("utf-8")
-ARCHITECTURE = (ROOT / "docs" / "architecture.md").read_text("utf-8")
+ARCHITECTURE = (ROOT / "docs/dev/architecture.md").read_text("utf-8")
 MOCK = ROOT / "server" / "mockcontroller"
 
 

@@ -11,7 +11,7 @@ import pytest
 from .console import ROOT
 
 DOCS = ROOT / "docs"
-PAGES = [ROOT / "README.md", *sorted(DOCS.glob("*.md"))]
+PAGES = [ROOT / "README.md", *sorted(DOCS.rglob("*.md"))]
 # The destination of a relative Markdown link. Either part may be empty.
 _LINK = re.compile(r"\]\((?!https?:)(?P<path>[^)#\s]*)#?(?P<anchor>[^)\s]*)\)")
 
@@ -25,7 +25,7 @@ def list_anchors(page: Path) -> set[str]:
 def find_dead_links(page: Path) -> Iterator[str]:
     """Yield the broken links that lead into docs or to the page itself. Links to other files are not checked."""
     for target, heading in _LINK.findall(page.read_text("utf-8")):
-        path = page.parent / target if target else page
+        path = (page.parent / target).resolve() if target else page
         if path != page and DOCS not in [path, *path.parents]:
             continue
         if not path.exists() or (heading and heading not in list_anchors(path)):

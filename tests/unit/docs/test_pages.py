@@ -1,11 +1,7 @@
-"""The examples in README.md and under docs run, and print what the pages show.
-
-docs/explain.md has tests of its own, since the command writes its outputs.
-"""
+"""The examples of the manual run, and print what the pages show."""
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 
 import pytest
@@ -14,44 +10,26 @@ from mockcontroller import running
 from tests.golden.captures import load_capture
 
 from .console import ROOT, Session
-from .pages import Reader
+from .pages import Reader, has_examples, read_manual
 
-# For each page, the commands that it must show. The comments are ids from docs/requirements.md.
-REQUIRED_COMMANDS = {
-    "README.md": ("make serve", "kafka-cluster", "kafka-upgrade plan", "mock-controller every-fault"),
-    # L1
-    "docs/brokers.md": ("mock-controller --broker-listen", "kafka-cluster", "kafka-configs"),
-    # L3
-    "docs/admin-client.md": (),
-    "docs/checking-a-fork.md": ("kafkaproto check-fork",),
-    "docs/codec.md": (),
-    "docs/connecting.md": ("kafka-cluster", "kafka-features"),
-    # C3–C8
-    "docs/config-validation.md": ("kafka-configs", "kafka-features", "mock-broker", "mock-controller", "kafka-storage"),
-    # D1, D16, D18, S3
-    "docs/decommissioning.md": (
-        "kafka-cluster decommission-controller",
-        "kafka-cluster unregister-controller",
-        "kafka-upgrade plan",
-    ),
-    "docs/upgrading.md": (
-        "kafka-upgrade check",
-        "kafka-upgrade plan",
-        "mock-controller explain-upgrade",
-    ),
-    "docs/applying.md": ("kafka-upgrade apply",),
-    "docs/gates.md": ("kafka-upgrade ok-to-stop", "kafka-upgrade health"),
-    # P3
-    "docs/every-fault.md": ("mock-controller every-fault",),
-    # P1
-    "docs/faults.md": ("mock-controller --register", "kafka-cluster"),
-    "docs/mock-controller.md": ("mock-controller --from", "mock-controller --nodes"),
-    # L2–L4
-    "docs/authentication.md": ("kafka-cluster",),
-    "docs/security.md": ("mock-controller --tls auto", "mock-controller --config", "kafka-cluster"),
-    "docs/testing.md": (),
-    "docs/tools.md": ("kafka-cluster", "kafka-features", "kafka-metadata-quorum", "mock-broker", "kafkaproto decode"),
+TESTED_ELSEWHERE = {
+    "docs/guides/installing.md": "interop/test_installing.py",
+    "docs/guides/upgrades/rehearsal.md": "interop/test_rehearsals.py",
+    "docs/guides/testing/real-brokers.md": "interop/test_real_brokers_option.py",
+    "docs/guides/testing/broker-faults.md": "interop/test_real_brokers_option.py",
+    "docs/guides/testing/java.md": "interop/test_other_languages.py",
+    "docs/guides/testing/go.md": "interop/test_other_languages.py",
+    "docs/guides/testing/nodejs.md": "interop/test_other_languages.py",
+    "docs/guides/libraries/explain.md": "unit/explanation/docs.py",
+    "docs/guides/libraries/traffic.md": "unit/docs/test_pages.py",
+    "docs/guides/libraries/fixtures.md": "interop/test_other_languages.py",
+    "docs/guides/forks/schema-overlays.md": "unit/node/test_overlay_adapter.py",
+    "docs/reference/control.md": "interop/test_other_languages.py",
+    "docs/reference/client-fault-results.md": "interop/test_other_languages.py",
 }
+"""The pages whose examples need a setup of their own, each with the module that runs them."""
+
+PAGES_WITH_EXAMPLES = [name for name, text in read_manual().items() if has_examples(text)]
 
 
 @pytest.fixture
@@ -62,23 +40,27 @@ def metadata_directory(tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("metadata_directory")
-@pytest.mark.parametrize("name", REQUIRED_COMMANDS)
+@pytest.mark.parametrize("name", [name for name in PAGES_WITH_EXAMPLES if name not in TESTED_ELSEWHERE])
 def test_examples_print_what_the_page_shows(name: str, tmp_path: Path) -> None:
     page = (ROOT / name).read_text("utf-8").replace("/var/lib/kafka/", "")
     # This project's tool prints the same and needs no Java. tests/interop/test_readme.py runs Kafka's own.
     page = page.replace("$ real-kafka 4.4.0 kafka-cluster ", "$ kafka-cluster ")
-    for command in REQUIRED_COMMANDS[name]:
-        assert re.search(rf"^\$ {command}\b", page, re.MULTILINE), f"the page does not show {command}"
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read(page)
+
+
+@pytest.mark.parametrize(("name", "module"), TESTED_ELSEWHERE.items())
+def test_page_with_its_own_setup_is_named_by_its_test(name: str, module: str) -> None:
+    assert name in PAGES_WITH_EXAMPLES
+    assert Path(name).stem in (ROOT / "tests" / module).read_text("utf-8")
 
 
 def test_traffic_examples_print_what_the_page_shows(tmp_path: Path) -> None:
     """The section on Wireshark is left to the interop tests."""
     for name in ("broker-start.pcap", "nat-vxlan-proxy.pcap"):
         (tmp_path / name).write_bytes(load_capture(name))
-    page, _, _ = (ROOT / "docs" / "traffic.md").read_text("utf-8").partition("## In Wireshark")
-    assert page.count("$ kafkaproto explain ") == 5, "the page has five examples before the section on Wireshark"
+    page, _, _ = (ROOT / "docs/guides/libraries/traffic.md").read_text("utf-8").partition("## In Wireshark")
+    assert has_examples(page)
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read(page)
 

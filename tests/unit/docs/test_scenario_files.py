@@ -1,4 +1,4 @@
-"""Scenario files are validated, and supply the options of a cluster (P4 in docs/requirements.md)."""
+"""Scenario files are validated, and supply the options of a cluster (P4 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Each built-in scenario has a page, whose examples run (P4 in docs/requirements.md)."""
+"""Each built-in scenario has a page, whose examples run (P4 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

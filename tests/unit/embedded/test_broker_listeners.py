@@ -1,4 +1,4 @@
-"""Embedded mocks serve clients as brokers, at the address of ``broker_listen`` (L1 in docs/requirements.md)."""
+"""Embedded mocks serve clients as brokers, at the address of ``broker_listen`` (L1 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Starting an embedded cluster, and killing and restarting its nodes.
 
 A node is given as ``ID=RELEASE``, and the first one leads at the start.
-`kill` returns the id of the remaining leader. Requirement ids refer to docs/requirements.md.
+`kill` returns the id of the remaining leader. Requirement ids refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """An embedded cluster runs on a copy of the metadata directory that ``from_`` names.
 
-A node is given as ``ID=RELEASE[/BEHAVIOUR]``. Requirement ids refer to docs/requirements.md.
+A node is given as ``ID=RELEASE[/BEHAVIOUR]``. Requirement ids refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

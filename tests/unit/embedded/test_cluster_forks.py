@@ -2,7 +2,7 @@
 
 A node is given as ``ID=RELEASE``, and the first one leads at the start.
 ``register`` adds the registration of a controller that does not run, as ``ID=RELEASE``.
-Requirement ids refer to docs/requirements.md.
+Requirement ids refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 A node is given as ``ID=RELEASE``, and the first one leads at the start.
 `kill` and `resign` return the id of the leader afterwards. A voter that is not among the nodes counts as running
-elsewhere. Requirement ids refer to docs/requirements.md.
+elsewhere. Requirement ids refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

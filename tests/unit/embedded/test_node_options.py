@@ -1,7 +1,7 @@
 """The keyword options of an embedded mock controller.
 
 ``register`` adds the registration of a controller that does not run, as ``ID=RELEASE``.
-Requirement ids refer to docs/requirements.md.
+Requirement ids refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The controller registrations of an embedded mock, with commits that succeed, are held or fail.
 
 ``register`` adds the registration of a controller that does not run, as ``ID=RELEASE``.
-Requirement ids refer to docs/requirements.md.
+Requirement ids refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

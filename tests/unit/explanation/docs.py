@@ -1,4 +1,4 @@
-"""Finds and runs the example commands in docs/explain.md.
+"""Finds and runs the example commands in docs/guides/libraries/explain.md.
 
 ``python -m tests.unit.explanation.docs`` updates their outputs on that page.
 """
@@ -13,7 +13,7 @@ from pathlib import Path
 
 from kafkaproto.tools.inspect.kafkaproto_command import main
 
-PAGE = Path(__file__).resolve().parents[3] / "docs" / "explain.md"
+PAGE = Path(__file__).resolve().parents[3] / "docs/guides/libraries/explain.md"
 _BLOCK = re.compile(r"^```console\n\$ kafkaproto (?P<command>.*)\n(?P<output>(?:.*\n)*?)```$", re.MULTILINE)
 
 

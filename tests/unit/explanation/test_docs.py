@@ -1,4 +1,4 @@
-"""docs/explain.md shows what the command prints (K4 in docs/requirements.md)."""
+"""docs/guides/libraries/explain.md shows what the command prints (K4 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

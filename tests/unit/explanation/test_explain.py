@@ -1,4 +1,4 @@
-"""An explanation has a row for each field, and notes unusual encodings (K4 in docs/requirements.md).
+"""An explanation has a row for each field, and notes unusual encodings (K4 in docs/dev/requirements.md).
 
 In the hex data, a tag section is the number of tags, followed by the tag, size and value of each.
 """

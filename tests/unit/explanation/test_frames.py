@@ -1,4 +1,4 @@
-"""Explanations of whole frames: the length, the header and the body (K4 in docs/requirements.md)."""
+"""Explanations of whole frames: the length, the header and the body (K4 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

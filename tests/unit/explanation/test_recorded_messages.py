@@ -1,4 +1,4 @@
-"""Explanations of the golden corpora cover every byte, and agree with decoding (K4 in docs/requirements.md)."""
+"""Explanations of the golden corpora cover every byte, and agree with decoding (K4 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

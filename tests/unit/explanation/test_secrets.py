@@ -1,4 +1,4 @@
-"""Explanations hide secrets and their bytes, in valid and corrupt messages (C8 and K4 in docs/requirements.md)."""
+"""Explanations hide secrets and their bytes, in valid and corrupt messages (C8 and K4 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The text and JSON views of an explanation (K4 in docs/requirements.md).
+"""The text and JSON views of an explanation (K4 in docs/dev/requirements.md).
 
 An *explanation* is the table that ``kafkaproto explain`` prints. Each *row* has the offset, bytes and value of one
 field, or of a structural element such as an array's count.

@@ -1,7 +1,7 @@
-"""every-fault gives each kind of client defect its own outcome (P3 in docs/requirements.md).
+"""every-fault gives each kind of client defect its own outcome (P3 in docs/dev/requirements.md).
 
 A case is named ``FAULT@API#N``, for the Nth request of that API. ``report.wrong`` has the cases that the client failed.
-docs/every-fault.md defines the outcomes. `STALE_CONTROLLERS` registers the controllers 9990 and 9991.
+docs/guides/testing/every-fault.md defines the outcomes. `STALE_CONTROLLERS` registers the controllers 9990 and 9991.
 """
 
 from __future__ import annotations

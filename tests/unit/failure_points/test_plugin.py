@@ -1,4 +1,4 @@
-"""The fixture ``every_fault`` makes a subtest of each case, in sync and trio tests (P3 in docs/requirements.md)."""
+"""The fixture ``every_fault`` makes a subtest of each case, in sync and trio tests (P3 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

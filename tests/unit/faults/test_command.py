@@ -1,4 +1,4 @@
-"""``mock-controller --fault`` injects faults from the command line (P1 in docs/requirements.md)."""
+"""``mock-controller --fault`` injects faults from the command line (P1 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Every fault action has its intended effect on every API that a mock advertises (P1 in docs/requirements.md)."""
+"""Every fault action has its intended effect on every API that a mock advertises (P1 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Injecting faults from Python: from a thread, in trio, and at several nodes (P1 in docs/requirements.md).
+"""Injecting faults from Python: from a thread, in trio, and at several nodes (P1 in docs/dev/requirements.md).
 
 `unregister` retries, and returns the failures of its earlier attempts.
 A node is given as ``ID=RELEASE``, and the first one leads at the start.

@@ -1,4 +1,4 @@
-"""A change of ACLs takes effect only when it is committed (U1 in docs/requirements.md).
+"""A change of ACLs takes effect only when it is committed (U1 in docs/dev/requirements.md).
 
 By default, `build_acl` returns a valid ACL for ``User:a``, and a filter matches every ACL.
 """

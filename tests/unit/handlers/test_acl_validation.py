@@ -1,4 +1,4 @@
-"""Validation of the fields of ACL requests (S4 in docs/requirements.md).
+"""Validation of the fields of ACL requests (S4 in docs/dev/requirements.md).
 
 The expected errors are those of real 4.4.0 and 4.2.1 controllers. `build_acl` returns a valid ACL by default.
 """

@@ -1,4 +1,4 @@
-"""CreateAcls, DeleteAcls and DescribeAcls (S4 in docs/requirements.md).
+"""CreateAcls, DeleteAcls and DescribeAcls (S4 in docs/dev/requirements.md).
 
 The expected errors are those of real 4.4.0 and 4.2.1 controllers.
 By default, `build_acl` allows ``User:a`` to read the literal topic ``t`` from the host ``*``, and a filter matches

@@ -3,8 +3,8 @@
 SELF is the controller under test and starts as the leader. DYNAMIC_QUORUM has kraft.version 1, and OTHER as its second
 voter. ``dial`` replaces the leader's ApiVersions request to the new voter. While one voter change is pending, others
 get REQUEST_TIMED_OUT. The error codes and the order of the checks are those of real 4.4.0 and 4.0.2 controllers: see
-docs/kafka-behaviour.md, section 6, and tests/interop/test_quorum_frames.py. This covers D10 and U1 in
-docs/requirements.md.
+docs/dev/kafka-behaviour.md, section 6, and tests/interop/test_quorum_frames.py. This covers D10 and U1 in
+docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The APIs and features that a controller advertises in ApiVersions. The default release is 4.4.
 
-The expected responses are those of real controllers: docs/kafka-behaviour.md, §3 and §4.
+The expected responses are those of real controllers: docs/dev/kafka-behaviour.md, §3 and §4.
 """
 
 import pytest

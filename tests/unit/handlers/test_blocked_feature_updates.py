@@ -3,7 +3,7 @@
 Levels of metadata.version: Kafka 3.9 ends at 21, 4.0 supports 7 to 25, 4.1 ends at 27, 4.2 at 29 and 4.4 at 33.
 By default, the controller is node 3000 and runs 4.4.
 Encoding A only appends the marker to a registration. A+G also widens its feature ranges, up to level 32767.
-Requirement ids (such as f2) refer to docs/requirements.md.
+Requirement ids (such as f2) refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

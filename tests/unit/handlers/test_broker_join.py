@@ -89,7 +89,7 @@ def list_registration_records(peer):
 async def test_recorded_broker_is_served_and_registered_as_by_a_real_controller(
     scenarios, difference_count, static_configs
 ):
-    """Support for static configs (C1 in docs/requirements.md) does not affect a broker that sends none."""
+    """Support for static configs (C1 in docs/dev/requirements.md) does not affect a broker that sends none."""
     exchanges = list(read_exchanges(scenarios))
     heartbeats = [request for request, _, _ in exchanges if isinstance(request, BrokerHeartbeatRequest)]
     assert len(heartbeats) >= MIN_RECORDED_HEARTBEATS

@@ -216,7 +216,7 @@ async def test_same_incarnation_amends_its_registration_and_keeps_its_epoch_and_
 
 
 async def test_f1_old_broker_blocks_an_upgrade_until_it_is_unregistered():
-    """Kafka 4.0 supports levels up to 25, and blocks whether fenced or not (F1 in docs/requirements.md)."""
+    """Kafka 4.0 supports levels up to 25, and blocks whether fenced or not (F1 in docs/dev/requirements.md)."""
     upgrade = ("metadata.version", 29)
     async with running_controller(CLUSTER_OPTIONS, metadata_version=21) as peer:
         epoch = await register(peer, broker_id=5, ranges=release_facts("4.0").feature_ranges())

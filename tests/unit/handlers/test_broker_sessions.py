@@ -49,7 +49,7 @@ async def test_broker_is_fenced_one_session_after_its_last_heartbeat(autojump_cl
 
 
 async def test_session_timeout_option_sets_when_a_broker_is_fenced(autojump_clock):
-    """The timeout is one of the limits of requirement S4 in docs/requirements.md."""
+    """The timeout is one of the limits of requirement S4 in docs/dev/requirements.md."""
     async with running_controller(CLUSTER_OPTIONS, broker_session_timeout_ms=250) as peer:
         await register_and_unfence(peer)
 

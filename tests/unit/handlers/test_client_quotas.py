@@ -1,4 +1,4 @@
-"""AlterClientQuotas validates and stores quotas (N5 in docs/requirements.md).
+"""AlterClientQuotas validates and stores quotas (N5 in docs/dev/requirements.md).
 
 ``tests/differential/user_steps.py`` sends these and more requests to a real controller.
 """

@@ -1,7 +1,7 @@
 """Validation of altered configs against Kafka's rules and a constraints file (C4, C8).
 
 A constraints file turns validation on. The controller is at metadata.version 33 unless a test sets another level.
-Ids such as C4 refer to docs/requirements.md.
+Ids such as C4 refer to docs/dev/requirements.md.
 """
 
 import pytest
@@ -120,7 +120,7 @@ async def alter_defaults(peer, *changes, **options):
     ],
 )
 async def test_without_validation_only_topic_values_are_checked(resource_type, name, change, expected_error):
-    """A real controller leaves broker configs to the forwarding broker: docs/kafka-behaviour.md, §10."""
+    """A real controller leaves broker configs to the forwarding broker: docs/dev/kafka-behaviour.md, §10."""
     async with running_controller(topic="t") as peer:
         assert await alter_configs(peer, resource_type, name, change) == expected_error
 

@@ -1,6 +1,6 @@
 """The number and the replicas of new partitions.
 
-The expected results are those of a real 4.4.0 controller: docs/kafka-behaviour.md, §12.
+The expected results are those of a real 4.4.0 controller: docs/dev/kafka-behaviour.md, §12.
 Numbers in the calls of ``cluster`` are broker ids. Its topic is "t", and the first replica leads at the start.
 """
 

@@ -3,7 +3,7 @@
 The harness runs the decommissioning fork, where API key 94 (`unregister_controller`) marks a registration.
 `STALE_4_0` registers the stopped controller `STALE_ID` with Kafka 4.0's range of metadata.version, 7 to 25.
 The voter list (``static_voters``) is controller.quorum.voters. The voter set (``voters``) is the quorum itself.
-Requirement ids (such as d9) refer to docs/requirements.md.
+Requirement ids (such as d9) refer to docs/dev/requirements.md.
 """
 
 import pytest

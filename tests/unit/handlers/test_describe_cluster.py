@@ -1,7 +1,7 @@
 """DescribeCluster at a controller lists the registered controllers.
 
-The expected responses are those of real controllers: docs/kafka-behaviour.md, §3 and §4.
-Requirement ids (d8) refer to docs/requirements.md.
+The expected responses are those of real controllers: docs/dev/kafka-behaviour.md, §3 and §4.
+Requirement ids (d8) refer to docs/dev/requirements.md.
 """
 
 import pytest

@@ -2,7 +2,7 @@
 
 The expected results are those of a real 4.4.0 controller for the same requests.
 At metadata.version 3.9 there are no eligible leader replicas, so the broker defaults start empty.
-Ids such as C8 refer to docs/requirements.md.
+Ids such as C8 refer to docs/dev/requirements.md.
 """
 
 import pytest

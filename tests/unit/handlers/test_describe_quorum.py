@@ -1,6 +1,6 @@
 """DescribeQuorum reports the leader, the voters and their progress.
 
-The expected responses are those of real controllers: docs/kafka-behaviour.md, §3 and §4.
+The expected responses are those of real controllers: docs/dev/kafka-behaviour.md, §3 and §4.
 """
 
 import pytest

@@ -1,7 +1,7 @@
 """Envelope, in which brokers forward the requests of their clients.
 
 `build_envelope` wraps a request of User:alice with correlation id 3. The broker itself is User:ANONYMOUS.
-See docs/kafka-behaviour.md, §3, and N5 in docs/requirements.md.
+See docs/dev/kafka-behaviour.md, §3, and N5 in docs/dev/requirements.md.
 """
 
 import pytest

@@ -1,4 +1,4 @@
-"""FetchSnapshot of a copied cluster, whose snapshot is on disk or in memory (N1 and N3 in docs/requirements.md)."""
+"""FetchSnapshot of a copied cluster, whose snapshot is on disk or in memory (N1 and N3 in docs/dev/requirements.md)."""
 
 from contextlib import asynccontextmanager
 

@@ -1,7 +1,7 @@
 """A Fetch at the end of the metadata log waits for a change. The tests run on a virtual clock.
 
 The controller is node 3000, and leads in epoch 1. `fetch` acts as the observer 9991.
-See docs/kafka-behaviour.md, §8, and N1 and N3 in docs/requirements.md.
+See docs/dev/kafka-behaviour.md, §8, and N1 and N3 in docs/dev/requirements.md.
 """
 
 import pytest

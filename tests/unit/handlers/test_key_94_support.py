@@ -1,6 +1,6 @@
 """API key 94 by release and fork: Kafka's UnregisterController or the fork's DecommissionController.
 
-Requirement ids (such as d14) refer to docs/requirements.md.
+Requirement ids (such as d14) refer to docs/dev/requirements.md.
 """
 
 import pytest

@@ -1,7 +1,7 @@
 """The contents and bytes of a registration that is marked as decommissioned.
 
 Encoding A only appends the marker. A+G also widens the range of every feature that the writing release knows.
-Requirement ids (such as d12) refer to docs/requirements.md.
+Requirement ids (such as d12) refer to docs/dev/requirements.md.
 """
 
 import uuid

@@ -1,4 +1,4 @@
-"""A decommissioned controller looks like any other to clients (D13 in docs/requirements.md).
+"""A decommissioned controller looks like any other to clients (D13 in docs/dev/requirements.md).
 
 Encoding A only appends the marker to a registration. A+G also widens its feature ranges, up to level 32767.
 """

@@ -1,6 +1,6 @@
-"""Partitions change their leader and ISR as brokers leave and return (N2 in docs/requirements.md).
+"""Partitions change their leader and ISR as brokers leave and return (N2 in docs/dev/requirements.md).
 
-The expected results are those of a real 4.4.0 controller: docs/kafka-behaviour.md, §12.
+The expected results are those of a real 4.4.0 controller: docs/dev/kafka-behaviour.md, §12.
 Numbers in the calls of ``cluster`` are broker ids. Its topic is "t", and the first replica leads at the start.
 ``tests/golden/test_nodes.py`` replays whole recordings, and ``tests/differential`` compares with a real controller.
 """

@@ -1,4 +1,4 @@
-"""In random histories of brokers and partitions, every partition stays consistent (N2 in docs/requirements.md).
+"""In random histories of brokers and partitions, every partition stays consistent (N2 in docs/dev/requirements.md).
 
 `make test` runs a few histories, and `make histories` (ROUNDS=20, KAFKAPROTO_SEED=n) many more.
 """

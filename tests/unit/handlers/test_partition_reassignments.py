@@ -1,4 +1,4 @@
-"""ListPartitionReassignments, as real controllers handle it: docs/kafka-behaviour.md, §3."""
+"""ListPartitionReassignments, as real controllers handle it: docs/dev/kafka-behaviour.md, §3."""
 
 from __future__ import annotations
 

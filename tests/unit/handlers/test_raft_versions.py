@@ -173,7 +173,7 @@ async def test_another_cluster_id_is_rejected(peer, api):
     ],
 )
 async def test_another_topic_is_rejected(peer, api, field, value, error):
-    """Real controllers reject such a FetchSnapshot with UNKNOWN_SERVER_ERROR (docs/kafka-behaviour.md)."""
+    """Real controllers reject such a FetchSnapshot with UNKNOWN_SERVER_ERROR (docs/dev/kafka-behaviour.md)."""
     request = REQUEST_BUILDERS[api](EPOCH)
     setattr(request.topics[0], field, value)
     responses = await send_in_each_version(peer, request)

@@ -1,7 +1,7 @@
-"""ControllerRegistration, as real controllers handle it: docs/kafka-behaviour.md, §3.
+"""ControllerRegistration, as real controllers handle it: docs/dev/kafka-behaviour.md, §3.
 
 The harness runs the decommissioning fork, which on 4.2 marks a registration instead of deleting it.
-Requirement ids (U3, D3, E2 and others) refer to docs/requirements.md.
+Requirement ids (U3, D3, E2 and others) refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

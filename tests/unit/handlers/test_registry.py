@@ -1,6 +1,6 @@
 """The handler registry finds each API's module by its name, and keeps the handlers of each kind of listener apart.
 
-Requirement ids (l1) refer to docs/requirements.md.
+Requirement ids (l1) refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""AlterUserScramCredentials validates and stores credentials (N5 in docs/requirements.md).
+"""AlterUserScramCredentials validates and stores credentials (N5 in docs/dev/requirements.md).
 
 ``tests/differential/user_steps.py`` sends these and more requests to a real controller.
 """

@@ -1,7 +1,7 @@
 """A topic's configs must agree with each other and with the node (C4).
 
 With config validation off, the expected errors are those of a real 4.4.0 controller.
-Ids such as C4 refer to docs/requirements.md.
+Ids such as C4 refer to docs/dev/requirements.md.
 """
 
 from kafkaproto.protocol.error_codes import ErrorCode

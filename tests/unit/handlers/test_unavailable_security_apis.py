@@ -1,4 +1,4 @@
-"""The APIs that a controller without SASL or a token key rejects (N5 in docs/requirements.md).
+"""The APIs that a controller without SASL or a token key rejects (N5 in docs/dev/requirements.md).
 
 ``tests/differential/user_steps.py`` sends these and more requests to a real controller.
 """

@@ -1,6 +1,6 @@
-"""UnregisterController as stock Kafka 4.4 handles it: docs/kafka-behaviour.md, §1.
+"""UnregisterController as stock Kafka 4.4 handles it: docs/dev/kafka-behaviour.md, §1.
 
-Requirement ids (such as u5) refer to docs/requirements.md.
+Requirement ids (such as u5) refer to docs/dev/requirements.md.
 """
 
 import pytest

@@ -2,7 +2,7 @@
 
 SELF is the controller under test and starts as the leader. DYNAMIC_QUORUM has kraft.version 1, and OTHER as its second
 voter. The error codes and the order of the checks are those of real 4.4.0 and 4.0.2 controllers: see
-docs/kafka-behaviour.md, section 6, and tests/interop/test_quorum_frames.py.
+docs/dev/kafka-behaviour.md, section 6, and tests/interop/test_quorum_frames.py.
 """
 
 from __future__ import annotations

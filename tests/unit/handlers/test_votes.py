@@ -1,6 +1,6 @@
 """Tests Vote, BeginQuorumEpoch and EndQuorumEpoch against what real controllers return.
 
-This covers N3 in docs/requirements.md.
+This covers N3 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Tests that any input either yields requests or closes the connection, however it is split.
 
 Most inputs are derived from valid requests, so that they get past the checks of the length and the API key. This covers
-K5 in docs/requirements.md.
+K5 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -64,7 +64,7 @@ async def test_responses_are_sent_before_each_wait_in_a_burst() -> None:
 
 
 async def test_responses_to_a_large_burst_are_sent_in_bounded_parts() -> None:
-    """The server flushes its queue once that holds 256 KiB (K5 in docs/requirements.md)."""
+    """The server flushes its queue once that holds 256 KiB (K5 in docs/dev/requirements.md)."""
     async with open_client(StandIn()) as client:
         count = 10_000
         await client.send(build_requests(*range(count)))

@@ -1,6 +1,6 @@
 """Tests a connection's states: reading, muted until it has responded, and closed.
 
-Receiving empty bytes means EOF. See docs/kafka-behaviour.md, section 3.
+Receiving empty bytes means EOF. See docs/dev/kafka-behaviour.md, section 3.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests that a connection's memory and copying stay proportional to the bytes that it receives.
 
-This covers K5 in docs/requirements.md.
+This covers K5 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

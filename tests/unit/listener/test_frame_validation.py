@@ -3,7 +3,7 @@
 A request in hex starts with its API key, version, correlation id and client id ("0003 726177" is "raw"). In flexible
 versions the header's tags follow, and then comes the body. The keys are 0012 for ApiVersions, 003c for DescribeCluster
 and 005e for UnregisterController. By default, a connection serves the APIs of a 4.4 controller. See
-docs/kafka-behaviour.md, section 3.
+docs/dev/kafka-behaviour.md, section 3.
 """
 
 from __future__ import annotations

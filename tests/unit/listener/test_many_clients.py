@@ -1,6 +1,6 @@
 """Tests that pipelined requests of many clients get correct responses in order, without memory growth.
 
-This covers K5 in docs/requirements.md.
+This covers K5 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

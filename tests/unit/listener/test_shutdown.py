@@ -59,7 +59,7 @@ async def test_graceful_stop_responds_to_requests_in_flight(nursery: trio.Nurser
 
 
 async def test_hang_up_disconnects_one_kind_of_listener_and_keeps_serving(nursery: trio.Nursery) -> None:
-    """Clients get their pending responses first, and may reconnect (L1 in docs/requirements.md)."""
+    """Clients get their pending responses first, and may reconnect (L1 in docs/dev/requirements.md)."""
     controller = StandIn()
     controller.held[HELD_ID] = trio.Event()
     server = Server(controller)

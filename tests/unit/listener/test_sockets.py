@@ -3,7 +3,7 @@
 The watch is one task that reads all sockets through epoll, which avoids waking a task for each request. A watched
 session must behave like one that reads its own socket. `build_requests` builds an UnregisterController for each given
 correlation id. The stand-in controller lists the correlation ids that it has received in ``handled``, and delays a
-response until the event in ``held`` is set. This covers K5 in docs/requirements.md.
+response until the event in ``held`` is set. This covers K5 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests the format of log lines, that no client can forge one, and that none holds a secret.
 
-This covers C8 and D13 in docs/requirements.md.
+This covers C8 and D13 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

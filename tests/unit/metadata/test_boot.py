@@ -1,4 +1,4 @@
-"""Tests the log of a fresh node against what real nodes wrote (docs/kafka-behaviour.md, section 7).
+"""Tests the log of a fresh node against what real nodes wrote (docs/dev/kafka-behaviour.md, section 7).
 
 The log starts with the control batch of the election. The bootstrap batch and the controller registrations follow.
 """

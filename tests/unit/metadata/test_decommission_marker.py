@@ -2,7 +2,7 @@
 
 Where a patched node cannot delete a registration, it adds a marker feature instead. Feature upgrades then ignore that
 controller. Nodes are patched by default. A feature range is written as (name, minimum, maximum). This covers D13, D17
-and D19 in docs/requirements.md.
+and D19 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

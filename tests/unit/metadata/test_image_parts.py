@@ -2,7 +2,7 @@
 
 `take_snapshot` replays its arguments into a new image, and returns the records of that image's snapshot. Brokers and
 topics have further tests in test_broker_records.py and test_topic_records.py. This covers S3 and K1 in
-docs/requirements.md.
+docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -27,7 +27,7 @@ RANGE_OF_4_0 = ("metadata.version", 7, 25)
 
 
 def test_unknown_tags_do_not_reach_the_image() -> None:
-    """As in Kafka, an image holds only the declared fields (K1 in docs/requirements.md)."""
+    """As in Kafka, an image holds only the declared fields (K1 in docs/dev/requirements.md)."""
     record = build_registration(CONTROLLER_ID, RANGE_OF_4_0, unknown_tagged_fields=[UnknownTag(tag=9, data=b"x")])
     log = build_log(PendingBatch.data(record))
     snapshot = list(replay(log).records())

@@ -2,7 +2,7 @@
 
 `Cluster` scripts two controllers, of which FIRST leads by default. The broker sends a heartbeat every 2 s of a virtual
 clock, and shuts down at the end of `running_broker`. The result LET_GO means that the controller allowed the shutdown,
-and NOT_LET_GO that it timed out. See docs/kafka-behaviour.md, section 8.
+and NOT_LET_GO that it timed out. See docs/dev/kafka-behaviour.md, section 8.
 """
 
 from __future__ import annotations

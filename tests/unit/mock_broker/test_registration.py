@@ -1,6 +1,6 @@
 """Tests what a mock broker reports in each version of BrokerRegistration.
 
-Version 6 is that of the draft KIP for static configs. This covers C1, C7 and C8 in docs/requirements.md.
+Version 6 is that of the draft KIP for static configs. This covers C1, C7 and C8 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 `Cluster` scripts two controllers, of which FIRST leads by default. The broker sends a heartbeat every 2 s of a virtual
 clock, and shuts down at the end of `running_broker`. Its registration times out after 60 s, the default of
-initial.broker.registration.timeout.ms. This covers C1 and C7 in docs/requirements.md.
+initial.broker.registration.timeout.ms. This covers C1 and C7 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

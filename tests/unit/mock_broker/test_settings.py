@@ -1,6 +1,6 @@
 """Tests building a mock broker's settings from options and server.properties.
 
-This covers C7, C8 and S3 in docs/requirements.md.
+This covers C7, C8 and S3 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

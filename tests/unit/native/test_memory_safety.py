@@ -1,7 +1,7 @@
 """Tests that the C codec neither corrupts nor leaks memory.
 
 It must run no Python code while it works, since that code could change the objects in use. It raises `Refused` for an
-input that it leaves to the Python codec. This covers K3 and K5 in docs/requirements.md.
+input that it leaves to the Python codec. This covers K3 and K5 in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Tests the inputs that the C codec declines by raising `Refused`, and the fallback to the Python codec.
 
 What it reads and writes is compared with the other codecs in tests/property/test_all_paths.py. This covers K3 and K5 in
-docs/requirements.md.
+docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests how clients authenticate under a mock's security options, and which principals they get.
 
-Covers L2 and L4 of docs/requirements.md.
+Covers L2 and L4 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests ``--overlay``, which lets clients send proposed messages to unchanged handlers.
 
-The definitions come from docs/schema-overlays.md, which proposes a version 1 of UnregisterController.
+The definitions come from docs/guides/forks/schema-overlays.md, which proposes a version 1 of UnregisterController.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 
 STALE_ID = 9990
-PAGE = (ROOT / "docs/schema-overlays.md").read_text("utf-8")
+PAGE = (ROOT / "docs/guides/forks/schema-overlays.md").read_text("utf-8")
 # Captures the file name after the opening fence, and the block's content.
 JSON_FILE_BLOCK = re.compile(r"^```json (\S+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 

@@ -1,4 +1,4 @@
-"""Tests the validation of a mock's TLS and SASL options (L2 and L4 of docs/requirements.md)."""
+"""Tests the validation of a mock's TLS and SASL options (L2 and L4 of docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Tests that no API in any version can write without authentication, at either kind of listener.
 
-Covers L2 of docs/requirements.md.
+Covers L2 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

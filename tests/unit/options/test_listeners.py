@@ -1,6 +1,6 @@
 """Tests configuring listeners through options, through server.properties, and through both (L2).
 
-Requirement ids are defined in docs/requirements.md.
+Requirement ids are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -39,7 +39,7 @@ def test_default_is_a_patched_4_4_alone_in_a_dynamic_quorum() -> None:
 
 
 def test_escalation_is_on_only_where_the_release_can_delete_a_registration() -> None:
-    """With escalation, decommissioning deletes a registration instead of marking it (D7 of docs/requirements.md)."""
+    """With escalation, decommissioning deletes instead of marking (D7 of docs/dev/requirements.md)."""
     assert [release for release in RELEASES if NodeConfig.of(release=release).behaviour.escalate] == ["4.4"]
 
 

@@ -60,7 +60,7 @@ def test_bootstrap_levels_match_kafka_4_4(level: int, levels: dict[str, int]) ->
 
 
 def test_facts_that_declare_the_marker_fail_to_load(tmp_path: Path) -> None:
-    """The decommission marker must never be finalized like a feature (D13 of docs/requirements.md)."""
+    """The decommission marker must never be finalized like a feature (D13 of docs/dev/requirements.md)."""
     facts = json.loads((data_directory() / "releases" / "kafka-4.4.0.json").read_text(encoding="utf-8"))
     facts["features"].append({"name": DECOMMISSION_MARKER, "min": 0, "max": 1, "levels": []})
     file = tmp_path / "kafka-4.4.0.json"

@@ -1,4 +1,4 @@
-"""Tests how the ``real-kafka`` command handles its arguments, without starting Java (N4 of docs/requirements.md)."""
+"""Tests how ``real-kafka`` handles its arguments, without starting Java (N4 of docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

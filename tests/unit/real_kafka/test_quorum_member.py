@@ -1,6 +1,6 @@
 """Tests how a real node is configured to join a mock, up to the point where Java would start.
 
-Covers N1 and N4 of docs/requirements.md.
+Covers N1 and N4 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Tests encoding and decoding record batches (K3 and K5 of docs/requirements.md)."""
+"""Tests encoding and decoding record batches (K3 and K5 of docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

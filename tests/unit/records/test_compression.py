@@ -1,6 +1,6 @@
 """Tests the compression formats that Kafka uses, and the limit on the decompressed size of a batch (K3, K5).
 
-Requirement ids are defined in docs/requirements.md.
+Requirement ids are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Tests the text and JSON output of ``kafkaproto dump-log`` (D13 and C8 of docs/requirements.md).
+"""Tests the text and JSON output of ``kafkaproto dump-log`` (D13 and C8 of docs/dev/requirements.md).
 
 ``dump`` runs the command. `write_log` writes a metadata log in leader epoch 1. FEATURE is a record that sets
 metadata.version to 33, and FEATURE_TEXT is its text form.

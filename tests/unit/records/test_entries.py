@@ -1,6 +1,6 @@
 """Tests encoding and decoding the messages in control records and metadata records (K3).
 
-Ids such as K3 refer to docs/requirements.md.
+Ids such as K3 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

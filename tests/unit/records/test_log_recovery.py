@@ -1,7 +1,7 @@
 """Tests that recovery drops and reports an incomplete tail, as Kafka does, but rejects other damage (S2, K3).
 
 By default, `write_log` writes three batches of two records, at the offsets 0, 2 and 4.
-Ids such as K3 refer to docs/requirements.md.
+Ids such as K3 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Tests that reading a large or hostile log takes little memory and linear time (K5 in docs/requirements.md)."""
+"""Tests that reading a large or hostile log takes little memory and linear time (K5 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Tests which malformed record batches are rejected, and where the error is located.
 
-Each ``*_AT`` constant is the position of a field in a batch. Covers K3 and K5 of docs/requirements.md.
+Each ``*_AT`` constant is the position of a field in a batch. Covers K3 and K5 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

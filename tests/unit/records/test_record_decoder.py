@@ -1,6 +1,6 @@
 """Tests the fast record decoder, which looks for runs of similar records, on hostile input.
 
-Covers K5 of docs/requirements.md.
+Covers K5 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

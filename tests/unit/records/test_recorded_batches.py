@@ -1,6 +1,6 @@
 """Tests that the batches in real Fetch and FetchSnapshot responses are decoded and re-encoded byte for byte (K3).
 
-Ids such as K3 refer to docs/requirements.md.
+Ids such as K3 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests writing and reading metadata snapshots, and the checks of their structure (K3, S2, D13).
 
-Ids such as K3 refer to docs/requirements.md.
+Ids such as K3 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests reading and writing meta.properties, quorum-state and the other state files of a log (S2, K3).
 
-Ids such as K3 refer to docs/requirements.md.
+Ids such as K3 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests how a leader tracks the replicas that fetch its log (N3).
 
-Ids such as N3 refer to docs/requirements.md.
+Ids such as N3 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

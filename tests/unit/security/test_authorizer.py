@@ -1,4 +1,4 @@
-"""Tests Kafka's authorization rules one by one (S4 in docs/requirements.md). The property tests combine them."""
+"""Tests Kafka's authorization rules one by one (S4 in docs/dev/requirements.md). The property tests combine them."""
 
 from __future__ import annotations
 

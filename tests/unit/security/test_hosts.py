@@ -1,6 +1,6 @@
 """Tests the hosts and CIDR ranges of ACLs (S4). The expected results of ranges come from Kafka 4.4.0's own parser.
 
-Ids such as S4 refer to docs/requirements.md.
+Ids such as S4 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

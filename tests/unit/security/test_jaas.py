@@ -1,7 +1,7 @@
 """Tests that sasl.jaas.config is parsed as Java parses it (L3).
 
 The text holds passwords, so no error or repr may show a value, such as "canary".
-Ids such as L3 refer to docs/requirements.md.
+Ids such as L3 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

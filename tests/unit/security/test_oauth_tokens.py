@@ -1,6 +1,6 @@
 """Tests which OAUTHBEARER tokens are accepted (L2).
 
-Ids such as L2 refer to docs/requirements.md.
+Ids such as L2 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

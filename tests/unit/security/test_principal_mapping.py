@@ -1,6 +1,6 @@
 """Tests mapping certificates to principals (L2). The expected values come from Java and Kafka 4.4.0's classes.
 
-Ids such as L2 refer to docs/requirements.md.
+Ids such as L2 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

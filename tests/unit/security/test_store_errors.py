@@ -1,6 +1,6 @@
 """Tests the errors for unusable key stores, trust stores and TLS settings.
 
-Ids such as C8 refer to docs/requirements.md.
+Ids such as C8 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests TLS contexts built from Kafka's settings, with handshakes in memory (L2, L3).
 
-Ids such as L2 refer to docs/requirements.md.
+Ids such as L2 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -6,7 +6,7 @@ registers brokers 1 and 2, and sets these values, of which three are `VIOLATIONS
 - num.io.threads is 4 by default. Broker 1 has the static value 3, the dynamic value 9, and the password `CANARY`.
 - Topic "t" has retention.ms=7 and cleanup.policy=compact.
 
-Ids such as C4 refer to docs/requirements.md.
+Ids such as C4 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

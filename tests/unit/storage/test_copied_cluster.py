@@ -3,7 +3,7 @@
 `write_cluster_directory` writes the directory of node 1 in a quorum of 1, 2 and 3, last led by 2, at metadata.version
 25. The stale controller 9990 and the decommissioned 9991 are registered too. Each port is 9000 plus the node id.
 Below metadata.version 33, `Client.unregister_controller` marks a registration as decommissioned.
-Ids such as S3 refer to docs/requirements.md.
+Ids such as S3 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Tests restarting a mock on its data directory (S2).
 
 Below metadata.version 33, `Client.unregister_controller` marks a registration as decommissioned.
-Ids such as S2 refer to docs/requirements.md.
+Ids such as S2 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Tests appending to, flushing and truncating the disk log (S2 in docs/requirements.md).
+"""Tests appending to, flushing and truncating the disk log (S2 in docs/dev/requirements.md).
 
 Each batch of the helpers has one record, and so one offset. Opening the log again simulates a restart.
 The log belongs to node 3000, whose static voter list is 3000 and 3001.

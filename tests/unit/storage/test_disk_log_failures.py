@@ -1,4 +1,4 @@
-"""Tests that the disk log keeps every flushed batch through crashes and disk failures (S2 in docs/requirements.md).
+"""Tests that the disk log keeps every flushed batch through crashes and disk failures (S2 in docs/dev/requirements.md).
 
 Each batch of the helpers has one record, and so one offset. Opening the log again simulates a restart.
 """

@@ -1,7 +1,7 @@
 """Tests that a mock acknowledges only the writes that are on its disk (S2, U1).
 
 The writes are registrations of controllers. If a commit fails, the leader resigns and responds with NOT_CONTROLLER.
-Ids such as S2 refer to docs/requirements.md.
+Ids such as S2 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

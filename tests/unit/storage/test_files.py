@@ -1,6 +1,6 @@
 """Tests that a data directory's files are private to their owner, and can be written on Windows (S2).
 
-Ids such as S2 refer to docs/requirements.md.
+Ids such as S2 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

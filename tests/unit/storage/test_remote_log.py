@@ -1,7 +1,7 @@
 """Tests reading the metadata of a running cluster over the wire, from a mock in another thread (N6).
 
 A single mock is node 3000, and the first node of a cluster leads, in epoch 1.
-Ids such as N6 refer to docs/requirements.md.
+Ids such as N6 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

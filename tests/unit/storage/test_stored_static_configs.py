@@ -1,6 +1,6 @@
 """Tests that a data directory keeps the static configs in a broker's registration (C1, C2).
 
-Ids such as C1 refer to docs/requirements.md.
+Ids such as C1 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

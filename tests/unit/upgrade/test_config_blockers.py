@@ -1,4 +1,4 @@
-"""Tests the report of the configs that block an upgrade from 3.9 to 4.2 (requirement C5 of docs/requirements.md).
+"""Tests the report of the configs that block an upgrade from 3.9 to 4.2 (requirement C5 of docs/dev/requirements.md).
 
 Kafka's own validators apply in addition to `RULES`: retention.ms is a number, and num.io.threads is at least 1.
 """

@@ -20,7 +20,7 @@ from mockcontroller.upgrade.rendering.node_table import list_nodes_json
 
 
 def render_json(assessment: Assessment) -> dict[str, Any]:
-    """Render the assessment as a JSON object. docs/upgrading.md describes its keys."""
+    """Render the assessment as a JSON object. docs/reference/plans.md describes its keys."""
     situation = assessment.situation
     cluster_id = situation.facts.cluster_id
     validation = validate_target(situation)

@@ -2,7 +2,7 @@
 
 Levels are those of metadata.version. Each constraint in ``RULES`` applies from the level in its ``from``.
 
-Requirement ids, such as C5, are defined in docs/requirements.md.
+Requirement ids, such as C5, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests the wire format of the draft KIP that adds static configs to a broker's registration (C1, C2).
 
-Requirement ids, such as C1, are defined in docs/requirements.md.
+Requirement ids, such as C1, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 The option ``static_configs`` enables a draft KIP, which adds them to BrokerRegistration v6 and RegisterBrokerRecord v5.
 Without static configs, the record has version 3 at metadata.version 29, and version 4 from level 30.
 
-Requirement ids, such as C1, are defined in docs/requirements.md.
+Requirement ids, such as C1, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

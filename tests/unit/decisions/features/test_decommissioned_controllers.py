@@ -5,7 +5,7 @@ node (Apache Kafka) checks its ranges as usual; those results were measured on r
 
 Unless a test says otherwise, a patched 4.4 node validates at metadata.version 21. It supports levels up to 33.
 
-Requirement ids, such as D2, are defined in docs/requirements.md.
+Requirement ids, such as D2, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 A change record that names the leader bumps the leader epoch. It therefore repeats an unchanged leader when a replica is
 removed, and at old levels of metadata.version also when the ISR shrinks.
 
-Requirement ids, such as N2, are defined in docs/requirements.md.
+Requirement ids, such as N2, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

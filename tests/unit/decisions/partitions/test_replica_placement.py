@@ -2,7 +2,7 @@
 
 ``place`` returns a list of broker ids for each partition. The first broker of each list is the leader.
 
-Requirement ids, such as N2, are defined in docs/requirements.md.
+Requirement ids, such as N2, are defined in docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""``kafkaproto explain`` recognizes requests, responses and captures by itself (K4 in docs/requirements.md).
+"""``kafkaproto explain`` recognizes requests, responses and captures by itself (K4 in docs/dev/requirements.md).
 
 REQUEST is an UnregisterController request of version 0, and RESPONSE rejects it with CONTROLLER_ID_NOT_REGISTERED.
 The files in DUMPS hold the same frames, as various tools print them.

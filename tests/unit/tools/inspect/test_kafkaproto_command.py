@@ -1,4 +1,4 @@
-"""The input forms and output of ``kafkaproto decode``, ``encode`` and ``explain`` (K4 in docs/requirements.md).
+"""The input forms and output of ``kafkaproto decode``, ``encode`` and ``explain`` (K4 in docs/dev/requirements.md).
 
 The commands take a message name, a version and the data. NAME is UnregisterControllerRequest. FRAME is BODY with a
 length prefix and a request header, which has the correlation id 7 and the client id "me".

@@ -1,4 +1,4 @@
-"""``kafkaproto schemas``, and the options that select other definitions (K2 in docs/requirements.md).
+"""``kafkaproto schemas``, and the options that select other definitions (K2 in docs/dev/requirements.md).
 
 ``build_definition`` defines a flexible data message Sample with versions 0 to 2, whose fields are int32 by default.
 NAME is UnregisterControllerRequest (API key 94), and FRAME is such a request.

@@ -1,4 +1,4 @@
-"""``kafkaproto tap`` forwards traffic to the nodes, and reports each exchange (K4 in docs/requirements.md)."""
+"""``kafkaproto tap`` forwards traffic to the nodes, and reports each exchange (K4 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """The output and exit codes of the ``kafka-cluster`` commands that Kafka's own tool has too.
 
 Each test scripts a cluster of one node. ``-C`` is --bootstrap-controller, and ``-i`` is --id.
-Messages promise only what happens (D18 in docs/requirements.md).
+Messages promise only what happens (D18 in docs/dev/requirements.md).
 """
 
 from __future__ import annotations

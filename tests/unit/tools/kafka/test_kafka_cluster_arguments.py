@@ -1,4 +1,4 @@
-"""The usage errors, options and help of ``kafka-cluster``. Ids such as D18 refer to docs/requirements.md."""
+"""The usage errors, options and help of ``kafka-cluster``. Ids such as D18 refer to docs/dev/requirements.md."""
 
 from __future__ import annotations
 

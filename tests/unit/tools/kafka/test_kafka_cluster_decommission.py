@@ -1,7 +1,7 @@
 """``kafka-cluster decommission-controller`` reports the outcome in one line, with advice after a rejection.
 
 Each test scripts a cluster of one node. ``-C`` is --bootstrap-controller, ``-b`` is --bootstrap-server, and ``-i`` is
---id. Ids such as D18 refer to docs/requirements.md.
+--id. Ids such as D18 refer to docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """``kafka-configs --alter`` sends each change to the responsible node, and prints no values.
 
 ``nodes`` scripts controller 3000 and the brokers 1 and 2, which accept every change. ``at_broker`` bootstraps from
-broker 1. C8 refers to docs/requirements.md. ``tests/interop`` compares the output with that of Kafka's own tool.
+broker 1. C8 refers to docs/dev/requirements.md. ``tests/interop`` compares the output with that of Kafka's own tool.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""``kafka-configs --describe`` lists the configs of each entity, and hides secrets (C8 in docs/requirements.md).
+"""``kafka-configs --describe`` lists the configs of each entity, and hides secrets (C8 in docs/dev/requirements.md).
 
 ``nodes`` scripts controller 3000 and the brokers 1 and 2, with the topics a and b and no configs. ``at_broker``
 bootstraps from broker 1. ``tests/interop`` compares the output with that of Kafka's own tool.

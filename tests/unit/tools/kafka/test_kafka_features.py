@@ -1,6 +1,6 @@
 """The output and exit codes of the ``kafka-features`` commands that describe or update a cluster.
 
-See S1 and D2 in docs/requirements.md. ``tests/interop`` compares the output with that of Kafka's own tool.
+See S1 and D2 in docs/dev/requirements.md. ``tests/interop`` compares the output with that of Kafka's own tool.
 """
 
 from __future__ import annotations

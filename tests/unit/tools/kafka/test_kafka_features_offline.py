@@ -157,7 +157,7 @@ def test_help_succeeds() -> None:
 
 
 def test_upgrade_help_gives_the_remedy_for_each_kind_of_blocking_node() -> None:
-    """See F2 in docs/requirements.md."""
+    """See F2 in docs/dev/requirements.md."""
     code, out, _ = run("upgrade", "--help")
     assert code == 0
     for phrase in ("kafka-cluster unregister --id", "decommission-controller", "controller.quorum.voters", "--dry-run"):

@@ -107,7 +107,7 @@ def test_help_exits_with_0_as_in_kafka() -> None:
 
 
 def test_help_explains_both_steps_of_a_removal() -> None:
-    """The help promises only what happens (D18 in docs/requirements.md)."""
+    """The help promises only what happens (D18 in docs/dev/requirements.md)."""
     code, out, _ = in_process.run(main, "--bootstrap-controller", "a:1", "remove-controller", "--help")
     assert code == 0
     text = " ".join(out.split())

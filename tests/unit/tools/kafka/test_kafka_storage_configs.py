@@ -1,6 +1,6 @@
 """``kafka-storage format`` rejects invalid configs without writing files or showing secrets.
 
-See C6 and C8 in docs/requirements.md. ``node`` is the unformatted combined node 1 of a dynamic quorum. ``node.write``
+See C6 and C8 in docs/dev/requirements.md. ``node`` is the unformatted combined node 1 of a dynamic quorum. ``node.write``
 changes its properties: ``_`` stands for a dot, and ``None`` omits one. The default metadata.version is 4.4-IV2 (33).
 """
 

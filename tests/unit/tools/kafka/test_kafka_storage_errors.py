@@ -1,4 +1,4 @@
-"""A failing ``kafka-storage format`` gives its reason, and writes nothing (C6 and C8 in docs/requirements.md).
+"""A failing ``kafka-storage format`` gives its reason, and writes nothing (C6 and C8 in docs/dev/requirements.md).
 
 ``node`` is the unformatted combined node 1 of a dynamic quorum. ``node.write`` changes its properties: ``_`` stands for
 a dot, and ``None`` omits one. Kafka 4.4.0 has the metadata.version levels 7 (3.3-IV3) to 34 (4.5-IV0, unstable).

@@ -1,6 +1,6 @@
 """``kafka-metadata-quorum remove-controller`` removes a voter, and with --unregister then deletes its registration.
 
-See U4 in docs/requirements.md. ``-i`` is --controller-id, and ``-d`` is --controller-directory-id.
+See U4 in docs/dev/requirements.md. ``-i`` is --controller-id, and ``-d`` is --controller-directory-id.
 """
 
 from __future__ import annotations
