@@ -1,7 +1,8 @@
 """Tests that a field set at a version that lacks it is dropped or rejected as in Kafka 4.4.0.
 
 Each row of ``corpus/ignorable.jsonl.gz`` has a ``value`` that Kafka read at ``read_version`` and wrote at
-``write_version``, which lacks ``field``. The result is in ``hex`` or ``error``. This covers K1 in docs/dev/requirements.md.
+``write_version``, which lacks ``field``. The result is in ``hex`` or ``error``. This covers K1 in
+docs/dev/requirements.md.
 """
 
 import pytest

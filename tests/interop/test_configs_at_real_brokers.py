@@ -1,8 +1,8 @@
 """Compares our `kafka-configs` with Kafka's against a real 4.4.0 broker and controller.
 
 The nodes are shared, so each test uses unique names or undoes its changes. Two differences are documented: our tool
-prints passwords and unknown configs as `[hidden]` (C8 in docs/dev/requirements.md), and its errors are one line that never
-repeats the arguments.
+prints passwords and unknown configs as `[hidden]` (C8 in docs/dev/requirements.md), and its errors are one line that
+never repeats the arguments.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Tests that `mock-controller every-fault` finds the error-handling bugs of Kafka 4.4.0's own tools.
 
-The command runs a tool against a mock once for each injected fault (P3 in docs/dev/requirements.md). If the tool fails, the
-outcome is `clean-failure` for an unchanged cluster, `half-done` for a partial change, and `false-failure` for a
+The command runs a tool against a mock once for each injected fault (P3 in docs/dev/requirements.md). If the tool fails,
+the outcome is `clean-failure` for an unchanged cluster, `half-done` for a partial change, and `false-failure` for a
 complete one.
 """
 

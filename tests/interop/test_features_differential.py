@@ -1,6 +1,7 @@
 """Sends the same random feature and broker requests to a real 4.4.0 controller and to a mock of unpatched Kafka.
 
-Covers F1 of docs/dev/requirements.md. In the lists that values are drawn from, a value is repeated to make it more likely.
+Covers F1 of docs/dev/requirements.md. In the lists that values are drawn from, a value is repeated to make it more
+likely.
 """
 
 from __future__ import annotations

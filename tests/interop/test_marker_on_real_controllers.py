@@ -1,7 +1,7 @@
 """Tests how Apache Kafka treats the registrations that a mock has marked as decommissioned.
 
-The marker is an extra feature in the registration (docs/guides/upgrades/stale-controller.md). The mock and a real controller take turns
-on one data directory. Covers D13 and D16 of docs/dev/requirements.md.
+The marker is an extra feature in the registration (docs/guides/upgrades/stale-controller.md). The mock and a real
+controller take turns on one data directory. Covers D13 and D16 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Tests ``decommission-controller --reregister`` on Apache Kafka controllers.
 
-The command replaces a stale controller's registration with one that blocks no upgrade (docs/guides/upgrades/stale-controller.md).
-It must reject a controller that may still be in use.
+The command replaces a stale controller's registration with one that blocks no upgrade
+(docs/guides/upgrades/stale-controller.md). It must reject a controller that may still be in use.
 """
 
 import os

@@ -1,6 +1,7 @@
 """Tests SASL at a listener: no request reaches the controller before authentication.
 
-`build_requests` builds an UnregisterController for each given correlation id. This covers L2 in docs/dev/requirements.md.
+`build_requests` builds an UnregisterController for each given correlation id. This covers L2 in
+docs/dev/requirements.md.
 """
 
 from __future__ import annotations

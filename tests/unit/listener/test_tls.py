@@ -1,6 +1,7 @@
 """Tests TLS at a listener: which clients are accepted, their principals, and how rejections are reported.
 
-`build_requests` builds an UnregisterController for each given correlation id. This covers L2 in docs/dev/requirements.md.
+`build_requests` builds an UnregisterController for each given correlation id. This covers L2 in
+docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """The connection options of the tools, and the commands that ``explain-upgrade`` generates with them.
 
 ``--connect-to ADVERTISED=LOCAL`` maps an address, and ``--expect-cluster-id`` rejects any other cluster. ``--fallback``
-makes the next option a default, so that a script can redirect a generated command (see docs/reference/explain-upgrade.md).
+makes the next option a default, so that a script can redirect a generated command (see
+docs/reference/explain-upgrade.md).
 
 A JSON report has commands in two lists: ``plan`` includes manual work, and ``steps`` has only the commands.
 """

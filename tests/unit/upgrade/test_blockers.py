@@ -1,7 +1,7 @@
 """Tests the report of the nodes that block an upgrade, each with its role, supported range and remedy.
 
-This is requirement F2 of docs/dev/requirements.md. The cluster is at 3.9-IV0, and the `ACTIVE` controller runs Kafka 4.4.
-Kafka 4.0 supports metadata.version 7 to 25, and Kafka 4.1 supports 7 to 27, so both block the upgrade to 4.2.
+This is requirement F2 of docs/dev/requirements.md. The cluster is at 3.9-IV0, and the `ACTIVE` controller runs Kafka
+4.4. Kafka 4.0 supports metadata.version 7 to 25, and Kafka 4.1 supports 7 to 27, so both block the upgrade to 4.2.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """``kafka-storage format`` rejects invalid configs without writing files or showing secrets.
 
-See C6 and C8 in docs/dev/requirements.md. ``node`` is the unformatted combined node 1 of a dynamic quorum. ``node.write``
-changes its properties: ``_`` stands for a dot, and ``None`` omits one. The default metadata.version is 4.4-IV2 (33).
+See C6 and C8 in docs/dev/requirements.md. ``node`` is the unformatted combined node 1 of a dynamic quorum.
+``node.write`` changes its properties: ``_`` stands for a dot, and ``None`` omits one. The default metadata.version is
+4.4-IV2 (33).
 """
 
 from __future__ import annotations
