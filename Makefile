@@ -214,6 +214,7 @@ live-test: setup ## read running clusters of real Kafka over the wire, and rehea
 	KAFKAPROTO_RELEASES="$(RELEASES)" $(BIN)/pytest -q tests/interop/test_live_clusters.py tests/interop/test_rehearsals.py
 
 docs: setup ## write the documentation as a site, build/site/index.html
+	@[ ! scripts/site/requirements.txt -nt $(SPHINX) ] || rm -rf $(SPHINX)
 	@$(call install_once,$(SPHINX),-r scripts/site/requirements.txt)
 	PYTHONPATH=$(SPHINX) $(BIN)/python -m scripts.site
 

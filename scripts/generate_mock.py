@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import sys
 
-from scripts import option_pages, option_types
-from scripts.cli_page import CLI_PAGE, render_cli_page
+from scripts import option_types
+from scripts.command_pages import render_command_pages
 from scripts.drift import write_or_check
 from scripts.notes_page import NOTES_PAGE, render_notes_page
 from scripts.requests_page import REQUESTS_PAGE, render_requests_page
-from scripts.rules_page import RULES_PAGE, render_rules_page
+from scripts.table_pages import render_table_pages
 
 
 def main() -> int:
@@ -21,10 +21,8 @@ def main() -> int:
         option_types.OPTION_TYPES: option_types.render_option_types(),
         option_types.FAULT_TYPES: option_types.render_fault_types(),
         option_types.START_MODULE: option_types.render_start_module(),
-        option_pages.OPTIONS_PAGE: option_pages.render_options_page(),
-        option_pages.FAULTS_PAGE: option_pages.render_faults_page(),
-        CLI_PAGE: render_cli_page(),
-        RULES_PAGE: render_rules_page(),
+        **render_command_pages(),
+        **render_table_pages(),
         NOTES_PAGE: render_notes_page(),
         REQUESTS_PAGE: render_requests_page(),
     }

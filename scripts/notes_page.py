@@ -9,10 +9,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 from mockcontroller.upgrade.checks.notes.table import NOTICES
+from scripts.pages import REFERENCE, render_table, replace_generated_part
 
-NOTES_PAGE = Path(__file__).resolve().parent.parent / "docs/reference/upgrade-notes.md"
+NOTES_PAGE = REFERENCE / "upgrade-notes.md"
 _NOTES_FILE = Path(__file__).with_name("upgrade_notes.toml")
-_HEADING = "\n## Kafka "
 
 
 class Note(NamedTuple):
@@ -41,11 +41,11 @@ def read_notes() -> list[Note]:
 
 def render_notes_page() -> str:
     """Return the page with a table for each release after its introduction."""
-    page, _, _ = NOTES_PAGE.read_text("utf-8").partition(_HEADING)
+    sections = []
     for release, notes in groupby(read_notes(), key=lambda note: note.release):
-        page += f"{_HEADING}{release}\n\n| Version | Change | The planner |\n| --- | --- | --- |\n"
-        page += "".join(f"| {note.version} | {note.change} | {_describe_handling(note)} |\n" for note in notes)
-    return page
+        rows = [(note.version, note.change, _describe_handling(note)) for note in notes]
+        sections.append(f"## Kafka {release}\n\n" + render_table(("Version", "Change", "The planner"), rows))
+    return replace_generated_part(NOTES_PAGE, "\n".join(sections))
 
 
 def _describe_handling(note: Note) -> str:

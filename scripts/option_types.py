@@ -39,12 +39,12 @@ from mockcontroller.exchange.received import ReceivedRequest
 
 
 class FaultOptions(TypedDict, total=False):
-    """The keyword parameters of a fault, which ``docs/guides/testing/faults.md`` describes."""
+    """The keyword parameters of a fault, which ``docs/reference/faults.md`` describes."""
 
 '''
 
 _OPTION_LIST_HEADING = (
-    "    The options, which ``docs/reference/options.md`` describes (``make generate`` writes this list):\n\n"
+    "    The options, which ``mock-controller --help`` describes (``make generate`` writes this list):\n\n"
 )
 
 
@@ -97,7 +97,7 @@ def render_option_types() -> str:
 def _render_class(name: str, options: Iterable[Option], *, bases: str, summary: str) -> str:
     lines = [
         f"class {name}({bases}, total=False):",
-        f'    """{summary}, which ``docs/reference/options.md`` describes."""',
+        f'    """{summary}, which ``mock-controller --help`` describes."""',
         "",
     ]
     lines += [f"    {option.name}: {option.type.annotation}" for option in options]

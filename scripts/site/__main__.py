@@ -1,10 +1,11 @@
 """Builds the site from ``docs``. Any warning, such as a broken link, is an error.
 
-The table of all messages and the API reference are generated here. CONTRIBUTING.md and CHANGELOG.md are copied in.
+The table of all messages and the API reference are generated here. README.md is the first page.
 """
 
 from __future__ import annotations
 
+import re
 import shutil
 import subprocess
 import sys
@@ -32,16 +33,36 @@ def main() -> int:
 def _collect_pages() -> None:
     """Write the sources of the site into `PAGES`."""
     shutil.rmtree(PAGES, ignore_errors=True)
+    # Sphinx would keep the HTML of a page that has been moved.
+    shutil.rmtree(SITE, ignore_errors=True)
     shutil.copytree(ROOT / "docs", PAGES)
-    shutil.copy(Path(__file__).with_name("index.md"), PAGES)
-    with (PAGES / "scenarios/README.md").open("a", encoding="utf-8") as scenarios:
-        # Sphinx requires every page to be in a table of contents.
-        scenarios.write("\n```{toctree}\n:hidden:\n:glob:\n\n*\n```\n")
     (PAGES / "messages.md").write_text("\n".join(_render_messages()), "utf-8")
     (PAGES / "api.md").write_text("\n".join(render_reference()), "utf-8")
-    for name in ("CONTRIBUTING", "CHANGELOG"):
-        text = (ROOT / f"{name}.md").read_text("utf-8")
-        (PAGES / f"{name.lower()}.md").write_text(text.replace("](docs/", "]("), "utf-8")
+    for name in ("CONTRIBUTING.md", "CHANGELOG.md"):
+        (PAGES / name).write_text(_read_root_page(name), "utf-8")
+    readme = _read_root_page("README.md")
+    (PAGES / "index.md").write_text(readme + "".join(_render_sidebar(readme)), "utf-8")
+    for index in PAGES.rglob("README.md"):
+        # Sphinx requires every page to be in a table of contents.
+        index.write_text(index.read_text("utf-8") + _render_toctree(":glob:", ["*"]), "utf-8")
+
+
+def _read_root_page(name: str) -> str:
+    return (ROOT / name).read_text("utf-8").replace("](docs/", "](")
+
+
+def _render_sidebar(readme: str) -> Iterator[str]:
+    """Yield a table of contents for each row in the README's table of pages, so that both have the same order."""
+    _, _, table = readme.partition("\n## Documentation\n")
+    for part, links in re.findall(r"^\| (.+?) \| (\[.+) \|$", table, re.MULTILINE):
+        pages = re.findall(r"\]\((\S+?)\.md\)", links)
+        if part == "Reference":
+            pages += ["api", "messages"]
+        yield _render_toctree(f":caption: {part}", pages)
+
+
+def _render_toctree(option: str, pages: list[str]) -> str:
+    return "\n".join(["", "```{toctree}", ":hidden:", option, "", *pages, "```", ""])
 
 
 def _render_messages() -> Iterator[str]:

@@ -2,12 +2,14 @@
 
 project = "kafkaproto"
 copyright = "The authors of kafkaproto. Kafka is a trademark of the Apache Software Foundation"  # noqa: A001
-extensions = ["myst_parser", "sphinx.ext.autodoc"]
+extensions = ["myst_parser", "sphinx.ext.autodoc", "sphinx_copybutton"]
 html_theme = "furo"
 html_title = "mock-controller and kafkaproto"
 html_show_sphinx = False
 html_static_path = ["static"]
-html_css_files = ["tables.css"]
+html_css_files = ["site.css"]
+copybutton_exclude = ".gp, .go"
+"""The button copies a block without its prompts and output."""
 smartquotes = False
 """Smart quotes would turn the two hyphens of an option into a dash."""
 myst_heading_anchors = 3

@@ -1,7 +1,6 @@
-"""The recipes of docs/guides/upgrades/automation.md, with stand-ins for ssh, sudo and systemctl."""
+"""The guides' recipes for systemd and Ansible, with stand-ins for ssh, sudo and systemctl."""
 
 import json
-import re
 from contextlib import ExitStack
 
 import pytest
@@ -10,14 +9,14 @@ from kafkaproto.protocol.releases import LAST_TESTED_PATCHES
 from mockcontroller import running_cluster
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.unit.docs.console import ROOT
+from tests.unit.docs.pages import find_files
 
 from .real_kafka import RealCombined, Voter, random_uuid, reserve_port
 from .real_quorum import start_voters
 from .stand_in_hosts import running_hosts
 
-PAGE = (ROOT / "docs/guides/upgrades/automation.md").read_text("utf-8")
-BLOCKS = dict(re.findall(r"^```\w+ (\S+)\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL))
-"""The page's code blocks, by the file name that follows the language."""
+GUIDES = ROOT / "docs/guides/upgrades"
+BLOCKS = find_files((GUIDES / "systemd.md").read_text("utf-8") + (GUIDES / "ansible.md").read_text("utf-8"))
 PAGE_BOOTSTRAP = "kafka1:9093,kafka2:9093,kafka3:9093"
 NODE_IDS = (1, 2, 3)
 OLD, MIDDLE, NEW = (LAST_TESTED_PATCHES[release] for release in ("4.0", "4.2", "4.4"))

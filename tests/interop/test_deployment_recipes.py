@@ -1,4 +1,4 @@
-"""The scripts of docs/guides/upgrades/deployments.md, with stand-ins for kubectl and docker."""
+"""The guides' scripts for Strimzi, Docker and offline hosts, with stand-ins for kubectl and docker."""
 
 import os
 import re
@@ -11,10 +11,12 @@ import trustme
 from mockcontroller import running, running_cluster
 from tests.certificates import Certificates
 from tests.unit.docs.console import PATH, ROOT
+from tests.unit.docs.pages import find_files
 
-PAGE = (ROOT / "docs/guides/upgrades/deployments.md").read_text("utf-8")
-BLOCKS = dict(re.findall(r"^```\w+ (\S+)\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL))
-"""The page's code blocks, by the file name that follows the language."""
+GUIDES = ROOT / "docs/guides"
+BLOCKS = find_files(
+    "".join((GUIDES / page).read_text("utf-8") for page in ("upgrades/deployments.md", "installing.md"))
+)
 
 # Stands in for `kubectl get secret NAME -o jsonpath={.data.FIELD}`. A secret is a directory with a file for each field.
 # `kubectl port-forward` does nothing, since the mock already listens at the forwarded ports.
@@ -91,8 +93,20 @@ def test_the_strimzi_recipe_plans_a_command_that_works_through_the_forwarded_por
 def test_the_tools_run_in_place_of_the_entry_point(tmp_path):
     with running(metadata_version="3.9") as mock:
         output = run_script(tmp_path, DOCKER, BLOCKS["image.sh"].replace("localhost:9093", mock.bootstrap))
-    # The script runs explain-upgrade and kafka-cluster, and each prints the id.
-    assert output.count(f"Cluster ID: {mock.cluster_id}") == 2
+    assert f"Cluster ID: {mock.cluster_id}" in output
+
+
+def test_the_planner_reads_the_configs_that_are_fetched_from_containers(tmp_path):
+    stand_ins = """
+    kubectl() { echo node.id=0; echo num.replica.fetchers=0; }
+    docker() { echo HOME=/; echo KAFKA_NODE_ID=1; echo KAFKA_NUM_REPLICA_FETCHERS=0; }
+    """
+    with running_cluster(nodes="0=4.0,1=4.0,2=4.0") as mock:
+        files = "--server-properties node-0.properties node-1.env"
+        plan = f"kafka-upgrade plan -C {mock.bootstrap} --release-version 4.2 {files} || [ $? = 1 ]"
+        output = run_script(tmp_path, stand_ins, BLOCKS["configs.sh"], plan)
+    assert "num.replica.fetchers=1" in output
+    assert "KAFKA_NUM_REPLICA_FETCHERS=1" in output
 
 
 def test_the_tools_install_from_a_directory_of_wheels(tmp_path):

@@ -1,4 +1,4 @@
-"""Confirms on real nodes what docs/reference/upgrade-rules.md claims about the hazards of each release.
+"""Confirms on real nodes what docs/dev/upgrade-hazards.md claims about the hazards of each release.
 
 Most checks start a node on the last release that tolerates a hazard, and restart it on the first one that does not.
 The expected log texts are Kafka's own error messages.

@@ -1,6 +1,6 @@
 """Upgrades of clusters with configs that a later release rejects, removes or applies differently.
 
-docs/reference/upgrade-rules.md lists these hazards. Enabling eligible leader replicas makes min.insync.replicas
+docs/dev/upgrade-hazards.md lists these hazards. Enabling eligible leader replicas makes min.insync.replicas
 cluster-wide, so a plan must preserve the value that the brokers apply, or leave that feature disabled.
 
 A case builds a cluster, which `CaseTable` then upgrades to ``target`` by the plan, under load. ``causes`` are the

@@ -1,4 +1,4 @@
-"""Confirms on real controllers that the remedies in docs/scenarios work."""
+"""Confirms on real controllers that the remedies of the built-in scenarios work."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def check_dynamic_quorum_pages(release, cluster):
 
 
 def _replace_disk_of_follower(cluster):
-    """Follow changed-disk.md: the voter is removed, and added again with a new directory id."""
+    """The scenario changed-disk: the voter is removed, and added again with a new directory id."""
     node = cluster.nodes[cluster.probe.find_follower_id()]
     old_directory_id = _read_directory_ids(cluster)[node.node_id]
     _wipe_and_remove_voter(cluster, node, old_directory_id)
@@ -49,7 +49,7 @@ def _remove_voter(cluster, node_id, *, directory_id):
 
 
 def _wipe_and_remove_voter(cluster, node, directory_id):
-    """Follow scaling-down.md: a voter that is down can be removed, but only once."""
+    """The scenario scaling-down: a voter that is down can be removed, but only once."""
     node.kill()
     shutil.rmtree(node.data_folder)
     assert _remove_voter(cluster, node.node_id, directory_id=directory_id).returncode == 0
@@ -57,7 +57,7 @@ def _wipe_and_remove_voter(cluster, node, directory_id):
 
 
 def _format_and_add_voter(cluster, node):
-    """Follow scaling-up.md: a controller can be added only once it runs and has caught up."""
+    """The scenario scaling-up: a controller can be added only once it runs and has caught up."""
     node.storage_options = ["--no-initial-controllers"]
     node.format_data()
     add_command = f"--command-config {node.properties_file} add-controller"
@@ -67,7 +67,7 @@ def _format_and_add_voter(cluster, node):
 
 
 def _lose_and_restore_majority(cluster):
-    """Follow lost-majority.md: there is a leader again as soon as two of the three voters run."""
+    """The scenario lost-majority: there is a leader again as soon as two of the three voters run."""
     for node_id in (2, 3):
         cluster.nodes[node_id].kill()
     eventually(lambda: cluster.probe.find_quorum() is None, "there is no leader")
@@ -88,7 +88,7 @@ def check_quorum_stays_static(release, cluster):
 
 
 def check_static_to_dynamic_page(release, cluster):
-    """Follow static-to-dynamic.md: the converted quorum can remove a voter."""
+    """The scenario static-to-dynamic: the converted quorum can remove a voter."""
     _boot_and_request_dynamic_quorum(cluster, release)
     endpoints = ",".join(node.endpoint for node in cluster.nodes.values())
     for node_id in cluster.nodes:

@@ -25,13 +25,13 @@ def add_completion(parser: argparse.ArgumentParser) -> None:
 def _print_scripts(arguments: argparse.Namespace, _: SchemaSet) -> int:
     from shtab import complete
 
-    for parser in _build_parsers().values():
+    for parser in build_parsers().values():
         _mark_path_options(parser)
         print(complete(parser, arguments.shell))
     return SUCCESS
 
 
-def _build_parsers() -> dict[str, argparse.ArgumentParser]:
+def build_parsers() -> dict[str, argparse.ArgumentParser]:
     """Return the parser of each installed program by its name, with all of its subcommands."""
     from importlib.metadata import distribution
 
@@ -55,7 +55,7 @@ def _build_parsers() -> dict[str, argparse.ArgumentParser]:
 
 def _add_subcommands(parser: argparse.ArgumentParser, commands: Mapping[str, argparse.ArgumentParser]) -> None:
     """Add the subcommands that parse their own arguments, and whose options the main parser therefore lacks."""
-    subparsers = _find_subparsers(parser) or parser.add_subparsers()
+    subparsers = find_subparsers(parser) or parser.add_subparsers()
     for name, command in commands.items():
         if name not in subparsers.choices:
             summary, _, _ = (command.description or "").partition("\n")
@@ -63,7 +63,8 @@ def _add_subcommands(parser: argparse.ArgumentParser, commands: Mapping[str, arg
         subparsers.choices[name] = command
 
 
-def _find_subparsers(parser: argparse.ArgumentParser) -> argparse._SubParsersAction[argparse.ArgumentParser] | None:
+def find_subparsers(parser: argparse.ArgumentParser) -> argparse._SubParsersAction[argparse.ArgumentParser] | None:
+    """Return the action that holds the parser's subcommands, if it has any."""
     for action in parser._actions:  # noqa: SLF001
         if isinstance(action, argparse._SubParsersAction):  # noqa: SLF001
             return action

@@ -52,7 +52,7 @@ _REREGISTER_HELP = """
   A node that may be paused, or may be a combined broker and controller, is rejected unless --assume-stopped is given.
   It needs --bootstrap-controller, and the permissions ALTER, DESCRIBE_CONFIGS and CLUSTER_ACTION on the cluster.
 
-with Kafka's own software alone, in a dynamic quorum (docs/guides/upgrades/stale-controller.md covers static ones):
+with Kafka's own software alone, in a dynamic quorum (docs/reference/decommissioning.md covers static ones):
   Format an empty directory for the id with --no-initial-controllers, start a controller of the new release on it, and
   stop it once it has registered. Repeat that before each later upgrade.
   Give it controller.quorum.auto.join.enable=false, or it may become a voter that the quorum depends on."""

@@ -14,8 +14,8 @@
 When the block begins, clients can connect. When it ends, the ports are closed, and no task or thread is left. Every
 mock has a port and a state of its own. pytest is not needed.
 
-Options are those of the command, by the names that ``docs/reference/options.md`` has. Without ``listen`` a mock takes any free
-port. These errors may be raised:
+Options are those of the command, by the names that ``mock-controller --help`` has. Without ``listen`` a mock takes any
+free port. These errors may be raised:
 
 * ``OptionError``, a ValueError with one line of text, if no mock can be made from the options.
 * ``DirectoryError`` if a directory can't be used.
@@ -50,7 +50,7 @@ _ANY_PORT = "127.0.0.1:0"
 def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     """Run a mock controller in a thread of its own for the time of the block.
 
-    The options, which ``docs/reference/options.md`` describes (``make generate`` writes this list):
+    The options, which ``mock-controller --help`` describes (``make generate`` writes this list):
 
     * ``listen`` HOST:PORT: address of the controller listener
     * ``advertise`` HOST:PORT: address advertised to clients
@@ -150,7 +150,7 @@ async def start(nursery: trio.Nursery, **options: Unpack[MockOptions]) -> AsyncM
 def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     """Run a mock of several nodes in a thread of its own for the time of the block.
 
-    The options, which ``docs/reference/options.md`` describes (``make generate`` writes this list):
+    The options, which ``mock-controller --help`` describes (``make generate`` writes this list):
 
     * ``listen`` HOST:PORT: address of the controller listener
     * ``advertise`` HOST:PORT: address advertised to clients

@@ -9,7 +9,7 @@ from mockcontroller.exchange.received import ReceivedRequest
 
 
 class FaultOptions(TypedDict, total=False):
-    """The keyword parameters of a fault, which ``docs/guides/testing/faults.md`` describes."""
+    """The keyword parameters of a fault, which ``docs/reference/faults.md`` describes."""
 
     version: int
     client_id: str

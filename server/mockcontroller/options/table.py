@@ -1,7 +1,7 @@
 """The table of a mock's options, and the validation of given options against it.
 
 The table defines the flags of ``mock-controller``, the keywords of `mockcontroller.running` and `running_cluster`, and
-the per-node settings of ``--nodes``. ``make generate`` derives ``typed.py`` and ``docs/reference/options.md`` from it.
+the per-node settings of ``--nodes``. ``make generate`` derives ``typed.py`` and the reference page from it.
 
 The table and its validation share a module because every start needs both, and the number of modules that are imported
 at startup is limited. CONTRIBUTING.md explains how to add an option.

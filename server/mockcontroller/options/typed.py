@@ -8,7 +8,7 @@ from typing import TypedDict
 
 
 class ServerOptions(TypedDict, total=False):
-    """The listeners and limits of a mock, which ``docs/reference/options.md`` describes."""
+    """The listeners and limits of a mock, which ``mock-controller --help`` describes."""
 
     listen: str
     advertise: str
@@ -32,7 +32,7 @@ class ServerOptions(TypedDict, total=False):
 
 
 class SharedOptions(TypedDict, total=False):
-    """The options that all nodes share, which ``docs/reference/options.md`` describes."""
+    """The options that all nodes share, which ``mock-controller --help`` describes."""
 
     broker_rack: str
     api_versions: str | Iterable[str]
@@ -64,7 +64,7 @@ class SharedOptions(TypedDict, total=False):
 
 
 class NodeOptions(SharedOptions, total=False):
-    """The options of one node, which ``docs/reference/options.md`` describes."""
+    """The options of one node, which ``mock-controller --help`` describes."""
 
     node_id: int | str
     release: str
@@ -72,7 +72,7 @@ class NodeOptions(SharedOptions, total=False):
 
 
 class MockOptions(ServerOptions, NodeOptions, total=False):
-    """The options of `mockcontroller.running`, which ``docs/reference/options.md`` describes."""
+    """The options of `mockcontroller.running`, which ``mock-controller --help`` describes."""
 
     data_dir: str | PathLike[str]
     from_: str | PathLike[str]
@@ -88,13 +88,13 @@ class MockOptions(ServerOptions, NodeOptions, total=False):
 
 
 class ClusterOptions(ServerOptions, SharedOptions, total=False):
-    """The options of `mockcontroller.running_cluster`, which ``docs/reference/options.md`` describes."""
+    """The options of `mockcontroller.running_cluster`, which ``mock-controller --help`` describes."""
 
     nodes: str | Iterable[str]
     from_: str | PathLike[str]
 
 
 class AnyOptions(MockOptions, total=False):
-    """The options of a mock with one or several nodes, which ``docs/reference/options.md`` describes."""
+    """The options of a mock with one or several nodes, which ``mock-controller --help`` describes."""
 
     nodes: str | Iterable[str]

@@ -1,4 +1,8 @@
-"""Validates the configs, the metadata log and ``bootstrap.checkpoint`` with the target release's own classes."""
+"""Validates the configs, the metadata log and ``bootstrap.checkpoint`` with the target release's own classes.
+
+No node starts, no config provider runs, and no host name is resolved. Passwords are replaced before Kafka parses them.
+What a node checks later is not covered: key stores, JAAS files, free ports, and a plugin's own configs.
+"""
 
 from __future__ import annotations
 

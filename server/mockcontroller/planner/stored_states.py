@@ -1,4 +1,11 @@
-"""Reads each node's directory id and last voter list from the ``meta.properties`` and ``quorum-state`` at hand."""
+"""Reads each node's directory id and last voter list from the ``meta.properties`` and ``quorum-state`` at hand.
+
+The first of these sources is used:
+
+1. the directory of ``--from``;
+2. a ``meta.properties`` passed with ``--server-properties``, and the metadata directory beside it;
+3. the metadata directory that the node's file names, if this machine has it with the same node id and cluster id.
+"""
 
 from __future__ import annotations
 

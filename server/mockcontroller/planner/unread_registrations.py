@@ -1,4 +1,8 @@
-"""Finds the registered controllers, and the role of each node that fetches, if the metadata log cannot be read."""
+"""Finds the registered controllers, and the role of each node that fetches, if the metadata log cannot be read.
+
+DescribeCluster shows neither a registration's release nor whether it is decommissioned. A node that fetches counts as a
+broker unless it is listed there, so a broker that reuses a stale controller's id looks like that controller.
+"""
 
 from __future__ import annotations
 

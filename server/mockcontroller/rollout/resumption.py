@@ -1,4 +1,12 @@
-"""Finishes the restart in which an earlier run ended, before any other node is touched."""
+"""Finishes the restart in which an earlier run ended, before any other node is touched.
+
+* After a failure, COMMAND runs again, unless the node shows that it has restarted as planned.
+* After a crash during COMMAND, the run waits for the node, and then does the same.
+* If the run ended while it verified the node, the node is verified again.
+
+If the node still serves on its old release, any step that the plan now puts before its restart comes first.
+``--restart-all`` also repeats a finished node that has restarted since, as in a rollback.
+"""
 
 from __future__ import annotations
 

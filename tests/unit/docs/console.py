@@ -81,11 +81,11 @@ class Step:
 
 
 def parse_steps(block: str) -> Iterator[Step]:
-    """Yield the steps of a console block, in order."""
+    """Yield the steps of a console block, in order. A backslash continues a command on the next line."""
     preamble, *step_texts = re.split(r"^\$ ", block, flags=re.MULTILINE)
     assert not preamble, preamble
     for text in step_texts:
-        command, *shown = text.splitlines()
+        command, *shown = re.sub(r" \\\n +", " ", text).splitlines()
         yield Step(command, tuple(shown))
 
 

@@ -48,6 +48,11 @@ def read_manual() -> dict[str, str]:
     return {name: text for name, text in pages.items() if not name.startswith("docs/dev/")}
 
 
+def find_files(page: str) -> dict[str, str]:
+    """Return the page's named code blocks, by the file name that follows the language."""
+    return {name: text for _, name, text in _BLOCK.findall(page) if name}
+
+
 def has_examples(page: str) -> bool:
     """Whether `Reader` would run a block of the page."""
     return any(language != "text" and not name for language, name, _ in _BLOCK.findall(page))

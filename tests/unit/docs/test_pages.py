@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from mockcontroller import running
+from mockcontroller import running, running_cluster
 from tests.golden.captures import load_capture
 
 from .console import ROOT, Session
@@ -14,13 +14,16 @@ from .pages import Reader, has_examples, read_manual
 
 TESTED_ELSEWHERE = {
     "docs/guides/installing.md": "interop/test_installing.py",
+    "docs/guides/upgrades/connecting.md": "interop/test_upgrade_guide.py",
+    "docs/guides/upgrades/upgrading.md": "interop/test_upgrade_guide.py",
+    "docs/guides/upgrades/stale-controller.md": "unit/docs/test_pages.py",
+    "docs/guides/upgrades/voters.md": "unit/docs/test_pages.py",
     "docs/guides/upgrades/rehearsal.md": "interop/test_rehearsals.py",
     "docs/guides/testing/real-brokers.md": "interop/test_real_brokers_option.py",
     "docs/guides/testing/broker-faults.md": "interop/test_real_brokers_option.py",
     "docs/guides/testing/java.md": "interop/test_other_languages.py",
     "docs/guides/testing/go.md": "interop/test_other_languages.py",
     "docs/guides/testing/nodejs.md": "interop/test_other_languages.py",
-    "docs/guides/libraries/explain.md": "unit/explanation/docs.py",
     "docs/guides/libraries/traffic.md": "unit/docs/test_pages.py",
     "docs/guides/libraries/fixtures.md": "interop/test_other_languages.py",
     "docs/guides/forks/schema-overlays.md": "unit/node/test_overlay_adapter.py",
@@ -43,8 +46,6 @@ def metadata_directory(tmp_path: Path) -> None:
 @pytest.mark.parametrize("name", [name for name in PAGES_WITH_EXAMPLES if name not in TESTED_ELSEWHERE])
 def test_examples_print_what_the_page_shows(name: str, tmp_path: Path) -> None:
     page = (ROOT / name).read_text("utf-8").replace("/var/lib/kafka/", "")
-    # This project's tool prints the same and needs no Java. tests/interop/test_readme.py runs Kafka's own.
-    page = page.replace("$ real-kafka 4.4.0 kafka-cluster ", "$ kafka-cluster ")
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read(page)
 
@@ -55,10 +56,23 @@ def test_page_with_its_own_setup_is_named_by_its_test(name: str, module: str) ->
     assert Path(name).stem in (ROOT / "tests" / module).read_text("utf-8")
 
 
+@pytest.mark.parametrize(
+    ("name", "options"),
+    [
+        ("stale-controller", {"nodes": "1=3.9", "quorum": "static", "metadata_version": "3.7", "register": "9990=3.7"}),
+        ("voters", {"scenario": "changed-disk"}),
+    ],
+)
+def test_operator_examples_work_with_a_mock_as_the_readers_cluster(name: str, options: dict, tmp_path: Path) -> None:
+    page = (ROOT / f"docs/guides/upgrades/{name}.md").read_text("utf-8")
+    (tmp_path / "admin.properties").touch()
+    with running_cluster(behaviour="vanilla", **options) as cluster, Session(tmp_path) as session:
+        Reader(tmp_path, session).read(page.replace("kafka1:9093", cluster.bootstrap))
+
+
 def test_traffic_examples_print_what_the_page_shows(tmp_path: Path) -> None:
     """The section on Wireshark is left to the interop tests."""
-    for name in ("broker-start.pcap", "nat-vxlan-proxy.pcap"):
-        (tmp_path / name).write_bytes(load_capture(name))
+    (tmp_path / "broker-start.pcap").write_bytes(load_capture("broker-start.pcap"))
     page, _, _ = (ROOT / "docs/guides/libraries/traffic.md").read_text("utf-8").partition("## In Wireshark")
     assert has_examples(page)
     with Session(tmp_path) as session:

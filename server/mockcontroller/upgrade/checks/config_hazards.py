@@ -5,6 +5,14 @@ The sources are the config rules that were measured on each release, and the tab
 The ``owner`` of a config is the resource that sets it: a topic, one node, or all brokers. The successors of a removed
 config are the configs that replace it.
 
+The first of these that applies decides the fix of a rejected value:
+
+1. A dynamic broker config that the brokers already ignore is left, since a correction would put it into effect.
+2. A value that every release rejects is left to the operator, since its intent is unknown.
+3. An empty entry or an empty config is removed, as is ``inter.broker.listener.name`` on a controller.
+4. A number that is out of range becomes the nearest limit, or the default if it is negative.
+5. Any other value is left to the operator.
+
 ``mockcontroller.upgrade`` defines the terms *situation* and *member*.
 """
 

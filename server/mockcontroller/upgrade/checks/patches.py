@@ -1,6 +1,6 @@
 """The known defects of Kafka's patch releases, and the choice of the patch release to install.
 
-Only defects of servers are listed. ``docs/reference/upgrade-rules.md`` has the evidence for each.
+Only defects of servers are listed. ``docs/dev/upgrade-hazards.md`` has the evidence for each.
 """
 
 from __future__ import annotations

@@ -1,0 +1,129 @@
+"""Generates a reference page for each installed command from its argument parser.
+
+argparse's own layout is not used, since it depends on the Python version and the terminal's width.
+"""
+
+# argparse has no public access to a parser's arguments.
+# ruff: noqa: SLF001
+
+from __future__ import annotations
+
+import argparse
+import re
+import textwrap
+from collections.abc import Collection, Iterator
+from pathlib import Path
+
+from kafkaproto.tools.inspect.command_completion import build_parsers, find_subparsers
+from mockcontroller.command.process import PROGRAM as MOCK_PROGRAM
+from mockcontroller.options.table import OPTIONS, Option, Scope
+from scripts.pages import MARKER, REFERENCE
+
+_UNLISTED_ACTIONS = (argparse._HelpAction, argparse._SubParsersAction)
+_MARKUP = re.compile(r"[\\`*<\[]|(?<![^\W_])_|_(?![^\W_])")
+"""The characters that Markdown would interpret. An underscore within a word is not one of them."""
+
+
+def render_command_pages() -> dict[Path, str]:
+    """Return the text of each page."""
+    parsers = build_parsers()
+    pages = {}
+    for name, parser in parsers.items():
+        blocks = _render_command(name, parser, programs=parsers.keys())
+        pages[REFERENCE / f"commands/{name}.md"] = MARKER + "\n\n".join(blocks) + "\n"
+    return pages
+
+
+def _render_command(
+    name: str, parser: argparse.ArgumentParser, *, programs: Collection[str], summary: str = ""
+) -> Iterator[str]:
+    """Yield the Markdown blocks of a command and its subcommands. ``programs`` have pages of their own."""
+    # A parser may complete its texts only when it formats them.
+    parser.format_help()
+    heading = "#" * len(name.split())
+    yield f"{heading} {name}"
+    yield from _render_text(parser.description or summary)
+    yield f"```text\n{_format_usage(name, parser)}\n```"
+    yield from _render_arguments(name, parser, heading + "#")
+    if parser.epilog:
+        yield f"{heading}# Notes"
+        yield from _render_text(parser.epilog)
+
+    subparsers = find_subparsers(parser)
+    if subparsers is None:
+        return
+    for choice in subparsers._choices_actions:
+        if choice.dest not in programs:
+            subparser = subparsers.choices[choice.dest]
+            yield from _render_command(f"{name} {choice.dest}", subparser, programs=programs, summary=choice.help or "")
+
+
+def _render_text(text: str) -> Iterator[str]:
+    """Yield the paragraphs of a help text. Indented lines are examples or tables, so they keep their layout."""
+    for paragraph in filter(None, text.strip("\n").split("\n\n")):
+        if any(line.startswith(" ") for line in paragraph.splitlines()):
+            yield f"```text\n{textwrap.dedent(paragraph)}\n```"
+        else:
+            yield _escape(paragraph)
+
+
+def _format_usage(name: str, parser: argparse.ArgumentParser) -> str:
+    if parser.usage:
+        return parser.usage % {"prog": name}
+    words = [name]
+    for group in parser._mutually_exclusive_groups:
+        if group.required:
+            flags = [action.option_strings[0] for action in group._group_actions if _is_listed(action)]
+            words.append(f"({' | '.join(flags)})")
+    required_options = [action for action in parser._get_optional_actions() if action.required]
+    words += [f"{action.option_strings[0]} {_format_value(action)}" for action in required_options]
+    words.append("[OPTIONS]")
+    words += map(_format_value, parser._get_positional_actions())
+    return " ".join(words)
+
+
+def _render_arguments(name: str, parser: argparse.ArgumentParser, heading: str) -> Iterator[str]:
+    for group in parser._action_groups:
+        actions = list(filter(_is_listed, group._group_actions))
+        if not actions:
+            continue
+        title = group.title or "options"
+        yield f"{heading} {title[0].upper()}{title[1:]}"
+        yield from _render_text(group.description or "")
+        for action in actions:
+            form = f"{', '.join(action.option_strings)} {_format_value(action)}".strip()
+            yield f"{heading}# `{form}`"
+            if action.help:
+                # This expands placeholders such as %(default)s, as argparse does.
+                yield _escape(action.help % vars(action))
+            if name == MOCK_PROGRAM and action.dest in OPTIONS:
+                yield _describe_scope(OPTIONS[action.dest])
+
+
+def _is_listed(action: argparse.Action) -> bool:
+    is_standard = isinstance(action, _UNLISTED_ACTIONS) or action.option_strings == ["--version"]
+    return not is_standard and action.help != argparse.SUPPRESS
+
+
+def _format_value(action: argparse.Action) -> str:
+    """Return the placeholder for an argument's value, which is empty for a switch."""
+    if action.nargs == 0:
+        return ""
+    if isinstance(action, argparse._SubParsersAction):
+        return "COMMAND"
+    choices = "|".join(map(str, action.choices or ()))
+    value = str(action.metavar or choices or action.dest.upper())
+    forms: dict[object, str] = {"?": f"[{value}]", "*": f"[{value} ...]", "+": f"{value} ..."}
+    return forms.get(action.nargs, value)
+
+
+def _describe_scope(option: Option) -> str:
+    if option.scope is Scope.PROCESS:
+        return "Only on the command line."
+    per_node = " `--nodes` can set it per node." if option.in_nodes else ""
+    scope = f"[Scope](README.md#scopes-of-the-mocks-options): {option.scope.value}."
+    return f"Python keyword: `{option.name}`. {scope}{per_node}"
+
+
+def _escape(text: str) -> str:
+    return _MARKUP.sub(r"\\\g<0>", text)

@@ -1,0 +1,26 @@
+"""A command's reference page has each option that its help shows."""
+
+import re
+
+import pytest
+
+from kafkaproto.tools.inspect.command_completion import build_parsers, find_subparsers
+
+from .console import ROOT
+
+PARSERS = build_parsers()
+
+
+@pytest.mark.parametrize("program", PARSERS)
+def test_page_has_a_heading_for_each_option_of_the_help(program):
+    subparsers = find_subparsers(PARSERS[program])
+    subcommands = subparsers.choices if subparsers else {}
+    parsers = [PARSERS[program], *(parser for name, parser in subcommands.items() if name not in PARSERS)]
+    help_text = "".join(parser.format_help() for parser in parsers)
+    options = set(re.findall(r"^  (--[\w-]+)", help_text, re.MULTILINE)) - {"--version"}
+
+    page = (ROOT / f"docs/reference/commands/{program}.md").read_text("utf-8")
+    headings = " ".join(re.findall(r"^#+ `.*", page, re.MULTILINE))
+
+    assert options
+    assert options <= set(re.findall(r"--[\w-]+", headings))
