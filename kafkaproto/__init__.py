@@ -14,6 +14,11 @@ work with every function that takes a class or an object.
     UnregisterControllerRequest(controller_id=9990)
 
 Importing this module loads only the support for old names. Each exported name is imported when it is first used.
+
+Type checkers know the class of a result if you pass a class. With a name or an API key, and for the body of a request,
+they know only ``Message``: narrow it with ``isinstance``. Import messages by name, since ``import *`` loads all their
+modules. The bundled overlays' classes are in ``kafkaproto.messages.decommission`` and
+``kafkaproto.messages.static_configs``.
 """
 
 from __future__ import annotations

@@ -8,6 +8,9 @@ These are secrets:
 
 Everything that displays messages uses this module: reprs, the annotated view, dumps, logs, responses and errors. When
 in doubt, a value is hidden.
+
+A config under ``listener.name.<name>.`` is as sensitive as its suffix. A ``repr`` sees only its own struct, so it shows
+a config's value if either brokers or topics have a non-sensitive config of that name.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Matches the responses on a connection to its requests by correlation id, since a response does not name its API."""
+"""Matches the responses on a connection to its requests by correlation id, since a response does not name its API.
+
+After an unrecognized frame, the connection may use another protocol. Until a valid request of a known API arrives,
+requests with an unknown API key or an invalid body therefore count as unrecognized bytes.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Finds the APIs that a response could belong to when its request is unknown."""
+"""Finds the APIs that a response could belong to when its request is unknown.
+
+A response without a length prefix matches only if its error codes are from -1 to 255 and its throttle time is below an
+hour. Short input that is mostly zeros can still match by chance.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,9 @@
 Each side starts at a random 32-bit number. A segment matches a known connection if its sequence or acknowledgement
 number is exactly a recent position of that connection, and the other number is close to the position of the opposite
 direction.
+
+Numbers below 2**24 may be generated rather than random. A segment therefore matches nothing if both of its numbers are
+that small, or if one is and the handshake was not captured.
 """
 
 from __future__ import annotations

@@ -6,6 +6,16 @@ again when their bytes differ. In doubt they stay apart, because listing a reque
 
 A stream buffers its segments until the caller *takes* their bytes with `Stream.take`. A route's bytes are *late* if
 their positions were already taken from another route, so that they can no longer be compared.
+
+Copies stay apart if a proxy changes their numbers or bytes, or if there are more than 32. So does a copy that starts
+after its connection has ended, or lags by more than about 4 MiB of the capture. A packet that is dropped between two
+capture points is no lag, since its retransmission is captured at both.
+
+Distinct connections are merged only if they are open at the same time, have equal numbers, and no captured byte
+differs. If they differ only after bytes were taken, their earlier requests stay under the first connection.
+
+A SYN or SYN-ACK that repeats an initial sequence number of 2**24 or more is a retransmission, even after a FIN or RST.
+With a smaller number, as ``tap --save`` writes, it starts a new connection once the earlier one has ended.
 """
 
 from __future__ import annotations

@@ -9,6 +9,16 @@ Names, limits and retry rules follow Kafka's admin client.
 ``Admin`` is the general interface, and declares only calls that Kafka's own client has too. ``AdminClient`` also has
 ``decommission_controller``. An argument of an invalid type raises ``TypeError``, and a value that can't be encoded
 raises one of the codec's errors. Every other failure raises a ``ClientError``.
+
+The calls about topics and ACLs accept a single item in place of a list, and check types before anything is sent. They
+return each item's result or error, and raise an error only if no item has a result. Other calls accept any value that
+works, such as a wrapper or a mock.
+
+After a lost response, the retry of a topic change may be rejected because the first attempt succeeded. With
+``bootstrap_controllers``, the client then reads the metadata log, which needs DESCRIBE and CLUSTER_ACTION on the
+cluster. The result is success if the log shows the requested change, the server's error if it applied before the call,
+and otherwise ``OutcomeUnknownError``. With ``bootstrap_servers`` it is always ``OutcomeUnknownError``, because a
+broker's metadata may be stale. The server's error is its ``__cause__``.
 """
 
 from __future__ import annotations

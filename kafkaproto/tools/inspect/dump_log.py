@@ -9,6 +9,9 @@ whether a crash could be the cause. It also counts the files, bytes and fields t
 
 The exit code is 1 for a missing, unreadable or damaged file, with its name, position and error on stderr, and 2 for
 invalid arguments.
+
+Kafka's tool differs in three cases: it exits with 0 for a damaged producer snapshot, ignores the truncated last entry
+of a ``.txnindex``, and throws an exception for a negative ``--max-bytes``, which here skips the file.
 """
 
 from __future__ import annotations

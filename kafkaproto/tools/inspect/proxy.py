@@ -2,6 +2,9 @@
 
 The proxy listens for every node that a response names, and substitutes its own addresses so that clients keep using it.
 Traffic that it cannot read, such as TLS, is forwarded unchanged.
+
+A connection is no longer read after TLS, an invalid PROXY protocol header, an invalid length, or more than 100
+unrecognized requests in a row. A valid PROXY protocol header is forwarded, and the client that it names is reported.
 """
 
 from __future__ import annotations

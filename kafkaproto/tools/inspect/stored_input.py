@@ -1,4 +1,7 @@
-"""Decides whether the input of ``explain`` or ``decode`` is a stored message, which begins with an int16 prefix."""
+"""Decides whether the input of ``explain`` or ``decode`` is a stored message, which begins with an int16 prefix.
+
+If the input is valid both with and without a prefix, only a coordinator key is taken to have one.
+"""
 
 from __future__ import annotations
 
