@@ -2,7 +2,9 @@
 
 Absolute times mean little on a shared machine, so compare the ratios of two runs. ``codec`` is measured against other
 codecs if they are installed, ``server`` and ``start`` against a bare trio listener, and imports against a bare
-interpreter.
+interpreter. Rows are omitted if they need a missing program: Go, a C compiler, a JDK, Maven or tshark.
+
+To update the manual, run ``make bench FIGURES=docs/bench.json``, ``make generate`` and ``make pictures``.
 """
 
 from __future__ import annotations

@@ -34,7 +34,7 @@ def measure_rows(rounds: int) -> Iterator[Row]:
     installed = peers.import_installed()
     missing = [peer for peer in peers.PEERS if peer not in installed]
     if missing:
-        print(f"skipping codecs that are not installed: {', '.join(missing)} (see docs/reference/performance.md)")
+        print(f"skipping codecs that are not installed: {', '.join(missing)}")
     java_times = java.measure()
     for case in (*MESSAGES, SHRUNKEN):
         calls_by_codec = {OWN: _build_own_calls(case), REFERENCE: _build_reference_calls(case)}
