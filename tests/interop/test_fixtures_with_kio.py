@@ -116,6 +116,4 @@ def test_kio_rejects_no_invalid_vector_for_its_values(documents, message_type):
 @pytest.mark.parametrize("labelled", [False, True])
 def test_page_has_the_figures_for_responses(documents, labelled):
     outcomes = count_outcomes(documents, "response", labelled=labelled)
-    assert f"| {outcomes.total():,} | {outcomes['agrees']:,} |" in (
-        ROOT / "docs/guides/libraries/fixtures.md"
-    ).read_text("utf-8")
+    assert f"| {outcomes.total():,} | {outcomes['agrees']:,} |" in (ROOT / "docs/dev/codec-tests.md").read_text("utf-8")

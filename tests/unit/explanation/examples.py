@@ -1,6 +1,6 @@
-"""Finds and runs the example commands in docs/guides/libraries/explain.md.
+"""Finds and runs the example commands in examples.md.
 
-``python -m tests.unit.explanation.docs`` updates their outputs on that page.
+``python -m tests.unit.explanation.examples`` updates their outputs on that page.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from pathlib import Path
 
 from kafkaproto.tools.inspect.kafkaproto_command import main
 
-PAGE = Path(__file__).resolve().parents[3] / "docs/guides/libraries/explain.md"
+PAGE = Path(__file__).with_suffix(".md")
 _BLOCK = re.compile(r"^```console\n\$ kafkaproto (?P<command>.*)\n(?P<output>(?:.*\n)*?)```$", re.MULTILINE)
 
 

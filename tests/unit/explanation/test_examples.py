@@ -1,10 +1,10 @@
-"""docs/guides/libraries/explain.md shows what the command prints (K4 in docs/dev/requirements.md)."""
+"""examples.md shows exactly what the command prints (K4 in docs/dev/requirements.md)."""
 
 from __future__ import annotations
 
 import pytest
 
-from tests.unit.explanation.docs import PAGE, find_examples, regenerate, run_example
+from tests.unit.explanation.examples import PAGE, find_examples, regenerate, run_example
 
 EXAMPLES = find_examples(PAGE.read_text("utf-8"))
 
