@@ -11,6 +11,7 @@ from scripts import option_types
 from scripts.command_pages import render_command_pages
 from scripts.drift import write_or_check
 from scripts.notes_page import NOTES_PAGE, render_notes_page
+from scripts.performance_page import PERFORMANCE_PAGE, render_performance_page
 from scripts.requests_page import REQUESTS_PAGE, render_requests_page
 from scripts.table_pages import render_table_pages
 
@@ -23,6 +24,7 @@ def main() -> int:
         option_types.START_MODULE: option_types.render_start_module(),
         **render_command_pages(),
         **render_table_pages(),
+        PERFORMANCE_PAGE: render_performance_page(),
         NOTES_PAGE: render_notes_page(),
         REQUESTS_PAGE: render_requests_page(),
     }

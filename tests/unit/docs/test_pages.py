@@ -59,14 +59,17 @@ def test_page_with_its_own_setup_is_named_by_its_test(name: str, module: str) ->
 @pytest.mark.parametrize(
     ("name", "options"),
     [
-        ("stale-controller", {"nodes": "1=3.9", "quorum": "static", "metadata_version": "3.7", "register": "9990=3.7"}),
+        (
+            "stale-controller",
+            {"nodes": "1=3.9/vanilla", "quorum": "static", "metadata_version": "3.7", "register": "9990=3.7"},
+        ),
         ("voters", {"scenario": "changed-disk"}),
     ],
 )
 def test_operator_examples_work_with_a_mock_as_the_readers_cluster(name: str, options: dict, tmp_path: Path) -> None:
     page = (ROOT / f"docs/guides/upgrades/{name}.md").read_text("utf-8")
     (tmp_path / "admin.properties").touch()
-    with running_cluster(behaviour="vanilla", **options) as cluster, Session(tmp_path) as session:
+    with running_cluster(**options) as cluster, Session(tmp_path) as session:
         Reader(tmp_path, session).read(page.replace("kafka1:9093", cluster.bootstrap))
 
 
