@@ -7,11 +7,12 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple, TypedDict
 
+from tests.clients.tables import format_table, replace_generated_text
+
 PAGE_PATH = Path(__file__).parents[2] / "docs/reference/client-fault-results.md"
 
-_SUMMARY_HEADER = "| client | command | cases | wrong |\n"
-_FAILURES_HEADER = "| client | command | what happens | where |\n"
-_TABLE_RULE = "| --- | --- | --- | --- |"
+_SUMMARY_TITLES = ("Client", "Command", "Cases", "Wrong")
+_FAILURE_TITLES = ("Client", "Command", "Outcome", "Cases")
 _OUTCOME_DESCRIPTIONS = {
     "clean-failure": "fails and changes nothing, though the fault is transient",
     "false-failure": "fails, though the change was made",
@@ -57,18 +58,14 @@ class Trial(NamedTuple):
 
 def update_page(results: Sequence[tuple[Trial, Report]]) -> None:
     """Replace the rows of the page's tables."""
-    page = PAGE_PATH.read_text("utf-8")
-    all_rows = [
-        f"| {trial.client} | {_format_command(trial)} | {len(report['cases'])} | {report['wrong']} |"
+    summary_rows = [
+        (trial.client, _format_command(trial), str(len(report["cases"])), str(report["wrong"]))
         for trial, report in results
     ]
     failure_rows = [row for trial, report in results for row in _format_failure_rows(trial, report)]
-    for header, rows in ((_SUMMARY_HEADER, all_rows), (_FAILURES_HEADER, failure_rows)):
-        begin = page.index(header)
-        end = page.index("\n\n", begin)
-        table = header + "\n".join([_TABLE_RULE, *rows])
-        page = page[:begin] + table + page[end:]
-    PAGE_PATH.write_text(page, "utf-8")
+    summary = format_table(_SUMMARY_TITLES, summary_rows)
+    failures = format_table(_FAILURE_TITLES, failure_rows)
+    replace_generated_text(PAGE_PATH, "failure-points", f"## Results\n\n{summary}\n## What goes wrong\n\n{failures}")
 
 
 def _format_command(trial: Trial, *, short: bool = False) -> str:
@@ -92,7 +89,7 @@ def _format_failure_point(case: FaultCase) -> str:
     return f"{point} ({case['wrong']} of {case['tries']})"
 
 
-def _format_failure_rows(trial: Trial, report: Report) -> Iterator[str]:
+def _format_failure_rows(trial: Trial, report: Report) -> Iterator[Sequence[str]]:
     """Yield a row for each wrong outcome, with the failure points that cause it."""
     cases_by_outcome: dict[str, list[FaultCase]] = {}
     for case in report["cases"]:
@@ -101,4 +98,4 @@ def _format_failure_rows(trial: Trial, report: Report) -> Iterator[str]:
             cases_by_outcome.setdefault(outcome, []).append(case)
     for outcome, cases in cases_by_outcome.items():
         points = map(_format_failure_point, cases)
-        yield f"| {trial.client} | {_format_command(trial, short=True)} | {outcome} | {', '.join(points)} |"
+        yield trial.client, _format_command(trial, short=True), outcome, ", ".join(points)

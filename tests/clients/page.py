@@ -7,20 +7,21 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests.clients.clients import OPERATIONS
+from tests.clients.tables import format_table, replace_generated_text
 
 PAGE_PATH = Path(__file__).parents[2] / "docs/reference/clients.md"
 
 COLUMN_TITLES: Mapping[str, str] = {
-    "topics": "list topics",
-    "create": "create one",
-    "cluster": "describe the cluster",
-    "configs": "describe configs",
-    "alter": "alter them",
-    "features": "features",
-    "quorum": "quorum",
-    "unregister": "unregister a controller",
+    "topics": "List topics",
+    "create": "Create topic",
+    "cluster": "Describe cluster",
+    "configs": "Describe configs",
+    "alter": "Alter configs",
+    "features": "Features",
+    "quorum": "Quorum",
+    "unregister": "Unregister controller",
 }
-_HEADER = f"| client | bootstrap | {' | '.join(COLUMN_TITLES[operation] for operation in OPERATIONS)} |\n"
+_TITLES = ("Client", "Bootstrap", *(COLUMN_TITLES[operation] for operation in OPERATIONS))
 
 
 class Row(NamedTuple):
@@ -36,17 +37,8 @@ class Row(NamedTuple):
 
 def update_page(rows: Sequence[Row]) -> None:
     """Replace the rows of the page's table."""
-    page = PAGE_PATH.read_text("utf-8")
-    begin = page.index(_HEADER)
-    end = page.index("\n\n", begin)
-    column_count = len(("client", "bootstrap", *OPERATIONS))
-    rule = "| --- " * column_count + "|"
-    table = [_HEADER + rule, *map(_format_row, rows)]
-    PAGE_PATH.write_text(page[:begin] + "\n".join(table) + page[end:], "utf-8")
-
-
-def _format_row(row: Row) -> str:
-    return f"| {row.client} | {row.listener} | {' | '.join(_format_cells(row))} |"
+    table = format_table(_TITLES, [(row.client, row.listener, *_format_cells(row)) for row in rows])
+    replace_generated_text(PAGE_PATH, "clients-test", table)
 
 
 def _format_cells(row: Row) -> Iterator[str]:
