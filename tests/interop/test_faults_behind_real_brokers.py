@@ -37,7 +37,7 @@ OUTCOMES = {
     "truncate=3": Outcome("UNKNOWN", topic_created=True),
     "corrupt=12": Outcome("UNKNOWN", topic_created=True),
 }
-"""The expected outcome of each fault action. docs/guides/testing/faults.md defines the actions."""
+"""The expected outcome of each fault action. docs/reference/faults.md defines the actions."""
 
 
 def create_topic(admin, name):

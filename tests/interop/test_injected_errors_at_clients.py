@@ -1,7 +1,7 @@
 """Real clients handle an error that is injected at a proxied broker like an error of the broker itself.
 
 A fault with ``where`` fails every matching request as a whole. A fault with ``item`` fails only the matching partition.
-``times=None`` keeps a fault active until it is removed. See docs/guides/testing/broker-faults.md.
+``times=None`` keeps a fault active until it is removed. See docs/reference/faults.md.
 """
 
 import subprocess

@@ -26,9 +26,9 @@ def require_program(program: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("page", "program"),
+    ("page", "programs"),
     [
-        ("reference/control", "curl"),
+        ("guides/testing/real-brokers", "mvn curl jq"),
         ("guides/testing/java", "mvn"),
         ("guides/testing/go", "go"),
         ("guides/libraries/fixtures", "go"),
@@ -36,8 +36,9 @@ def require_program(program: str) -> None:
         ("reference/client-fault-results", "mvn"),
     ],
 )
-def test_examples_print_the_documented_output(page: str, program: str, tmp_path: Path) -> None:
-    require_program(program)
+def test_examples_print_the_documented_output(page: str, programs: str, tmp_path: Path) -> None:
+    for program in programs.split():
+        require_program(program)
     with Session(tmp_path) as session:
         # Runs each example, and compares its output with the page.
         Reader(tmp_path, session).read((ROOT / f"docs/{page}.md").read_text("utf-8"))

@@ -1,6 +1,6 @@
 """Tests that ``--proxy-brokers`` records and injects faults into a client's requests to a real broker.
 
-docs/guides/testing/faults.md and docs/guides/testing/broker-faults.md describe the syntax of faults.
+docs/reference/faults.md describes the syntax of faults.
 """
 
 import pytest

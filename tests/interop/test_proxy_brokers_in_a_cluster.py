@@ -1,6 +1,6 @@
 """Tests ``--proxy-brokers`` with two real brokers that replicate a topic.
 
-docs/guides/testing/faults.md and docs/guides/testing/broker-faults.md describe the syntax of faults.
+docs/reference/faults.md describes the syntax of faults.
 """
 
 import pytest

@@ -1,6 +1,6 @@
 """Tests SASL clients of a real broker that the mock proxies (``--proxy-brokers``).
 
-docs/guides/testing/faults.md and docs/guides/testing/broker-faults.md describe the syntax of faults.
+docs/reference/faults.md describes the syntax of faults.
 """
 
 import subprocess

@@ -49,7 +49,7 @@ def produce_and_consume(settings):
     consumer.close()
 
 
-@pytest.mark.parametrize("page", ["real-brokers.md", "broker-faults.md"])
+@pytest.mark.parametrize("page", ["setups.md", "broker-faults.md"])
 def test_documented_examples_work(tmp_path, kafka_tools, page):
     kafka_tools("4.4.0")  # Skips the test if this release cannot run.
     with Session(tmp_path) as session:

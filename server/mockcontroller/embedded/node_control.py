@@ -23,6 +23,8 @@ class _AsyncNodeControl(_AsyncHandle):
 
         Returns the id of the quorum's leader, or -1 if this node was the leader. The others still report it as the
         leader for ``controller_quorum_fetch_timeout_ms``, then elect another one.
+
+        A real broker's process has ended when this returns, even if it was starting or stopping.
         """
         return await self._cluster.kill(node_id)
 
@@ -30,6 +32,8 @@ class _AsyncNodeControl(_AsyncHandle):
         """Take a real broker through a controlled shutdown, which moves its leaders first. Returns once it has exited.
 
         If that takes a minute longer than a session, this kills the broker and raises TimeoutError.
+
+        Raises ValueError if the broker is not running, or crashes meanwhile. Windows has no controlled shutdown.
         """
         await self._cluster.shut_down(node_id)
 
@@ -38,6 +42,9 @@ class _AsyncNodeControl(_AsyncHandle):
 
         A node registers again, and leads if it restores the majority. A real broker keeps its data. This returns once
         it is unfenced, or raises ``RealBrokerError`` and leaves it down.
+
+        As in Kafka, a broker's old session must expire first; from 4.0 on, also after `stop`. Its replicas may still be
+        catching up when this returns. Raises ValueError if the broker is not down.
         """
         await self._cluster.start(node_id)
 

@@ -73,6 +73,12 @@ def every_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultO
 
     Raises `OptionError`, a ValueError, for a bad option, and `BaselineFailedError` if the function fails without any
     fault.
+
+    Raises TimeoutError if the cluster is still changing 10 s after an election was due.
+
+    The library of an async function is detected from the error of a first run in the other library. If the function
+    catches that error, or makes a blocking call to the mock before it, pass ``lambda mock:
+    asyncio.run(function(mock))``.
     """
 
     async def run() -> Report:

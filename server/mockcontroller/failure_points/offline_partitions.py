@@ -1,4 +1,12 @@
-"""Finds the partitions that a client uses and that a fault left without a running replica. No retry reaches them."""
+"""Finds the partitions that a client uses and that a fault left without a running replica. No retry reaches them.
+
+A failure is ``offline`` if the client asked for the metadata or replicas of such a topic, unless it changed nothing and
+a rerun succeeds. The runner then repeats the case with those partitions on a surviving broker. If the client still
+fails, the case is wrong.
+
+That repetition proves nothing if no node survives, or if the client creates the partitions, moves them or depends on
+their placement. The case then stays ``offline``.
+"""
 
 from __future__ import annotations
 

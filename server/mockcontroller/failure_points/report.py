@@ -61,6 +61,9 @@ class Result(NamedTuple):
     """The result of a case.
 
     The fields about one run describe the first incorrect run. Without one, a run that `is_counted` is preferred.
+
+    In JSON, an offline case keeps its outcome, is ``right``, and lists the partitions under ``offline``. A difference
+    names each field, but omits string values, which may be secret.
     """
 
     case: Case
@@ -131,7 +134,10 @@ class Result(NamedTuple):
 
 
 class Report(NamedTuple):
-    """The results of all cases. ``points`` are the requests that the client makes without faults."""
+    """The results of all cases. ``points`` are the requests that the client makes without faults.
+
+    If the client changes no state and its output is not compared, ``judged`` in JSON is ``["exit-code"]``.
+    """
 
     points: Sequence[Point]
     results: Sequence[Result]

@@ -1,4 +1,8 @@
-"""Applies ``commit=hold`` and ``commit=fail`` to the commit that a request waits for."""
+"""Applies ``commit=hold`` and ``commit=fail`` to the commit that a request waits for.
+
+If a request reaches a broker listener while there is no leader, these faults apply only if that node is elected. A hold
+then keeps it inactive.
+"""
 
 from __future__ import annotations
 

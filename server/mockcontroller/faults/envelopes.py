@@ -1,6 +1,10 @@
 """Puts the response that a fault gave a forwarded request into the Envelope's response.
 
 The connection belongs to the broker, and carries the requests of all its clients.
+
+So other forwarded requests wait behind a ``delay`` or ``hold``. If the broker cannot read a corrupt or truncated
+response, its client gets UNKNOWN_SERVER_ERROR. A fault that matches the Envelope itself, such as one without selectors,
+applies to the Envelope instead.
 """
 
 from __future__ import annotations

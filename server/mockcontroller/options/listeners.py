@@ -1,4 +1,9 @@
-"""Derives the listeners of a node, and their addresses, from the mock's options."""
+"""Derives the listeners of a node, and their addresses, from the mock's options.
+
+``--listen`` and ``--broker-listen`` change only the address of the first listener of their kind, or of the one named in
+``NAME://HOST:PORT``. A listener that ``--config`` lacks is secured like the file's first secured listener. One that
+binds all interfaces and has no advertised host advertises loopback.
+"""
 
 from __future__ import annotations
 

@@ -277,6 +277,9 @@ def real_controller(
 
     They are observers, or voters with ``controller_quorum_auto_join_enable=True``. It is used like `real_broker`, and
     returns once the controller is registered.
+
+    A real voter counts: the mock commits nothing without a majority, and asks for its vote before it leads. If the mock
+    is removed from the voters, the real controller leads, and the brokers follow it.
     """
     yield from _provide_real_nodes(request, kafka_tools, role="controller", first_id=_FIRST_CONTROLLER_ID)
 

@@ -2,7 +2,7 @@
 
 A topic is given as ``NAME[:PARTITIONS]``, and has its only replicas on the node that ``kill`` crashes.
 ``report.wrong`` has the cases for which the client is blamed, and ``result.right`` is true for the others.
-docs/guides/testing/every-fault.md states the rules.
+`mockcontroller.failure_points.offline_partitions` states the rules.
 """
 
 from xml.etree import ElementTree
