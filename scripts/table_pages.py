@@ -16,6 +16,7 @@ from scripts.pages import REFERENCE, render_table, replace_generated_part
 def render_table_pages() -> dict[Path, str]:
     """Return the text of each page."""
     parts = {
+        REFERENCE / "faults.md": _render_fault_parameters(),
         REFERENCE / "glossary.md": _render_levels(),
         REFERENCE / "scenarios.md": _render_scenarios(),
         REFERENCE / "upgrade-rules.md": _render_patch_defects() + _render_rules(),

@@ -18,6 +18,8 @@ from scripts.site.api_reference import render_reference
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = ROOT / "build/pages"
 SITE = ROOT / "build/site"
+_SUBPAGES = {"reference/commands/README.md": "*", "CONTRIBUTING.md": "dev/*"}
+"""The pages that the sidebar lists below another page. Sphinx rejects a page that is neither here nor in the README."""
 
 
 def main() -> int:
@@ -42,9 +44,9 @@ def _collect_pages() -> None:
         (PAGES / name).write_text(_read_root_page(name), "utf-8")
     readme = _read_root_page("README.md")
     (PAGES / "index.md").write_text(readme + "".join(_render_sidebar(readme)), "utf-8")
-    for index in PAGES.rglob("README.md"):
-        # Sphinx requires every page to be in a table of contents.
-        index.write_text(index.read_text("utf-8") + _render_toctree(":glob:", ["*"]), "utf-8")
+    for name, pattern in _SUBPAGES.items():
+        with (PAGES / name).open("a", encoding="utf-8") as page:
+            page.write(_render_toctree(":glob:", [pattern]))
 
 
 def _read_root_page(name: str) -> str:

@@ -24,10 +24,7 @@ KAFKAPROTO_PURE=1 pip install "$(echo build/sources/*)[control]"
 """
 
 INSTALL_TEST_TOOLS = "pip install hypothesis pytest pytest-timeout pytest-trio"
-RUN_EXAMPLES = (
-    "python -m pytest -p no:cacheprovider tests/unit/docs/test_pages.py tests/interop/test_other_languages.py"
-    " -k 'README.md or control-curl'"
-)
+RUN_EXAMPLES = "python -m pytest -p no:cacheprovider tests/unit/docs/test_pages.py -k 'README.md or control.md'"
 """Runs the examples of the README, and the curl example of the control API."""
 
 

@@ -32,6 +32,7 @@ def require_program(program: str) -> None:
         ("guides/testing/java", "mvn"),
         ("guides/testing/go", "go"),
         ("guides/libraries/fixtures", "go"),
+        ("dev/codec-tests", "go"),
         ("guides/testing/nodejs", "node"),
         ("reference/client-fault-results", "mvn"),
     ],

@@ -18,28 +18,6 @@ from .console import PATH, ROOT, Session, parse_steps
 _BLOCK = re.compile(r"^```(?P<language>\w*)(?: (?P<name>\S+))?\n(?P<text>.*?)^```$", re.MULTILINE | re.DOTALL)
 _DOCTEST_OPTIONS = doctest.ELLIPSIS | doctest.NORMALIZE_WHITESPACE
 
-WITH_ASYNCIO = ("-p", "asyncio", "-o", "asyncio_default_fixture_loop_scope=function")
-"""The options of pytest that load pytest-asyncio, with the setting that it warns about if missing."""
-
-_CONFTEST = """\
-import subprocess
-from types import SimpleNamespace
-import pytest
-
-class OwnTools:
-    def cluster(self, *arguments):
-        return subprocess.run(["kafka-cluster", *arguments], capture_output=True, text=True)
-
-@pytest.fixture
-def kafka_tools():
-    return lambda version: OwnTools()
-
-@pytest.fixture
-def real_broker():
-    return lambda mock, version="4.4.0", **properties: SimpleNamespace(version=version, bootstrap="127.0.0.1:9092")
-"""
-"""Replaces the fixtures for real Kafka, which the interop tests cover."""
-
 
 def read_manual() -> dict[str, str]:
     """Return the text of each page for users, by its path in the repository."""
@@ -86,9 +64,7 @@ class Reader:
             elif language != "text":
                 self._runners[language](text)
         if tests:
-            (self._directory / "conftest.py").write_text(_CONFTEST, "utf-8")
-            plugins = WITH_ASYNCIO if "pytest.mark.asyncio" in page else ("-p", "no:asyncio")
-            self._run_process(sys.executable, "-m", "pytest", "-q", "-W", "error", *plugins, *tests)
+            self._run_process(sys.executable, "-m", "pytest", "-q", "-W", "error", "-p", "no:asyncio", *tests)
 
     def _run_console(self, text: str) -> None:
         for step in parse_steps(text):

@@ -1,4 +1,4 @@
-"""Checks that the tests which docs/reference/clients.md cites exist (S1).
+"""Checks that the tests which docs/dev/client-tests.md cites exist (S1).
 
 Requirement ids, such as S1, are defined in docs/dev/requirements.md.
 """
@@ -19,7 +19,7 @@ def list_defined_tests() -> set[str]:
 
 
 def test_every_test_that_the_page_names_exists() -> None:
-    page = (ROOT / "docs/reference/clients.md").read_text("utf-8")
+    page = (ROOT / "docs/dev/client-tests.md").read_text("utf-8")
     cited_tests = set(re.findall(r"`(test_\w+)`", page))
 
     assert len(cited_tests) > 3, "the page cites several tests, so the pattern must have missed them"

@@ -1,4 +1,4 @@
-"""Links in README.md and under docs lead to existing pages and headings."""
+"""Links in the docs, and paths of pages in the code, lead to existing pages and headings."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import pytest
 from .console import ROOT
 
 DOCS = ROOT / "docs"
-PAGES = [ROOT / "README.md", *sorted(DOCS.rglob("*.md"))]
+PAGES = [*sorted(ROOT.glob("*.md")), *sorted(DOCS.rglob("*.md"))]
 # The destination of a relative Markdown link. Either part may be empty.
 _LINK = re.compile(r"\]\((?!https?:)(?P<path>[^)#\s]*)#?(?P<anchor>[^)\s]*)\)")
 
@@ -35,6 +35,14 @@ def find_dead_links(page: Path) -> Iterator[str]:
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
 def test_page_has_no_dead_links(page: Path) -> None:
     assert [*find_dead_links(page)] == []
+
+
+def test_each_page_that_the_code_cites_exists() -> None:
+    sources = [path for name in ("kafkaproto", "server", "scripts", "tests") for path in (ROOT / name).rglob("*.py")]
+    cited_pages = {page for path in sources for page in re.findall(r"\bdocs/[\w/-]+\.md", path.read_text("utf-8"))}
+
+    assert cited_pages
+    assert [page for page in sorted(cited_pages) if not (ROOT / page).exists()] == []
 
 
 def test_link_to_a_missing_heading_is_detected(tmp_path: Path) -> None:

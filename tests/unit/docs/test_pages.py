@@ -19,7 +19,8 @@ TESTED_ELSEWHERE = {
     "docs/guides/upgrades/stale-controller.md": "unit/docs/test_pages.py",
     "docs/guides/upgrades/voters.md": "unit/docs/test_pages.py",
     "docs/guides/upgrades/rehearsal.md": "interop/test_rehearsals.py",
-    "docs/guides/testing/real-brokers.md": "interop/test_real_brokers_option.py",
+    "docs/guides/testing/setups.md": "interop/test_real_brokers_option.py",
+    "docs/guides/testing/real-brokers.md": "interop/test_other_languages.py",
     "docs/guides/testing/broker-faults.md": "interop/test_real_brokers_option.py",
     "docs/guides/testing/java.md": "interop/test_other_languages.py",
     "docs/guides/testing/go.md": "interop/test_other_languages.py",
@@ -27,7 +28,6 @@ TESTED_ELSEWHERE = {
     "docs/guides/libraries/traffic.md": "unit/docs/test_pages.py",
     "docs/guides/libraries/fixtures.md": "interop/test_other_languages.py",
     "docs/guides/forks/schema-overlays.md": "unit/node/test_overlay_adapter.py",
-    "docs/reference/control.md": "interop/test_other_languages.py",
     "docs/reference/client-fault-results.md": "interop/test_other_languages.py",
 }
 """The pages whose examples need a setup of their own, each with the module that runs them."""

@@ -13,7 +13,9 @@ from kafkaproto.client import AclBinding, AclBindingFilter, AdminClient
 from kafkaproto.messages import MetadataRequest, MetadataResponse
 from mockcontroller import MockController, arunning, arunning_cluster, running
 from mockcontroller.failure_points.every_fault import aevery_fault
-from tests.unit.docs.pages import WITH_ASYNCIO
+
+WITH_ASYNCIO = ("-p", "asyncio", "-o", "asyncio_default_fixture_loop_scope=function")
+"""The options of pytest that load pytest-asyncio, with the setting that it warns about if missing."""
 
 pytest_plugins = ["pytester"]
 
