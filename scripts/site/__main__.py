@@ -44,6 +44,8 @@ def _collect_pages() -> None:
         (PAGES / name).write_text(_read_root_page(name), "utf-8")
     readme = _read_root_page("README.md")
     (PAGES / "index.md").write_text(readme + "".join(_render_sidebar(readme)), "utf-8")
+    for path in PAGES.rglob("*.md"):
+        path.write_text(_add_captions(path.read_text("utf-8")), "utf-8")
     for name, pattern in _SUBPAGES.items():
         with (PAGES / name).open("a", encoding="utf-8") as page:
             page.write(_render_toctree(":glob:", [pattern]))
@@ -51,6 +53,11 @@ def _collect_pages() -> None:
 
 def _read_root_page(name: str) -> str:
     return (ROOT / name).read_text("utf-8").replace("](docs/", "](")
+
+
+def _add_captions(page: str) -> str:
+    """Show the file name that follows a code block's language, which Markdown would hide."""
+    return re.sub(r"^```(\w+) (\S+)$", r"```{code-block} \1\n:caption: \2\n", page, flags=re.MULTILINE)
 
 
 def _render_sidebar(readme: str) -> Iterator[str]:

@@ -8,8 +8,11 @@ html_title = "mock-controller and kafkaproto"
 html_show_sphinx = False
 html_static_path = ["static"]
 html_css_files = ["site.css"]
-copybutton_exclude = ".gp, .go"
-"""The button copies a block without its prompts and output."""
+copybutton_prompt_text = r"\$ |>>> |\.\.\. "
+"""The button copies only the commands of a block with prompts. Even an empty line would answer a confirmation."""
+copybutton_prompt_is_regexp = True
+copybutton_line_continuation_character = "\\"
+copybutton_copy_empty_lines = False
 smartquotes = False
 """Smart quotes would turn the two hyphens of an option into a dash."""
 myst_heading_anchors = 3

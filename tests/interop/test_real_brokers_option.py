@@ -52,9 +52,10 @@ def produce_and_consume(settings):
 @pytest.mark.parametrize("page", ["setups.md", "broker-faults.md"])
 def test_documented_examples_work(tmp_path, kafka_tools, page):
     kafka_tools("4.4.0")  # Skips the test if this release cannot run.
-    with Session(tmp_path) as session:
-        # Runs each example, and compares its output with the page.
-        Reader(tmp_path, session).read((ROOT / "docs/guides/testing" / page).read_text("utf-8"))
+    # The sections are alternatives, whose servers use the same ports.
+    for section in (ROOT / "docs/guides/testing" / page).read_text("utf-8").split("\n## "):
+        with Session(tmp_path) as session:
+            Reader(tmp_path, session).read(section)
 
 
 @pytest.fixture(scope="module")
