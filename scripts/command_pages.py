@@ -35,15 +35,19 @@ def render_command_pages() -> dict[Path, str]:
 
 
 def _render_command(
-    name: str, parser: argparse.ArgumentParser, *, programs: Collection[str], summary: str = ""
+    name: str, parser: argparse.ArgumentParser, *, programs: Collection[str], summary: str = "", invocation: str = ""
 ) -> Iterator[str]:
-    """Yield the Markdown blocks of a command and its subcommands. ``programs`` have pages of their own."""
+    """Yield the Markdown blocks of a command and its subcommands.
+
+    ``programs`` have pages of their own. ``invocation`` replaces the name in the usage line.
+    """
     # A parser may complete its texts only when it formats them.
     parser.format_help()
+    invocation = invocation or name
     heading = "#" * len(name.split())
     yield f"{heading} {name}"
     yield from _render_text(parser.description or summary)
-    yield f"```text\n{_format_usage(name, parser)}\n```"
+    yield f"```text\n{_format_usage(name, invocation, parser)}\n```"
     yield from _render_arguments(name, parser, heading + "#")
     if parser.epilog:
         yield f"{heading}# Notes"
@@ -52,10 +56,19 @@ def _render_command(
     subparsers = find_subparsers(parser)
     if subparsers is None:
         return
+    # A command's own options precede its subcommand, unless its usage says otherwise.
+    if not parser.usage and any(map(_is_listed, parser._get_optional_actions())):
+        invocation += " [GLOBAL OPTIONS]"
     for choice in subparsers._choices_actions:
         if choice.dest not in programs:
             subparser = subparsers.choices[choice.dest]
-            yield from _render_command(f"{name} {choice.dest}", subparser, programs=programs, summary=choice.help or "")
+            yield from _render_command(
+                f"{name} {choice.dest}",
+                subparser,
+                programs=programs,
+                summary=choice.help or "",
+                invocation=f"{invocation} {choice.dest}",
+            )
 
 
 def _render_text(text: str) -> Iterator[str]:
@@ -67,10 +80,10 @@ def _render_text(text: str) -> Iterator[str]:
             yield _escape(paragraph)
 
 
-def _format_usage(name: str, parser: argparse.ArgumentParser) -> str:
+def _format_usage(name: str, invocation: str, parser: argparse.ArgumentParser) -> str:
     if parser.usage:
         return parser.usage % {"prog": name}
-    words = [name]
+    words = [invocation]
     for group in parser._mutually_exclusive_groups:
         if group.required:
             flags = [action.option_strings[0] for action in group._group_actions if _is_listed(action)]

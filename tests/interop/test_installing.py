@@ -24,7 +24,11 @@ KAFKAPROTO_PURE=1 pip install "$(echo build/sources/*)[control]"
 """
 
 INSTALL_TEST_TOOLS = "pip install hypothesis pytest pytest-timeout pytest-trio"
-RUN_EXAMPLES = "python -m pytest -p no:cacheprovider tests/unit/docs/test_pages.py -k 'README.md or control.md'"
+RUN_EXAMPLES = (
+    "python -m pytest -p no:cacheprovider"
+    " 'tests/unit/docs/test_pages.py::test_examples_print_what_the_page_shows[README.md]'"
+    " 'tests/interop/test_other_languages.py::test_examples_print_the_documented_output[reference/control-curl]'"
+)
 """Runs the examples of the README, and the curl example of the control API."""
 
 

@@ -1,6 +1,6 @@
 """Tests how Apache Kafka treats the registrations that a mock has marked as decommissioned.
 
-The marker is an extra feature in the registration (docs/guides/upgrades/stale-controller.md). The mock and a real
+The marker is an extra feature in the registration (docs/reference/decommissioning.md). The mock and a real
 controller take turns on one data directory. Covers D13 and D16 of docs/dev/requirements.md.
 """
 

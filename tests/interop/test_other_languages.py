@@ -34,6 +34,7 @@ def require_program(program: str) -> None:
         ("guides/libraries/fixtures", "go"),
         ("dev/codec-tests", "go"),
         ("guides/testing/nodejs", "node"),
+        ("reference/control", "curl"),
         ("reference/client-fault-results", "mvn"),
     ],
 )

@@ -113,7 +113,7 @@ def test_n3_real_controller_takes_over_for_good_and_without_warnings(kafka_tools
 
 
 def is_decommissioned(mock: MockController) -> bool:
-    """Return whether the real controller's registration has the marker (docs/guides/upgrades/stale-controller.md)."""
+    """Return whether the real controller's registration has the marker (docs/reference/decommissioning.md)."""
     return DECOMMISSION_MARKER in [feature.name for feature in mock.registrations[REAL_ID].features]
 
 

@@ -55,6 +55,8 @@ def build_parsers() -> dict[str, argparse.ArgumentParser]:
 
 def _add_subcommands(parser: argparse.ArgumentParser, commands: Mapping[str, argparse.ArgumentParser]) -> None:
     """Add the subcommands that parse their own arguments, and whose options the main parser therefore lacks."""
+    if not commands:
+        return
     subparsers = find_subparsers(parser) or parser.add_subparsers()
     for name, command in commands.items():
         if name not in subparsers.choices:

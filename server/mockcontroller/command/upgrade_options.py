@@ -92,7 +92,7 @@ def add_goal_options(parser: argparse.ArgumentParser, *, needs_target: bool) -> 
     """Add the options that describe the upgrade. ``needs_target`` makes ``--release-version`` required."""
     target_help = "the target version: 4.2, or 4.2-IV1"
     if not needs_target:
-        target_help += "; default: check the cluster as it is"
+        target_help += "; without it, the cluster is judged as it is, and apply needs --restart-all"
     parser.add_argument("--release-version", metavar="VERSION", required=needs_target, help=target_help)
     add_gone_option(parser)
     parser.add_argument(

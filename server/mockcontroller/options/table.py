@@ -188,8 +188,8 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
     "TLS and authentication": (
         Option(
             "config", "FILE",
-            "a node's server.properties; only listeners and their security are used: listeners, "
-            "advertised.listeners, controller.listener.names, listener.security.protocol.map, ssl.*, sasl.*, "
+            "a node's server.properties; only these are used: auto.create.topics.enable, min.insync.replicas, "
+            "listeners, advertised.listeners, controller.listener.names, listener.security.protocol.map, ssl.*, sasl.*, "
             "listener.name.*, connections.max.reauth.ms, connection.failed.authentication.delay.ms; "
             "log.dirs is never touched; --listen and --broker-listen replace the addresses of the first listeners",
             PATH, scope=Scope.SERVER, otherwise="none",
@@ -506,7 +506,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "control", "HOST:PORT",
             "address of the HTTP control port; port 0 picks a free port, and the ready line has the URL",
-            scope=Scope.PROCESS, otherwise="no such port",
+            scope=Scope.PROCESS, otherwise="none, or for serve a free port on 127.0.0.1",
         ),
         Option(
             "control_token", "TEXT",

@@ -1,6 +1,6 @@
 """Executes a plan on a simulated cluster as an operator would, and asserts after each action that nothing broke.
 
-docs/guides/upgrades/upgrading.md describes the JSON fields of a step.
+docs/reference/plans.md describes the JSON fields of a step.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 The call checks that the target controller has stopped. It then unregisters the target or, if the leader lacks that
 API, writes a replacement registration that supports every feature level and ends with a marker feature.
-The last check watches for fetches of the target for 10 s, as docs/guides/upgrades/stale-controller.md specifies.
+The last check watches for fetches of the target for 10 s, as docs/reference/decommissioning.md specifies.
 
 The ``cluster`` fixture has the voters 1 (LEADER), 2 (FOLLOWER) and 3 (THIRD).
 """

@@ -24,3 +24,10 @@ def test_page_has_a_heading_for_each_option_of_the_help(program):
 
     assert options
     assert options <= set(re.findall(r"--[\w-]+", headings))
+
+
+@pytest.mark.parametrize("usage", ["mock-broker [OPTIONS]", "kafka-features [GLOBAL OPTIONS] describe [OPTIONS]"])
+def test_usage_shows_subcommands_only_where_they_belong(usage):
+    program = usage.split()[0]
+
+    assert usage in (ROOT / f"docs/reference/commands/{program}.md").read_text("utf-8").splitlines()

@@ -16,8 +16,6 @@ TESTED_ELSEWHERE = {
     "docs/guides/installing.md": "interop/test_installing.py",
     "docs/guides/upgrades/connecting.md": "interop/test_upgrade_guide.py",
     "docs/guides/upgrades/upgrading.md": "interop/test_upgrade_guide.py",
-    "docs/guides/upgrades/stale-controller.md": "unit/docs/test_pages.py",
-    "docs/guides/upgrades/voters.md": "unit/docs/test_pages.py",
     "docs/guides/upgrades/rehearsal.md": "interop/test_rehearsals.py",
     "docs/guides/testing/setups.md": "interop/test_real_brokers_option.py",
     "docs/guides/testing/real-brokers.md": "interop/test_other_languages.py",
@@ -25,14 +23,28 @@ TESTED_ELSEWHERE = {
     "docs/guides/testing/java.md": "interop/test_other_languages.py",
     "docs/guides/testing/go.md": "interop/test_other_languages.py",
     "docs/guides/testing/nodejs.md": "interop/test_other_languages.py",
-    "docs/guides/libraries/traffic.md": "unit/docs/test_pages.py",
     "docs/guides/libraries/fixtures.md": "interop/test_other_languages.py",
     "docs/guides/forks/schema-overlays.md": "unit/node/test_overlay_adapter.py",
+    "docs/reference/control.md": "interop/test_other_languages.py",
     "docs/reference/client-fault-results.md": "interop/test_other_languages.py",
 }
 """The pages whose examples need a setup of their own, each with the module that runs them."""
 
-PAGES_WITH_EXAMPLES = [name for name, text in read_manual().items() if has_examples(text)]
+READERS_CLUSTERS = {
+    "docs/guides/upgrades/stale-controller.md": {
+        "nodes": "1=3.9/vanilla",
+        "quorum": "static",
+        "metadata_version": "3.7",
+        "register": "9990=3.7",
+    },
+    "docs/guides/upgrades/voters.md": {"scenario": "changed-disk"},
+    "docs/guides/upgrades/dynamic-quorum.md": {"scenario": "static-to-dynamic"},
+}
+"""The pages that use the reader's own cluster, each with the options of a mock that stands in for it."""
+
+TRAFFIC_PAGE = "docs/guides/libraries/traffic.md"
+PAGES_WITH_EXAMPLES = {name for name, text in read_manual().items() if has_examples(text)}
+SELF_CONTAINED_PAGES = sorted(PAGES_WITH_EXAMPLES - {*TESTED_ELSEWHERE, *READERS_CLUSTERS, TRAFFIC_PAGE})
 
 
 @pytest.fixture
@@ -43,7 +55,7 @@ def metadata_directory(tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("metadata_directory")
-@pytest.mark.parametrize("name", [name for name in PAGES_WITH_EXAMPLES if name not in TESTED_ELSEWHERE])
+@pytest.mark.parametrize("name", SELF_CONTAINED_PAGES)
 def test_examples_print_what_the_page_shows(name: str, tmp_path: Path) -> None:
     page = (ROOT / name).read_text("utf-8").replace("/var/lib/kafka/", "")
     with Session(tmp_path) as session:
@@ -56,18 +68,9 @@ def test_page_with_its_own_setup_is_named_by_its_test(name: str, module: str) ->
     assert Path(name).stem in (ROOT / "tests" / module).read_text("utf-8")
 
 
-@pytest.mark.parametrize(
-    ("name", "options"),
-    [
-        (
-            "stale-controller",
-            {"nodes": "1=3.9/vanilla", "quorum": "static", "metadata_version": "3.7", "register": "9990=3.7"},
-        ),
-        ("voters", {"scenario": "changed-disk"}),
-    ],
-)
+@pytest.mark.parametrize(("name", "options"), READERS_CLUSTERS.items())
 def test_operator_examples_work_with_a_mock_as_the_readers_cluster(name: str, options: dict, tmp_path: Path) -> None:
-    page = (ROOT / f"docs/guides/upgrades/{name}.md").read_text("utf-8")
+    page = (ROOT / name).read_text("utf-8")
     (tmp_path / "admin.properties").touch()
     with running_cluster(**options) as cluster, Session(tmp_path) as session:
         Reader(tmp_path, session).read(page.replace("kafka1:9093", cluster.bootstrap))
@@ -76,7 +79,7 @@ def test_operator_examples_work_with_a_mock_as_the_readers_cluster(name: str, op
 def test_traffic_examples_print_what_the_page_shows(tmp_path: Path) -> None:
     """The section on Wireshark is left to the interop tests."""
     (tmp_path / "broker-start.pcap").write_bytes(load_capture("broker-start.pcap"))
-    page, _, _ = (ROOT / "docs/guides/libraries/traffic.md").read_text("utf-8").partition("## In Wireshark")
+    page, _, _ = (ROOT / TRAFFIC_PAGE).read_text("utf-8").partition("## In Wireshark")
     assert has_examples(page)
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read(page)
