@@ -10,7 +10,8 @@ TESTS   ?=
 ROUNDS  ?= 20
 KILLS   ?= 100
 COUNT   ?= 10000
-RELEASES ?= 4.4.0 4.2.1 4.0.2
+NEWEST   = $(shell $(BIN)/python -c 'from kafkaproto.schema.directories import BUNDLED_RELEASE; print(BUNDLED_RELEASE)')
+RELEASES ?= $(NEWEST) 4.2.1 4.0.2
 BENCH   ?=
 FIGURES ?= build/bench.json
 NODES   ?=
@@ -164,7 +165,7 @@ resume-test: setup ## kill apply at each of its steps on mock clusters, and resu
 	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),5) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -rfEP \
 		--numprocesses auto --maxprocesses 4 tests/property/upgrades/test_resumption.py
 
-tools-test: setup ## our tools under every fault, and on real clusters of each release (RELEASES="4.4.0 4.2.1 4.0.2")
+tools-test: setup ## our tools under every fault, and on real clusters of each release (RELEASES="x.y.z ...")
 	$(LONG) KAFKAPROTO_RELEASES="$(RELEASES)" $(BIN)/pytest -q tests/soak/test_tool_faults.py \
 		tests/interop/test_storage_tool.py tests/interop/test_reregister.py tests/interop/test_tool_output_for_configs.py
 
@@ -210,7 +211,7 @@ power-test: setup ## cut the power of a mock with a data directory at each chang
 disk-test: setup ## a mock with a data directory on a disk that fails or is full now and then (ROUNDS=20)
 	$(BIN)/python -m tests.soak.failing --rounds $(ROUNDS)
 
-live-test: setup ## read running clusters of real Kafka over the wire, and rehearse with copies of them (RELEASES="4.4.0 4.2.1 4.0.2")
+live-test: setup ## read running clusters of real Kafka over the wire, and rehearse with copies of them (RELEASES="x.y.z ...")
 	KAFKAPROTO_RELEASES="$(RELEASES)" $(BIN)/pytest -q tests/interop/test_live_clusters.py tests/interop/test_rehearsals.py
 
 docs: setup ## write the documentation as a site, build/site/index.html

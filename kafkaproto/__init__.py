@@ -1,6 +1,6 @@
 """A codec for the Kafka protocol, compiled from Kafka's message definitions.
 
-The functions of this module use the bundled Kafka 4.4.0 definitions. To use other definitions, create a ``SchemaSet``
+The functions of this module use the bundled Kafka definitions. To use other definitions, create a ``SchemaSet``
 from a directory, a jar or overlays; it has the same functions as methods.
 
 Messages are typed objects from ``kafkaproto.messages``. The messages of an overlay know their own definitions, so they

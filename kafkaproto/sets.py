@@ -1,6 +1,6 @@
 """``SchemaSet``: a set of message definitions, with methods that read, write and explain its messages.
 
-``SchemaSet.bundled()`` has the definitions of Kafka 4.4.0. Other sets are created with overlays, or from a directory or
+``SchemaSet.bundled()`` has the newest definitions. Other sets are created with overlays, or from a directory or
 a jar. The argument ``which`` of the inherited methods is a message's class or its name.
 
 Each frame first goes to a fast reader or writer for whole frames, which is cached per message and version. A fast
@@ -63,7 +63,7 @@ class SchemaSet(MessageCodec):
 
     @classmethod
     def bundled(cls, *overlays: str) -> SchemaSet:
-        """Return the definitions of Kafka 4.4.0, with any of the overlays ``decommission`` and ``static-configs``.
+        """Return the bundled definitions, with any of the overlays ``decommission`` and ``static-configs``.
 
         The same overlays give the same object. Raises ``SchemaError`` for an unknown overlay.
         """

@@ -238,7 +238,7 @@ class DeadlineError(ClientError):
 def error_name(code: int) -> str:
     """Return Kafka's name of an error code, such as ``UNKNOWN_SERVER_ERROR`` for -1.
 
-    A code that Kafka 4.4.0 lacks is named ``ERROR_<code>``.
+    A code that the bundled release lacks is named ``ERROR_<code>``.
     """
     try:
         return ErrorCode(code).name

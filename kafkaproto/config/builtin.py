@@ -1,6 +1,6 @@
 """Definitions of Kafka's built-in configs for brokers, topics, groups and client metrics.
 
-The definitions are those of Kafka 4.4.0, from ``schemas/releases/configs-4.4.0.json``. In that file, ``valid`` is the
+The definitions are those of the bundled release, from ``kafkaproto.schema.config_facts``. There, ``valid`` is the
 description that Kafka's own validator prints. The limits of broker and topic configs are measured, and the limits of
 the other configs are parsed from that description. ``builtin_validators`` has the rules that no limit can express.
 """

@@ -1,4 +1,4 @@
-"""Facts about Kafka's own configs, from ``schemas/releases/configs-4.4.0.json``.
+"""Facts about Kafka's own configs, which ``make schemas`` writes to ``schemas/releases``.
 
 ``kafkaproto.config`` uses them to parse values.
 """
@@ -11,9 +11,9 @@ from functools import cache
 from typing import Any
 
 from kafkaproto.constants import LISTENER_PREFIX, ConfigResourceType
-from kafkaproto.schema.directories import data_directory
+from kafkaproto.schema.directories import BUNDLED_RELEASE, data_directory
 
-RELEASE = "4.4.0"
+RELEASE = BUNDLED_RELEASE
 """The Kafka release that the facts describe."""
 
 FILE = f"releases/configs-{RELEASE}.json"

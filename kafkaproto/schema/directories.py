@@ -7,8 +7,12 @@ from pathlib import Path
 
 from kafkaproto.errors import SchemaError
 
-BUNDLED_RELEASE = "4.4.0"
-"""The Kafka release whose definitions are bundled with this package."""
+
+def _list_versions(directory: Path) -> list[str]:
+    """Return the Kafka versions whose definitions are in a ``schemas`` directory, oldest first."""
+    names = [path.name.removeprefix("kafka-") for path in directory.glob("kafka-*.*.*")]
+    versions = [name for name in names if all(map(str.isdecimal, name.split(".")))]
+    return sorted(versions, key=lambda version: tuple(map(int, version.split("."))))
 
 
 @cache
@@ -16,9 +20,13 @@ def data_directory() -> Path:
     """Return the ``schemas`` directory, which is inside an installed package and beside the package in a checkout."""
     package = Path(__file__).resolve().parent.parent
     for directory in (package / "schemas", package.parent / "schemas"):
-        if (directory / f"kafka-{BUNDLED_RELEASE}").is_dir():
+        if _list_versions(directory):
             return directory
     raise SchemaError("the bundled definitions are missing from this installation", file=str(package / "schemas"))
+
+
+BUNDLED_RELEASE = _list_versions(data_directory())[-1]
+"""The newest imported Kafka release, such as ``4.4.0``. Its definitions are bundled, and it is the default release."""
 
 
 def bundled_directory(overlay: str = "") -> Path:

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from kafkaproto.errors import SchemaError
 from kafkaproto.layout.resolve import resolve
+from kafkaproto.schema.directories import BUNDLED_RELEASE
 from kafkaproto.schema.model import MessageSchema
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.colours import print_lines
@@ -31,8 +32,9 @@ _EXAMPLES = """\
   kafkaproto schemas show MetadataRequest 12       one version, in the order of its bytes
   kafkaproto schemas diff kafka_2.13-4.2.1/libs kafka_2.13-4.4.0/libs"""
 
-_DIFF_NOTES = """\
-A and B are each a jar, a directory of jars or of *.json, or "bundled" (Kafka 4.4.0; "bundled+decommission" with an
+_DIFF_NOTES = f"""\
+A and B are each a jar, a directory of jars or of *.json, or "bundled" (Kafka {BUNDLED_RELEASE}; \
+"bundled+decommission" with an
 overlay on top). Compare like with like: kafka-clients alone lacks what kafka-metadata and other jars carry.
 
 "-" only A has it, "+" only B has it, "~" it differs. Of a version that only B has, what differs from the version before

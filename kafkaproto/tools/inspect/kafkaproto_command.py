@@ -14,6 +14,7 @@ from functools import partial
 
 from kafkaproto.errors import KafkaProtoError, UnknownMessageError
 from kafkaproto.native import backend
+from kafkaproto.schema.directories import BUNDLED_RELEASE
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import USAGE, OneLineParser
 from kafkaproto.tools.inspect.colours import bulk_output
@@ -34,13 +35,13 @@ _DESCRIPTION = """\
 Kafka's protocol on the command line: what bytes mean, bytes from JSON and back, and the message definitions themselves.
 """
 
-_EXAMPLES = """\
+_EXAMPLES = f"""\
 examples:
   kafkaproto explain UnregisterControllerRequest 0 0000270600     each field of these bytes, or where they break off
   kafkaproto explain --file capture.pcap                          each request in a capture, with its response
   kafkaproto tap --listen 127.0.0.1:19092 --to 127.0.0.1:9092     the same live, for clients of port 19092
-  kafkaproto decode UnregisterControllerRequest 0 0000270600      {"controllerId": 9990}
-  kafkaproto encode UnregisterControllerRequest 0 '{"controllerId": 9990}'
+  kafkaproto decode UnregisterControllerRequest 0 0000270600      {{"controllerId": 9990}}
+  kafkaproto encode UnregisterControllerRequest 0 '{{"controllerId": 9990}}'
   kafkaproto schemas show UnregisterControllerRequest 0           what lies where in version 0
   kafkaproto schemas diff kafka_2.13-4.2.1/libs bundled           what changed between two releases
   kafkaproto --schemas kafka_2.13-4.2.1/libs decode …             with the definitions of another release
@@ -48,7 +49,7 @@ examples:
   kafkaproto dump-log 00000000000000000000.log                    what is in a log segment
   kafkaproto kafka-configs --help                                 Kafka's tools in Python, if Kafka's own hide them
 
-Definitions are those of Kafka 4.4.0, unless --schemas or --overlay says otherwise.
+Definitions are those of Kafka {BUNDLED_RELEASE}, unless --schemas or --overlay says otherwise.
 "kafkaproto COMMAND --help" has more on each command."""
 
 

@@ -15,6 +15,7 @@ from collections.abc import Callable, Mapping, Sequence
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
+from kafkaproto.protocol.releases import RELEASES
 from kafkaproto.tools.arguments import OneLineParser
 from mockcontroller.command.arguments import add_all_options
 from mockcontroller.command.process import EXIT_FAILED, PROGRAM, Process, exit_on_signal, fail
@@ -23,7 +24,7 @@ from mockcontroller.logs import stdio
 if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
 
-_DESCRIPTION = """\
+_DESCRIPTION = f"""\
 Simulates the active KRaft controller of a Kafka cluster, for admin clients and real nodes.
 
 subcommands (each has its own --help):
@@ -33,7 +34,7 @@ subcommands (each has its own --help):
 
 examples:
   mock-controller --register 9990=4.0
-      Kafka 4.4 with the stale registration of a 4.0 controller
+      Kafka {RELEASES[-1]} with the stale registration of a 4.0 controller
   mock-controller --listen 127.0.0.1:0 --broker-listen 127.0.0.1:0
       a controller and a broker listener on free ports
   mock-controller --nodes 3000=4.2/patched,3001=4.2/vanilla --voters 3000,3001,3002

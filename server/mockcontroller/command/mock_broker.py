@@ -18,6 +18,8 @@ import signal
 from collections.abc import AsyncIterator, Sequence
 from typing import TYPE_CHECKING, NoReturn
 
+from kafkaproto.protocol.releases import RELEASES
+from kafkaproto.schema.directories import BUNDLED_RELEASE
 from kafkaproto.tools.arguments import OneLineParser
 from kafkaproto.tools.connection_options import add_connection_options
 from mockcontroller.logs import stdio
@@ -50,10 +52,10 @@ The log goes to stderr. Exit codes: 0 after a controlled shutdown, or if it was 
 1 if registration failed or the shutdown timed out; 2 for invalid options.
 """
 
-_EPILOG = """\
+_EPILOG = f"""\
 examples:
   mock-broker --bootstrap-controller 127.0.0.1:9093 --id 1
-      a broker of 4.4 that any client of the mock sees
+      a broker of {RELEASES[-1]} that any client of the mock sees
   mock-broker -C 127.0.0.1:9093 --config server.properties
       id, listeners, rack, directories and static configs of a real broker's file, but not its controllers
   mock-broker -C 127.0.0.1:9093 --config server.properties --override log.segment.bytes=1000
@@ -64,7 +66,7 @@ examples:
 static configs:
   From BrokerRegistration version 6 on, a broker reports the effective value of each config, so that a
   controller can check them against a metadata.version. Sensitive configs are reported without values,
-  and undefined ones not at all. The definitions are those of 4.4.0, whatever --release is, and those
+  and undefined ones not at all. The definitions are those of {BUNDLED_RELEASE}, whatever --release is, and those
   of --config-constraints. Kafka 4.4.0 and earlier, and mock-controller without --static-configs,
   negotiate version 4 or lower, which has no static configs.
 
@@ -141,8 +143,8 @@ def _add_registration_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--release",
         metavar="RELEASE",
-        default="4.4",
-        help="release whose feature ranges it registers, and whose heartbeats it sends: 4.0 to 4.4; "
+        default=RELEASES[-1],
+        help=f"release whose feature ranges it registers, and whose heartbeats it sends: 4.0 to {RELEASES[-1]}; "
         "default: %(default)s",
     )
     parser.add_argument(

@@ -16,6 +16,7 @@ from kafkaproto.protocol.releases import (
     REGISTERING_RELEASES,
     RELEASES,
     ReleaseFacts,
+    is_since,
     release_facts,
     release_of,
 )
@@ -135,7 +136,7 @@ class NodeConfig(NamedTuple):
     def overlays(self) -> tuple[str, ...]:
         """The bundled overlays, by name, that define messages which the node's release does not have."""
         overlays = []
-        if self.behaviour.patched and self.release != FIRST_RELEASE_WITH_UPSTREAM_KEY_94:
+        if self.behaviour.patched and not is_since(self.release, FIRST_RELEASE_WITH_UPSTREAM_KEY_94):
             overlays.append("decommission")
         if self.configs.static_configs:
             overlays.append("static-configs")

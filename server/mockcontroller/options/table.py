@@ -17,6 +17,7 @@ from itertools import chain
 from os import PathLike
 from typing import Any, Literal, NamedTuple
 
+from kafkaproto.protocol.releases import RELEASES
 from kafkaproto.tools.connection_options import CONNECT_TO_HELP, EXPECT_CLUSTER_ID_HELP
 
 CLIENT_OPTIONS = ("command_config", "connect_to", "expect_cluster_id")
@@ -233,8 +234,8 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "release", "RELEASE",
-            "Kafka release to simulate; 3.9, 4.0, 4.1, 4.2, 4.3 or 4.4",
-            RELEASE, scope=Scope.NODE, default="4.4",
+            f"Kafka release to simulate; {', '.join(RELEASES[:-1])} or {RELEASES[-1]}",
+            RELEASE, scope=Scope.NODE, default=RELEASES[-1],
         ),
         Option(
             "nodes", "ID=RELEASE[/BEHAVIOUR],...",
@@ -252,8 +253,8 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "register", "ID=RELEASE[@HOST:PORT]",
-            "start with a stale controller registration of that release (3.7 to 4.4); its address defaults to "
-            "127.0.0.1:1; may be repeated; requires metadata.version 15",
+            f"start with a stale controller registration of that release (3.7 to {RELEASES[-1]}); its address "
+            "defaults to 127.0.0.1:1; may be repeated; requires metadata.version 15",
             REPEATED, otherwise="none",
         ),
     ),
@@ -313,8 +314,9 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "from_", "DIR",
             "start with a copy of a cluster's metadata; it is kept in memory or in a new --data-dir. DIR is the log "
-            "directory of a controller or broker of 3.3 to 4.4, running or not, its parent, a tar or zip archive of "
-            "it, or a single snapshot; it is only read. The cluster id, features and a dynamic quorum's voters come "
+            f"directory of a controller or broker of 3.3 to {RELEASES[-1]}, running or not, its parent, "
+            "a tar or zip archive of it, or a single snapshot; it is only read. "
+            "The cluster id, features and a dynamic quorum's voters come "
             "from the copy. --node-id defaults to the directory's node if that is a voter, else to the last leader; "
             "an id unknown to the cluster replaces all voters. --release defaults to the newest that supports the "
             "finalized features, and --static-voters to the voters of the last election",

@@ -244,12 +244,15 @@ def kafka_tools() -> GetKafkaTools:
 
 
 class StartRealNode(Protocol):
-    """The type of ``real_broker`` and ``real_controller`` in a sync test. In a trio test the call is awaited."""
+    """The type of ``real_broker`` and ``real_controller`` in a sync test. In a trio test the call is awaited.
+
+    ``version`` defaults to the newest release.
+    """
 
     def __call__(
         self,
         mock: MockController | MockCluster,
-        version: str = "4.4.0",
+        version: str | None = None,
         *,
         node_id: int | None = None,
         **server_properties: object,
@@ -292,13 +295,16 @@ def _provide_real_nodes(
 
     def start(
         mock: MockController | MockCluster,
-        version: str = "4.4.0",
+        version: str | None = None,
         *,
         node_id: int | None = None,
         **server_properties: object,
     ) -> JoiningNode:
+        from kafkaproto.schema.directories import BUNDLED_RELEASE
         from mockcontroller.real_kafka.quorum_member import join_mock
 
+        if version is None:
+            version = BUNDLED_RELEASE
         # This skips the test if the release is unavailable.
         kafka_tools(version)
         if node_id is None:
