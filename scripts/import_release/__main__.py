@@ -24,6 +24,9 @@ def main(arguments: list[str] | None = None) -> int:
     parser.add_argument("--dry-run", action="store_true", help="only show what would change")
     parser.add_argument("--schemas", type=Path, default=_SCHEMAS, metavar="DIR", help="default: this project's")
     options = parser.parse_args(arguments)
+    # The package orders its releases by their numbers, and could not be imported with a suffix such as -rc0.
+    if "-" in options.release and not options.dry_run:
+        parser.error(f"{options.release} is not a final release; use --dry-run to see its changes")
     try:
         imported = Import.prepare(options.release, options.schemas)
         change_lines = list(imported.describe_changes())

@@ -10,38 +10,21 @@ It writes two files in ``schemas/releases``, whose lines are ``[release, part, n
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import pairwise
-from pathlib import Path
 
 from kafkaproto.config.builtin import HISTORY_FILE
 from kafkaproto.config.limits import LIMITS_FILE
 from kafkaproto.protocol.releases import REGISTERING_RELEASES, get_measured_version
 from kafkaproto.schema.directories import data_directory
-from mockcontroller.real_kafka.tools import KafkaTools
+from mockcontroller.real_kafka.distribution import KafkaDistribution
 from scripts.import_release.config_sweep import ConfigFacts, ReleaseConfigs, sweep
-
-_PROGRAM = Path(__file__).with_name("ConfigFacts.java")
-
-_RULE = re.compile(
-    r"(\(case insensitive\) )?\[.{0,120}"  # a range, or a short list of choices
-    r"|non-\w+ \w+"  # such as "non-empty string"
-    r"|"  # no text
-)
-"""The validator texts that state a rule. The others are prose, object addresses, or lists of every Kafka version."""
+from scripts.import_release.configs import query_definitions
 
 
 def _measure(release: str) -> ReleaseConfigs:
     """Read a release's config definitions from its classes."""
-    result = KafkaTools(get_measured_version(release)).run(str(_PROGRAM))
-    if result.returncode:
-        raise SystemExit(result.stderr)
-    parts: ReleaseConfigs = json.loads(result.stdout)
-    for configs in parts.values():
-        for facts in configs.values():
-            if not _RULE.fullmatch(facts["valid"] or ""):
-                facts["valid"] = None
+    parts = query_definitions(KafkaDistribution.fetch(get_measured_version(release)))
     # The rules of these configs are checked outside the definitions, or printed in a varying order.
     for facts in (*parts["group"].values(), parts["client_metrics"]["match"]):
         del facts["valid"]

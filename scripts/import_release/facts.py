@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import json
 import subprocess
+from collections.abc import Mapping
 from pathlib import Path
-from typing import TypedDict
+from typing import Any, TypedDict
 
 from mockcontroller.real_kafka.distribution import KafkaDistribution
 from mockcontroller.real_kafka.java import find_java, java_environment
@@ -80,12 +81,18 @@ class ReleaseFacts(TypedDict):
 
 
 def query(distribution: KafkaDistribution) -> ReleaseFacts:
-    """Query the release's classes in a Java process.
+    """Query the release's classes in a Java process. Raises like `run_program`."""
+    facts: ReleaseFacts = run_program(distribution, _PROGRAM)
+    return facts
+
+
+def run_program(distribution: KafkaDistribution, program: Path) -> Any:
+    """Run a Java source file with the release's classes, and return the JSON value that it prints.
 
     Raises ``KafkaUnavailable`` without Java. Raises ``ImportReleaseError`` without a compiler, which only a JDK has,
     or if a class is not as the Java program expects it.
     """
-    command = [str(find_java()), "-cp", distribution.classpath, str(_PROGRAM), distribution.version]
+    command = [str(find_java()), "-cp", distribution.classpath, str(program), distribution.version]
     process = subprocess.run(
         command, stdin=subprocess.DEVNULL, env=java_environment(), capture_output=True, encoding="utf-8", check=False
     )
@@ -93,8 +100,7 @@ def query(distribution: KafkaDistribution) -> ReleaseFacts:
         heading = f"Kafka {distribution.version} did not report its facts (is this a JDK?):"
         error_lines = process.stderr.strip().splitlines()[:_QUOTED_ERROR_LINES]
         raise ImportReleaseError("\n".join([heading, *error_lines]))
-    facts: ReleaseFacts = json.loads(process.stdout)
-    return facts
+    return json.loads(process.stdout)
 
 
 def read(file: Path) -> ReleaseFacts | None:
@@ -105,8 +111,8 @@ def read(file: Path) -> ReleaseFacts | None:
     return facts
 
 
-def render(facts: ReleaseFacts) -> str:
-    """Return the text of a facts file."""
+def render(facts: Mapping[str, object]) -> str:
+    """Return the text of a file of release facts or config facts."""
     lists = []
     for key, rows in facts.items():
         if isinstance(rows, list):

@@ -8,12 +8,14 @@ descriptions in its message definitions, which this project writes itself.
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
+from kafkaproto.schema.directories import BUNDLED_RELEASE
 from mockcontroller.real_kafka.distribution import KafkaDistribution, parse_version
-from scripts.import_release import changes, definitions, facts
+from scripts.import_release import changes, configs, definitions, facts
 from scripts.import_release.definitions import Abouts, Definition
 from scripts.import_release.facts import ReleaseFacts
 from scripts.import_release.jars import iter_definition_texts
@@ -30,6 +32,8 @@ class Import:
     facts: ReleaseFacts
     base: str | None
     """The release that it is compared with, if ``schemas`` has any. See `choose_base`."""
+    config_facts: Mapping[str, object] | None = None
+    """The config facts, unless the release is older than the bundled one."""
 
     @classmethod
     def prepare(cls, release: str, schemas: Path) -> Import:
@@ -44,8 +48,14 @@ class Import:
         for file, definition in sorted(bare_definitions.items()):
             texts = texts_by_message.get(str(definition["name"]), {})
             described_definitions[file] = definitions.replace_abouts(definition, texts)
+        is_newest = parse_version(release) >= parse_version(BUNDLED_RELEASE)
         return cls(
-            schemas, release, described_definitions, facts=facts.query(distribution), base=choose_base(schemas, release)
+            schemas,
+            release,
+            described_definitions,
+            facts=facts.query(distribution),
+            base=choose_base(schemas, release),
+            config_facts=configs.query(distribution) if is_newest else None,
         )
 
     @property
@@ -74,7 +84,10 @@ class Import:
                 yield from _format_section("Facts", stored_facts["release"], lines)
 
     def write(self) -> None:
-        """Write the release's files, and delete the definitions that it does not have."""
+        """Write the release's files, and delete the definitions that it does not have.
+
+        The newest release replaces the definitions and config facts of earlier ones, and so becomes the bundled one.
+        """
         for obsolete_file in definitions.read_directory(self.directory).keys() - self.definitions.keys():
             (self.directory / obsolete_file).unlink()
         for file, definition in self.definitions.items():
@@ -83,6 +96,17 @@ class Import:
             path.write_text(definitions.render(definition), encoding="utf-8")
         self.facts_file.parent.mkdir(parents=True, exist_ok=True)
         self.facts_file.write_text(facts.render(self.facts), encoding="utf-8")
+        if self.config_facts is None:
+            return
+
+        self._locate_config_facts(self.release).write_text(facts.render(self.config_facts), encoding="utf-8")
+        for release in list_present_releases(self.schemas):
+            if parse_version(release) < parse_version(self.release):
+                shutil.rmtree(self.schemas / f"kafka-{release}")
+                self._locate_config_facts(release).unlink(missing_ok=True)
+
+    def _locate_config_facts(self, release: str) -> Path:
+        return self.schemas / "releases" / f"configs-{release}.json"
 
 
 def _format_section(title: str, base: str, lines: list[str]) -> Iterator[str]:

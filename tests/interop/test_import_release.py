@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.schema import config_facts
 from kafkaproto.schema.text import load_object
 from mockcontroller.real_kafka.distribution import KafkaDistribution
 from mockcontroller.real_kafka.errors import KafkaUnavailable
@@ -51,7 +52,7 @@ def collect_descriptions(source: str, file: str) -> set[str]:
     return {text.strip(" .").lower() for text in abouts.values()}
 
 
-def test_import_into_empty_directory_writes_the_bundled_definitions(
+def test_import_into_empty_directory_writes_the_bundled_definitions_and_config_facts(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     fetch_or_skip("4.4.0")
@@ -60,6 +61,7 @@ def test_import_into_empty_directory_writes_the_bundled_definitions(
     bundled = definitions.read_directory(SCHEMAS / "kafka-4.4.0")
     expected = {file: definitions.render(definitions.strip_abouts(definition)) for file, definition in bundled.items()}
     assert read_files(tmp_path / "kafka-4.4.0") == expected
+    assert (tmp_path / config_facts.FILE).read_text("utf-8") == (SCHEMAS / config_facts.FILE).read_text("utf-8")
 
 
 def test_reimporting_the_bundled_release_changes_nothing(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -311,3 +311,10 @@ def test_invalid_version_is_a_usage_error(text: str, capsys: pytest.CaptureFixtu
         main([text])
     assert exit_.value.code == 2
     assert "not a Kafka version" in capsys.readouterr().err
+
+
+def test_release_candidate_is_not_written(capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit) as exit_:
+        main(["4.4.0-rc0"])
+    assert exit_.value.code == 2
+    assert "use --dry-run" in capsys.readouterr().err
