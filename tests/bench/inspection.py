@@ -24,6 +24,7 @@ from tests.bench.large_messages import build_metadata_response
 from tests.bench.rows import Row
 from tests.bench.targets import Target
 from tests.bench.timing import read_child_cpu_seconds, time_calls
+from tests.releases import NEWEST
 
 PART = "inspection"
 TARGETS = (
@@ -88,7 +89,7 @@ def measure_json():
 def measure_dump_log(directory):
     """Time both tools on a metadata log. The JVM has the options of Kafka's own script."""
     try:
-        tools = KafkaTools("4.4.0")
+        tools = KafkaTools(NEWEST)
     except KafkaUnavailable as error:
         print(f"skipping the rows that need Kafka: {error}")
         return

@@ -11,6 +11,7 @@ from pathlib import Path
 from mockcontroller.real_kafka.distribution import KafkaDistribution
 from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.java import find_java
+from tests.releases import NEWEST
 
 _HERE = Path(__file__).parent
 _TIMEOUT_S = 300
@@ -19,7 +20,7 @@ _TIMEOUT_S = 300
 def measure() -> dict[str, dict[str, float]]:
     """Return the µs to decode and to encode each case, by letter. If Java cannot run, print why and return nothing."""
     try:
-        classpath = KafkaDistribution.fetch("4.4.0").classpath
+        classpath = KafkaDistribution.fetch(NEWEST).classpath
         command = [str(find_java()), "-cp", classpath, str(_HERE / "Warm.java"), str(_HERE / "samples")]
     except KafkaUnavailable as error:
         print(f"skipping the Java rows: {error}")

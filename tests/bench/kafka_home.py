@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from mockcontroller.real_kafka.distribution import KafkaDistribution
 from tests.bench import outdated_cluster
+from tests.releases import NEWEST, NEWEST_RELEASE
 
 PARTITION_COUNTS = (20_000, 200_000)
 BROKER_COUNT = 100
@@ -33,7 +34,7 @@ class Usage(NamedTuple):
 
 def measure_plan(directory, *options):
     """Plan an upgrade in a new process, and return its resource usage."""
-    arguments = ["plan", "--from", directory, "--release-version", "4.4", "--format", "json", *options]
+    arguments = ["plan", "--from", directory, "--release-version", NEWEST_RELEASE, "--format", "json", *options]
     start = time.perf_counter()
     result = subprocess.run([sys.executable, "-c", _COMMAND, *arguments], capture_output=True, text=True, check=True)
     seconds = time.perf_counter() - start
@@ -44,7 +45,7 @@ def measure_plan(directory, *options):
 
 def main():
     """Print the fastest run of each kind for each cluster size."""
-    home = KafkaDistribution.fetch("4.4.0").folder
+    home = KafkaDistribution.fetch(NEWEST).folder
     for partition_count in PARTITION_COUNTS:
         with tempfile.TemporaryDirectory() as directory:
             outdated_cluster.write_directory(

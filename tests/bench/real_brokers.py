@@ -21,9 +21,10 @@ from mockcontroller.real_kafka.supervised_broker import SupervisedBroker
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.bench.rows import Row
 from tests.bench.targets import Target
+from tests.releases import NEWEST
 
 PART = "real-brokers"
-VERSION = "4.4.0"
+VERSION = NEWEST
 COMBINED = "a combined node without an archive"
 TARGETS = (
     Target(

@@ -13,6 +13,7 @@ from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.bench.rows import Row
 from tests.bench.targets import Target
+from tests.releases import NEWEST_RELEASE
 from tests.upgrade.apply_process import ApplyProcess
 from tests.upgrade.cluster import Cluster
 from tests.upgrade.node import MIN_ISR, VERSIONS
@@ -22,7 +23,7 @@ from tests.upgrade.traffic import Traffic
 
 PART = "apply"
 _OLD = "3.9"
-_NEW = "4.4"
+_NEW = NEWEST_RELEASE
 _LIMIT_S = 15
 _LIMIT = f"{_LIMIT_S} s"
 _ADDED = "the time that apply adds per node"

@@ -15,10 +15,11 @@ from mockcontroller.real_kafka.distribution import parse_version
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.clients.installation import DRIVERS_DIRECTORY, read_pinned_version
+from tests.releases import NEWEST, VERSIONS_SINCE_4_0
 
 OPERATIONS = ("topics", "create", "cluster", "configs", "alter", "features", "quorum", "unregister")
 
-RELEASES = ("4.0.2", "4.1.2", "4.2.1", "4.3.1", "4.4.0")
+RELEASES = VERSIONS_SINCE_4_0
 
 Listener = Literal["brokers", "controllers"]
 LISTENERS: Sequence[Listener] = ("brokers", "controllers")
@@ -69,7 +70,7 @@ def _build_driver_commands(driver: Sequence[str], target: Target, operations: Se
 
 def _build_java_commands(target: Target, operations: Sequence[str]) -> Commands:
     driver = str(DRIVERS_DIRECTORY / "Operations.java")
-    command = _get_tools("4.4.0").command(driver, target.bootstrap, *operations, log_level="off")
+    command = _get_tools(NEWEST).command(driver, target.bootstrap, *operations, log_level="off")
     return {tuple(operations): command}
 
 
@@ -130,9 +131,9 @@ def _define_library(name: str, language: str, *, driver: Sequence[str], package:
 
 CLIENTS: Sequence[Client] = (
     *(_define_tools(version, listener) for version in RELEASES for listener in LISTENERS),
-    Client("Java Admin 4.4.0", "brokers", _build_java_commands),
+    Client(f"Java Admin {NEWEST}", "brokers", _build_java_commands),
     # The Java driver reads the name of its bootstrap property from the variable TO.
-    Client("Java Admin 4.4.0", "controllers", _build_java_commands, environment=(("TO", "bootstrap.controllers"),)),
+    Client(f"Java Admin {NEWEST}", "controllers", _build_java_commands, environment=(("TO", "bootstrap.controllers"),)),
     _define_library("confluent-kafka", "Python", driver=[sys.executable, str(DRIVERS_DIRECTORY / "confluent.py")]),
     _define_library("kafka-python", "Python", driver=[sys.executable, str(DRIVERS_DIRECTORY / "kafka_python.py")]),
     _define_library("aiokafka", "Python", driver=[sys.executable, str(DRIVERS_DIRECTORY / "aio.py")]),

@@ -20,6 +20,7 @@ from pathlib import Path
 from tests.clients.clients import CLIENTS, RELEASES, STALE_CONTROLLER_ID, Target
 from tests.clients.fault_page import Report, Trial, update_page
 from tests.clients.installation import install
+from tests.releases import NEWEST_RELEASE
 
 SCRIPTS_DIRECTORY = Path(sys.executable).parent
 BOOTSTRAP_CONTROLLER = "--bootstrap-controller {bootstrap_controller}"
@@ -70,7 +71,7 @@ def _list_4_4_commands(behaviour: str) -> Mapping[str, str]:
     """Return the mock's options for each command that is only run with 4.4."""
     mock_options = f"--behaviour {behaviour}"
     # Five nodes keep their majority when one is already down and a fault kills another.
-    five_nodes = _format_nodes_option(node_count=5, release="4.4", behaviour=behaviour)
+    five_nodes = _format_nodes_option(node_count=5, release=NEWEST_RELEASE, behaviour=behaviour)
     with_dead_node = f"{five_nodes} --killed {REMOVED_NODE_ID}"
     upgrade = f"kafka-features {BOOTSTRAP_CONTROLLER} upgrade --feature metadata.version={INITIAL_METADATA_VERSION + 1}"
     unregister_controller = f"kafka-cluster unregister-controller {BOOTSTRAP_CONTROLLER} --id {STALE_CONTROLLER_ID}"

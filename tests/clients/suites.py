@@ -15,6 +15,7 @@ from mockcontroller.real_kafka.process import reserve_port
 from mockcontroller.real_kafka.quorum_member import OF_ONE_BROKER as SINGLE_BROKER_PROPERTIES
 from tests.clients.library_suites import BUILD_DIR, FranzGo, KafkaPython
 from tests.interop.real_kafka import RealBroker, RealController
+from tests.releases import NEWEST
 
 SUITES = {"kafka-python": KafkaPython, "franz-go": FranzGo}
 MAX_ATTEMPTS = 3
@@ -62,7 +63,7 @@ def start_kafka():
         "super.users": "User:ANONYMOUS",
         "num.partitions": str(DEFAULT_PARTITION_COUNT),
     }
-    with RealController("4.4.0", properties=shared_properties) as controller:
+    with RealController(NEWEST, properties=shared_properties) as controller:
         port = reserve_port()
         properties = {
             **SINGLE_BROKER_PROPERTIES,

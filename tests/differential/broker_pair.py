@@ -15,6 +15,7 @@ from tests.differential.responses import Response
 from tests.differential.side import Side
 from tests.differential.steps import NODE_ID, Step
 from tests.interop.real_kafka import CLUSTER_ID, RealCombined, wait_until
+from tests.releases import NEWEST_RELEASE
 
 
 class BrokerPair(Pair):
@@ -66,7 +67,7 @@ def running_broker_pair(metadata_version: str, directory: Path, tally: Tally) ->
         running(
             authorizer="standard",
             super_users="User:ANONYMOUS",
-            release="4.4",
+            release=NEWEST_RELEASE,
             behaviour="vanilla",
             node_id=NODE_ID,
             cluster_id=CLUSTER_ID,

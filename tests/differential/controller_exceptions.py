@@ -45,9 +45,10 @@ from tests.differential.steps import (
     build_uuid,
     fixed_step,
 )
+from tests.releases import NEWEST_RELEASE
 
 # The range of metadata.version that Kafka 4.4 supports.
-_MIN_LEVEL, _MAX_LEVEL = RANGES["4.4"][METADATA_VERSION]
+_MIN_LEVEL, _MAX_LEVEL = RANGES[NEWEST_RELEASE][METADATA_VERSION]
 _OLD_CONTROLLER_LEVELS = {4: 25, 5: 26, 6: 27}
 """The highest metadata.version by controller id. All differ, and all are below _MAX_LEVEL."""
 
@@ -136,7 +137,7 @@ def _build_blocked_upgrade() -> list[Step]:
     """Build an upgrade that several old controllers block, and then upgrade them so that they block no later step."""
     steps = []
     for controller_id, max_level in _OLD_CONTROLLER_LEVELS.items():
-        ranges = {**RANGES["4.4"], METADATA_VERSION: (_MIN_LEVEL, max_level)}
+        ranges = {**RANGES[NEWEST_RELEASE], METADATA_VERSION: (_MIN_LEVEL, max_level)}
         steps.append(build_controller_registration(controller_id, ranges=ranges))
     steps.append(build_feature_update({METADATA_VERSION: _MAX_LEVEL}))
     steps += [build_controller_registration(controller_id) for controller_id in _OLD_CONTROLLER_LEVELS]

@@ -10,6 +10,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import release_facts
 from tests.differential import config_steps, quorum_steps, registration_steps, topic_steps, user_steps
 from tests.differential.steps import Step, View, fixed_step
+from tests.releases import NEWEST_RELEASE
 
 RequestGenerator = Callable[[random.Random, int], Message | Callable[[View], Message]]
 """Draws a request at a version, or a function that completes the request from a view."""
@@ -75,11 +76,14 @@ _UNKNOWN_TAGS = range(40, 90)
 
 
 def draw_step(
-    rng: random.Random, api_key: int, generators: Mapping[int, RequestGenerator] = GENERATORS, release: str = "4.4"
+    rng: random.Random,
+    api_key: int,
+    generators: Mapping[int, RequestGenerator] = GENERATORS,
+    release: str = NEWEST_RELEASE,
 ) -> Step:
     """Draw a request for an API, sometimes with an unsupported version or with unknown tagged fields."""
     # The codec has the definitions of 4.4, which lack the oldest versions of some APIs.
-    min_version = release_facts("4.4").apis[api_key].min
+    min_version = release_facts(NEWEST_RELEASE).apis[api_key].min
     max_version = release_facts(release).apis[api_key].max
     version = rng.randint(min_version, max_version)
     request = generators[api_key](rng, version)

@@ -24,6 +24,7 @@ from tests.differential.responses import Response, extract_mentions, get_error_c
 from tests.differential.side import Side
 from tests.differential.steps import NODE_ID, Step, fixed_step
 from tests.interop.real_kafka import CLUSTER_ID, RealController, wait_until
+from tests.releases import NEWEST
 
 PUBLISH_TIMEOUT_S = 5.0
 """How long a read is retried, since a real node publishes a write shortly after it responds."""
@@ -39,7 +40,7 @@ class Scenario:
     metadata_version: str
     """The release whose metadata.version the nodes are formatted with."""
     quorum: Literal["dynamic", "static"] = "dynamic"
-    release: str = "4.4.0"
+    release: str = NEWEST
     """The Kafka version that the nodes run."""
 
     def __str__(self) -> str:

@@ -32,8 +32,9 @@ from tests.differential.steps import (
     build_incarnation_id,
     build_uuid,
 )
+from tests.releases import NEWEST_RELEASE
 
-FEATURE_NAMES = (*RANGES["4.4"], "nope.version", DECOMMISSION_MARKER)
+FEATURE_NAMES = (*RANGES[NEWEST_RELEASE], "nope.version", DECOMMISSION_MARKER)
 INT16_MAX = 2**15 - 1
 _INT32_MAX = 2**31 - 1
 
@@ -89,8 +90,8 @@ def _draw_ranges(rng: random.Random, *, vary_probability: float) -> list[tuple[s
     They are those of 4.4, unless they are varied: to another release, or by a missing, unusual or duplicated range.
     """
     if rng.random() >= vary_probability:
-        return [(name, low, high) for name, (low, high) in RANGES["4.4"].items()]
-    ranges = dict(rng.choice([RANGES["4.4"], RANGES["4.4"], RANGES["4.2"], RANGES["4.0"], {}]))
+        return [(name, low, high) for name, (low, high) in RANGES[NEWEST_RELEASE].items()]
+    ranges = dict(rng.choice([RANGES[NEWEST_RELEASE], RANGES[NEWEST_RELEASE], RANGES["4.2"], RANGES["4.0"], {}]))
     if rng.random() < 0.25:
         low, high = rng.choice(_UNUSUAL_RANGES)
         ranges[rng.choice(FEATURE_NAMES)] = (low, high)

@@ -13,6 +13,7 @@ from tests.differential.pair import Pair
 from tests.differential.responses import Response
 from tests.differential.steps import FAR_AHEAD, NO_EPOCH, RANGES, Step, View, build_heartbeat, build_uuid, fixed_step
 from tests.interop.real_kafka import wait_until
+from tests.releases import NEWEST_RELEASE
 
 SESSION_MS = 2000
 """The controllers' broker session timeout, for tests that wait for sessions to expire."""
@@ -51,7 +52,7 @@ class Broker:
             listeners=[Listener(name="PLAINTEXT", host="127.0.0.1", port=1)],
             features=[
                 Feature(name=name, min_supported_version=low, max_supported_version=high)
-                for name, (low, high) in RANGES["4.4"].items()
+                for name, (low, high) in RANGES[NEWEST_RELEASE].items()
             ],
             log_dirs=self.directories,
             previous_broker_epoch=view.get_broker_epoch(self.broker_id) if self.stopped_cleanly else NO_EPOCH,

@@ -24,11 +24,12 @@ from kafkaproto.messages.base import Message
 from kafkaproto.messages.create_topics_request import CreatableReplicaAssignment, CreatableTopic
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.protocol.releases import release_facts
+from tests.releases import NEWEST_RELEASE
 
 FeatureRanges = Mapping[str, tuple[int, int]]
 """The lowest and the highest supported level of each feature."""
 RANGES: Mapping[str, FeatureRanges] = {
-    release: release_facts(release).feature_ranges() for release in ("4.0", "4.2", "4.4")
+    release: release_facts(release).feature_ranges() for release in ("4.0", "4.2", NEWEST_RELEASE)
 }
 NODE_ID = 3000
 """The id of the node under test, on both sides."""
@@ -102,7 +103,7 @@ def build_broker_registration(broker_id: int, *, listener: str = "PLAINTEXT") ->
             listeners=[broker_registration_request.Listener(name=listener, host="127.0.0.1", port=1)],
             features=[
                 broker_registration_request.Feature(name=name, min_supported_version=low, max_supported_version=high)
-                for name, (low, high) in RANGES["4.4"].items()
+                for name, (low, high) in RANGES[NEWEST_RELEASE].items()
             ],
             log_dirs=[build_directory_id(broker_id)],
         )
@@ -122,7 +123,9 @@ def build_heartbeat(broker_id: int, *, fence: bool = False) -> Step:
     return Step(version=1, message=build_request)
 
 
-def build_controller_registration(controller_id: int, *, port: int = 1, ranges: FeatureRanges = RANGES["4.4"]) -> Step:
+def build_controller_registration(
+    controller_id: int, *, port: int = 1, ranges: FeatureRanges = RANGES[NEWEST_RELEASE]
+) -> Step:
     features = [
         controller_registration_request.Feature(name=name, min_supported_version=low, max_supported_version=high)
         for name, (low, high) in ranges.items()

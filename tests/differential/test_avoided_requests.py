@@ -17,6 +17,7 @@ from tests.differential.responses import CLOSED, get_error_code
 from tests.differential.steps import NO_DIRECTORY
 from tests.interop.real_kafka import wait_until
 from tests.property.random_messages import ROUNDS
+from tests.releases import NEWEST, NEWEST_RELEASE
 
 pytestmark = [
     pytest.mark.interop,
@@ -26,14 +27,14 @@ pytestmark = [
 
 
 def test_avoided_requests_affect_only_the_real_controller(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
-    kafka_tools("4.4.0")  # Skips the test if this release is unavailable.
+    kafka_tools(NEWEST)  # Skips the test if this release is unavailable.
     effect_checks = {
         Effect.RESIGNS: _check_real_side_resigns,
         Effect.RAISES_KRAFT_VERSION: _check_real_side_raises_kraft_version,
         Effect.CRASHES: _check_crash_and_reap_real_node,
         Effect.HANGS: _check_hang_and_kill_real_node,
     }
-    with running_pair(Scenario(metadata_version="4.4", quorum="static"), tmp_path / "node", Tally()) as pair:
+    with running_pair(Scenario(metadata_version=NEWEST_RELEASE, quorum="static"), tmp_path / "node", Tally()) as pair:
         initial_epoch = pair.mock.read_leadership().epoch
         for avoided in controller_exceptions.AVOIDED:
             print(avoided.name)
@@ -44,11 +45,11 @@ def test_avoided_requests_affect_only_the_real_controller(kafka_tools: GetKafkaT
 
 
 def test_avoided_requests_affect_only_the_real_broker(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
-    kafka_tools("4.4.0")  # Skips the test if this release is unavailable.
+    kafka_tools(NEWEST)  # Skips the test if this release is unavailable.
     effect_checks = {Effect.HANGS: _check_real_broker_hangs, Effect.DIFFERS_LATER: _check_later_responses_differ}
     # The request that crashes the node is also in the controller's table.
     survivable = [avoided for avoided in broker_exceptions.AVOIDED if avoided.effect is not Effect.CRASHES]
-    with running_broker_pair(metadata_version="4.4", directory=tmp_path, tally=Tally()) as pair:
+    with running_broker_pair(metadata_version=NEWEST_RELEASE, directory=tmp_path, tally=Tally()) as pair:
         for avoided in survivable:
             print(avoided.name)
             for step in avoided.before:

@@ -18,6 +18,7 @@ from tests.differential.batches import BASE_OFFSET, CODECS, draw_cases, draw_rec
 from tests.differential.java_comparison import REJECTED, REJECTED_BY_BOTH, SAME, compare
 from tests.interop.java_programs import run_java
 from tests.property.random_messages import ROUNDS
+from tests.releases import NEWEST
 from tests.seeding import SEED
 from tests.unit.records import compression_samples
 
@@ -80,7 +81,7 @@ def kafka_samples(kafka_tools):
         for attributes in ATTRIBUTES
         for _ in range(4 * ROUNDS)
     ]
-    results = run_java(kafka_tools("4.4.0"), PROGRAM, [_format_write_command(*content) for content in contents])
+    results = run_java(kafka_tools(NEWEST), PROGRAM, [_format_write_command(*content) for content in contents])
     samples = []
     for (codec, attributes, records), result in zip(contents, results, strict=True):
         assert not result.startswith(REJECTED), result
@@ -97,7 +98,7 @@ def test_batches_are_read_as_kafka_reads_them(kafka_tools: GetKafkaTools) -> Non
     cases = (case for index in draw_indexes for case in draw_cases(random.Random(f"{SEED} batches {index}")))
 
     # This fails on any difference that is not known.
-    tally = compare(kafka_tools("4.4.0"), PROGRAM, cases, KNOWN_DIFFERENCES)
+    tally = compare(kafka_tools(NEWEST), PROGRAM, cases, KNOWN_DIFFERENCES)
 
     assert tally["batch", SAME] == len(CODECS) * len(draw_indexes)
     assert tally["header key of any bytes", SAME] == len(draw_indexes)
@@ -136,7 +137,7 @@ def test_compression_is_reported_as_unsupported_exactly_if_kafka_cannot_read_it(
     rng = random.Random(f"{SEED} framing")
     batches = [data for data, _ in compression_samples.BATCHES.values()]
     batches += [compression_samples.draw_framing(rng) for _ in range(500 * ROUNDS)]
-    results = run_java(kafka_tools("4.4.0"), PROGRAM, (f"read {data.hex()}" for data in batches))
+    results = run_java(kafka_tools(NEWEST), PROGRAM, (f"read {data.hex()}" for data in batches))
     unreadable = {data for data, result in zip(batches, results, strict=True) if result.startswith(REJECTED)}
     unsupported = {data for data in batches if describe_unsupported_compression(decode_batch(data, legacy=True))}
     assert unsupported == unreadable, f"KAFKAPROTO_SEED={SEED}"

@@ -15,6 +15,7 @@ from tests.differential.broker_steps import draw_broker_step
 from tests.differential.config_steps import build_root_logger_change
 from tests.differential.pair import Tally
 from tests.property.random_messages import ROUNDS
+from tests.releases import NEWEST, NEWEST_RELEASE
 from tests.seeding import SEED
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("silent_mock_log")]
@@ -22,7 +23,7 @@ pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("silent_mock_log")]
 STEPS = 300
 MIN_COMPARED_STEPS = 250
 """A lower bound per round, which detects an entry of AVOIDED that skips too many of the steps."""
-METADATA_VERSIONS = "4.4", "4.0", "3.9"
+METADATA_VERSIONS = NEWEST_RELEASE, "4.0", "3.9"
 
 
 def _compare_round(pair: BrokerPair, rng: random.Random) -> None:
@@ -35,7 +36,7 @@ def _compare_round(pair: BrokerPair, rng: random.Random) -> None:
 
 
 def test_l1_mock_broker_responses_match_kafka(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
-    kafka_tools("4.4.0")  # Skips the test if this release is unavailable.
+    kafka_tools(NEWEST)  # Skips the test if this release is unavailable.
     print(f"KAFKAPROTO_SEED={SEED}")
     tally = Tally()
     for round_index in range(ROUNDS):

@@ -18,6 +18,7 @@ from tests.differential.steps import build_topic_deletion, fixed_step
 from tests.interop.real_kafka import wait_until
 from tests.interop.three_brokers import mock_brokers, real_brokers
 from tests.property.random_messages import ROUNDS
+from tests.releases import NEWEST
 from tests.seeding import SEED
 
 pytestmark = pytest.mark.interop
@@ -134,7 +135,7 @@ def compare_phases(real, mock):
 
 
 def test_every_version_of_every_api_gets_the_same_response(kafka_tools, tmp_path):
-    kafka_tools("4.4.0")  # Skips the test if this release is unavailable.
+    kafka_tools(NEWEST)  # Skips the test if this release is unavailable.
     print(f"KAFKAPROTO_SEED={SEED}")
     with (
         real_brokers(tmp_path) as real_addresses,

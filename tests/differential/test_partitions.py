@@ -15,12 +15,13 @@ from tests.differential.pair import Scenario, Tally, running_pair
 from tests.differential.partition_histories import History
 from tests.differential.simulated_cluster import SESSION_MS
 from tests.property.random_messages import ROUNDS
+from tests.releases import NEWEST_RELEASE
 from tests.seeding import SEED
 
 pytestmark = pytest.mark.interop
 
 ACTIONS_PER_HISTORY = 60
-SCENARIOS = (Scenario(metadata_version="4.4"),)
+SCENARIOS = (Scenario(metadata_version=NEWEST_RELEASE),)
 LONG_RUN_SCENARIOS = (
     # Without eligible leader replicas.
     Scenario(metadata_version="4.0"),

@@ -11,6 +11,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from tests.differential.pair import Scenario, Tally, running_pair
 from tests.differential.simulated_cluster import SimulatedCluster
 from tests.differential.steps import build_topic_creation
+from tests.releases import NEWEST_RELEASE
 
 pytestmark = pytest.mark.interop
 
@@ -19,7 +20,9 @@ BROKER_ID = 2
 OTHER_BROKER_ID = 1
 
 
-@pytest.fixture(params=[Scenario(metadata_version="4.4"), Scenario(metadata_version="4.0", release="4.0.2")], ids=str)
+@pytest.fixture(
+    params=[Scenario(metadata_version=NEWEST_RELEASE), Scenario(metadata_version="4.0", release="4.0.2")], ids=str
+)
 def cluster(request, kafka_tools, tmp_path):
     """A cluster whose two brokers have not yet registered."""
     scenario = request.param

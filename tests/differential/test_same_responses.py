@@ -22,6 +22,7 @@ from tests.differential.controller_steps import WEIGHTS, draw_step
 from tests.differential.pair import Pair, Scenario, Tally, running_pair
 from tests.differential.steps import build_broker_registration, build_heartbeat
 from tests.property.random_messages import ROUNDS
+from tests.releases import NEWEST, NEWEST_RELEASE
 from tests.seeding import SEED
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("silent_mock_log")]
@@ -31,9 +32,9 @@ MIN_COMPARED_PER_ROUND = 300
 """A lower bound, which detects an exception that excludes too many of the steps."""
 PARALLEL_SCENARIOS = 3
 SCENARIOS = (
-    Scenario(metadata_version="4.4"),
+    Scenario(metadata_version=NEWEST_RELEASE),
     Scenario(metadata_version="4.3"),
-    Scenario(metadata_version="4.4", quorum="static"),
+    Scenario(metadata_version=NEWEST_RELEASE, quorum="static"),
 )
 LONG_RUN_SCENARIOS = (
     Scenario(metadata_version="3.9", quorum="static"),
@@ -46,7 +47,7 @@ LONG_RUN_SCENARIOS = (
 
 def test_f1_mock_controller_responses_match_kafka(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
     """Only the listed exceptions may differ, and each of them must occur."""
-    kafka_tools("4.4.0")  # Skips the test if this release is unavailable.
+    kafka_tools(NEWEST)  # Skips the test if this release is unavailable.
     print(f"KAFKAPROTO_SEED={SEED}")
     tally = Tally()
     # Most of the time is spent waiting for nodes to start.

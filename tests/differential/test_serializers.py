@@ -21,6 +21,7 @@ from tests.differential.serializer_inputs import draw_cases, draw_release_cases,
 from tests.differential.serializers import build_class_list_case
 from tests.property.random_messages import PAIRS as SCHEMA_VERSIONS
 from tests.property.random_messages import ROUNDS
+from tests.releases import NEWEST
 from tests.seeding import SEED
 
 pytestmark = pytest.mark.interop
@@ -52,7 +53,7 @@ def test_cases_cover_every_schema_version() -> None:
 
 
 def test_codec_matches_kafka_on_random_and_damaged_messages(kafka_tools: GetKafkaTools) -> None:
-    tally = compare(kafka_tools("4.4.0"), "Serializers.java", _generate_cases(), KNOWN_DIFFERENCES)
+    tally = compare(kafka_tools(NEWEST), "Serializers.java", _generate_cases(), KNOWN_DIFFERENCES)
 
     assert tally["message classes", SAME] == 1, "the one case that lists all classes must match"
     _assert_limits_are_exact(tally)

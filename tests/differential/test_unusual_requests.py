@@ -13,6 +13,7 @@ from kafkaproto.messages.assign_replicas_to_dirs_request import DirectoryData, P
 from kafkaproto.messages.create_topics_request import CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig
 from tests.differential.pair import Scenario, Tally, running_pair
 from tests.differential.simulated_cluster import SESSION_MS, SimulatedCluster
+from tests.releases import NEWEST
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("silent_mock_log")]
 
@@ -23,7 +24,7 @@ MIGRATING_DIRECTORY = UUID(int=0)
 UNASSIGNED_DIRECTORY = UUID(int=1)
 
 
-@pytest.fixture(params=["3.9.1", "4.4.0"])
+@pytest.fixture(params=["3.9.1", NEWEST])
 def cluster(request, kafka_tools, tmp_path):
     release = request.param
     kafka_tools(release)  # Skips the test if this release is unavailable.

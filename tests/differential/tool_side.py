@@ -17,6 +17,7 @@ from kafkaproto.sets import SchemaSet
 from tests.differential.command_lines import DIRECTORY_ID, LIVE_NODE_ID, STALE_IDS
 from tests.interop.real_kafka import RealCombined, add_stale_registration, wait_until
 from tests.interop.resident_tools import resident_tools
+from tests.releases import NEWEST
 from tests.unit.tools import in_process
 
 _RANDOM_UUID = rf"(?<![\w.-])(?!{DIRECTORY_ID})[\w-]{{22}}"
@@ -183,9 +184,9 @@ def running_sides(kafka_tools):
     # Without no-op records, an idle cluster's log does not grow.
     options = {"metadata_version": "4.0", "properties": {"metadata.max.idle.interval.ms": "0"}}
     with (
-        resident_tools(kafka_tools("4.4.0")) as run_java,
-        RealCombined("4.4.0", node_id=LIVE_NODE_ID, **options) as java_node,
-        RealCombined("4.4.0", node_id=LIVE_NODE_ID, **options) as python_node,
+        resident_tools(kafka_tools(NEWEST)) as run_java,
+        RealCombined(NEWEST, node_id=LIVE_NODE_ID, **options) as java_node,
+        RealCombined(NEWEST, node_id=LIVE_NODE_ID, **options) as python_node,
         AdminClient(bootstrap_servers=java_node.bootstrap_server) as java_admin,
         AdminClient(bootstrap_servers=python_node.bootstrap_server) as python_admin,
     ):

@@ -27,6 +27,7 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.protocol.releases import release_facts
+from tests.releases import NEWEST_RELEASE
 
 _PRINCIPAL = b"\0\0\x05User\x06alice\0\0"
 """User:alice as DefaultPrincipalData, preceded by its version."""
@@ -143,7 +144,7 @@ def _draw_inner_request(rng: random.Random) -> bytes:
         ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS: draw_describe_user_scram_credentials,
     }
     api_key = rng.choice(list(generators))
-    api = release_facts("4.4").apis[api_key]
+    api = release_facts(NEWEST_RELEASE).apis[api_key]
     version = rng.randint(api.min, api.max)
     request = generators[api_key](rng, version)
     return kafkaproto.encode_request(request, version, correlation_id=3, client_id="inner")[LENGTH_BYTES:]
@@ -152,7 +153,7 @@ def _draw_inner_request(rng: random.Random) -> bytes:
 def _maybe_damage(rng: random.Random, request: bytes) -> bytes:
     match rng.choice(_ENVELOPE_CONTENTS):
         case "header only":
-            api_key = rng.choice(list(release_facts("4.4").apis))
+            api_key = rng.choice(list(release_facts(NEWEST_RELEASE).apis))
             header = RequestHeader(request_api_key=api_key, request_api_version=0, correlation_id=1, client_id=None)
             return kafkaproto.encode(header, version=1)
         case "unsupported version":

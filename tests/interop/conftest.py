@@ -18,12 +18,12 @@ import trustme
 from mockcontroller import MockController, running
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.certificates import Certificates
+from tests.releases import NEWEST
 
 from . import secured
 from .real_kafka import RealBroker, RealController
 from .real_quorum import RealQuorum
 
-NEWEST = "4.4.0"
 HERE = Path(__file__).parent
 _controller_ids = itertools.count(9000)
 

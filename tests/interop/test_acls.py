@@ -12,6 +12,7 @@ from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 from tests.interop.real_kafka import RealController
 from tests.interop.standard_authorizer import STANDARD_AUTHORIZER
+from tests.releases import NEWEST
 
 STALE_ID = 9990
 """A registered controller that does not run."""
@@ -67,7 +68,7 @@ def check_acls_output_matches(tools, arguments, *, real, mock):
         assert mock_result.stdout, "--add printed nothing"
 
 
-@pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
+@pytest.mark.parametrize("version", [NEWEST, "4.2.1"])
 def test_kafka_acls_output_matches_real_controller(
     version: str,
     make_mock_controller: MakeMockController,
@@ -75,7 +76,7 @@ def test_kafka_acls_output_matches_real_controller(
     kafka_tools: GetKafkaTools,
 ) -> None:
     tools = kafka_tools(version)
-    real = make_real_controller("4.4.0", properties=STANDARD_AUTHORIZER)
+    real = make_real_controller(NEWEST, properties=STANDARD_AUTHORIZER)
     mock = make_mock_controller(behaviour="vanilla", authorizer="standard", super_users="User:ANONYMOUS")
     for arguments in ACL_SEQUENCE:
         check_acls_output_matches(tools, arguments, real=real, mock=mock)
@@ -84,7 +85,7 @@ def test_kafka_acls_output_matches_real_controller(
 def test_kafka_acls_reports_security_disabled_without_authorizer(
     make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
-    result = kafka_tools("4.4.0").acls("--bootstrap-controller", make_mock_controller().bootstrap, "--list")
+    result = kafka_tools(NEWEST).acls("--bootstrap-controller", make_mock_controller().bootstrap, "--list")
     assert result.returncode == 1
     assert "SecurityDisabledException" in result.stdout
 
@@ -109,7 +110,7 @@ def admin_only_mock(make_mock_controller):
     return make_mock_controller(authorizer="standard", super_users="User:admin", register=[f"{STALE_ID}=4.0"])
 
 
-@pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
+@pytest.mark.parametrize("version", [NEWEST, "4.2.1"])
 def test_tools_without_permission_fail_and_write_nothing(version, admin_only_mock, kafka_tools):
     before = admin_only_mock.records
     tools = kafka_tools(version)
@@ -124,14 +125,14 @@ def test_tools_without_permission_fail_and_write_nothing(version, admin_only_moc
 def test_unregister_controller_is_never_sent_without_permission(admin_only_mock, kafka_tools):
     """The tool first sends DescribeCluster, which is already denied."""
     before = admin_only_mock.records
-    assert_not_authorized(unregister_stale_controller(kafka_tools("4.4.0"), admin_only_mock))
+    assert_not_authorized(unregister_stale_controller(kafka_tools(NEWEST), admin_only_mock))
     assert admin_only_mock.records == before
     assert ApiKey.UNREGISTER_CONTROLLER not in {request.api_key for request in admin_only_mock.received}
 
 
 def test_client_is_allowed_until_a_deny_acl_matches_its_host(make_mock_controller, kafka_tools):
     """The tools connect from 127.0.0.1, as User:ANONYMOUS."""
-    tools = kafka_tools("4.4.0")
+    tools = kafka_tools(NEWEST)
     mock = make_mock_controller(
         authorizer="standard", allow_everyone_if_no_acl_found=True, register=[f"{STALE_ID}=4.0"]
     )

@@ -13,6 +13,8 @@ from functools import partial
 
 import pytest
 
+from tests.releases import NEWEST
+
 from .real_kafka import wait_until
 from .resident_tools import resident_tools
 from .three_brokers import mock_brokers, real_brokers
@@ -154,7 +156,7 @@ def require_kcat():
 def test_admin_tool_output_matches_real_brokers(kafka_tools, tmp_path, file_paths):
     require_kcat()
     with (
-        resident_tools(kafka_tools("4.4.0")) as run_java,
+        resident_tools(kafka_tools(NEWEST)) as run_java,
         real_brokers(tmp_path) as (real_bootstrap, *_),
         mock_brokers() as (mock_bootstrap, *_),
     ):

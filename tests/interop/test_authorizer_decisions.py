@@ -11,6 +11,7 @@ from mockcontroller.metadata.acls import Acls
 from mockcontroller.security import Requester, StandardAuthorizer
 from tests.interop.java_programs import run_java
 from tests.property.random_acls import random_acl, random_question
+from tests.releases import NEWEST
 
 SEED = 20260
 ACL_SET_COUNT = 300
@@ -61,7 +62,7 @@ class RandomScenario:
         return authorizer(self.image, Requester(query.principal, query.host), query.operation, query.resource).allowed
 
 
-@pytest.mark.parametrize(("version", "supports_host_ranges"), [("4.4.0", True), ("4.2.1", False), ("4.0.2", False)])
+@pytest.mark.parametrize(("version", "supports_host_ranges"), [(NEWEST, True), ("4.2.1", False), ("4.0.2", False)])
 def test_authorizer_decisions_match_kafka(kafka_tools, version, supports_host_ranges):
     print(f"seed {SEED}")
     rng = random.Random(SEED)

@@ -9,6 +9,7 @@ from contextlib import ExitStack
 import pytest
 
 from kafkaproto.tools.inspect.kafkaproto_command import main
+from tests.releases import NEWEST
 from tests.unit.tools.in_process import run
 
 from .real_kafka import RealController, Voter, random_uuid, reserve_port
@@ -24,7 +25,7 @@ def check_fork(controller):
 @pytest.fixture
 def active_4_4_controller(kafka_tools, tmp_path):
     """The leader of two voters, since some checks need a follower."""
-    version = kafka_tools("4.4.0").version
+    version = kafka_tools(NEWEST).version
     # The upgrade checks need a feature that can still be raised.
     features = {"share.version": 0}
     voters = [Voter(node_id, reserve_port(), random_uuid()) for node_id in (3000, 3001)]

@@ -19,11 +19,11 @@ from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.process import RealNode
 from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum
 from mockcontroller.real_kafka.tools import KafkaTools
+from tests.releases import NEWEST
 
 from .real_kafka import RealController
 
 OLDEST = "3.7.2"
-NEWEST = "4.4.0"
 LOADED_FROM_ARCHIVE = " kafka.server.KafkaConfig source: shared objects file (top)"
 """The JVM's log line for a Kafka class that came from the archive."""
 INTACT_PREFIX_BYTES = 2**20

@@ -12,10 +12,10 @@ import pytest
 from kafkaproto.tools.kafka import kafka_cluster
 from mockcontroller.real_kafka.java import java_environment
 from mockcontroller.real_kafka.main_classes import main_class
+from tests.releases import NEWEST
 from tests.stores import STORES, use_key_store, use_trust_store
 
 from . import secured
-from .conftest import NEWEST
 from .real_kafka import RealController
 from .resident_tools import resident_tools
 

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import ConfigRecord
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
+from tests.releases import NEWEST
 
 from .real_kafka import RealController
 
@@ -83,7 +84,7 @@ def list_group_and_metrics_records(mock):
 def test_mock_responds_like_a_real_controller_and_writes_only_accepted_changes(
     real_controller: RealController, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
-    tools = kafka_tools("4.4.0")
+    tools = kafka_tools(NEWEST)
     mock = make_mock_controller(behaviour="vanilla")
     for command in ACCEPTED_COMMANDS:
         assert_same_result(tools, command, real=real_controller, mock=mock, exit_code=0)

@@ -1,5 +1,6 @@
 """Checks the expected results of the config provider tests against real Kafka."""
 
+from tests.releases import NEWEST
 from tests.unit.user_files.samples import PROVIDERS, set_up_provider_cases
 
 from .java_programs import run_java
@@ -12,7 +13,7 @@ def test_kafka_resolves_provider_references_as_expected(kafka_tools, tmp_path, m
         settings = PROVIDERS | extra_settings | {"value": value}
         lines.append("\t".join(f"{name}={text}" for name, text in settings.items()))
 
-    results = run_java(kafka_tools("4.4.0"), "Providers.java", lines)
+    results = run_java(kafka_tools(NEWEST), "Providers.java", lines)
 
     for (_, value, expected), result in zip(cases, results, strict=True):
         assert result in list_accepted_results(value, expected=expected), value

@@ -8,6 +8,7 @@ from kafkaproto.messages import ConfigRecord
 from mockcontroller.metadata.configs import ALL_BROKERS
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 from mockcontroller.upgrade.text import remedies
+from tests.releases import NEWEST
 
 VALUES = {
     "plugin.plain": "1",
@@ -26,7 +27,7 @@ def test_kafkas_tool_writes_exactly_the_suggested_values(
     _, *arguments = shlex.split(remedies.alter_configs(ALL_BROKERS, VALUES, connection))
     record_count = len(mock.records)
 
-    result = kafka_tools("4.4.0").configs(*arguments)
+    result = kafka_tools(NEWEST).configs(*arguments)
 
     assert result.returncode == 0, result.stderr
     written = [record for record in mock.records[record_count:] if isinstance(record, ConfigRecord)]

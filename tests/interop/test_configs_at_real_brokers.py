@@ -12,6 +12,7 @@ import re
 import pytest
 
 from kafkaproto.tools.kafka.kafka_configs import main
+from tests.releases import NEWEST
 from tests.unit.tools.in_process import run
 
 UNKNOWN_NODE_ID = "77"
@@ -67,12 +68,12 @@ def select_entity(entity_type, name):
 
 @pytest.fixture
 def broker(kafka_tools, real_cluster):
-    return ConfigTools(kafka_tools("4.4.0"), real_cluster.broker, bootstrap_option="--bootstrap-server")
+    return ConfigTools(kafka_tools(NEWEST), real_cluster.broker, bootstrap_option="--bootstrap-server")
 
 
 @pytest.fixture
 def controller(kafka_tools, real_cluster):
-    return ConfigTools(kafka_tools("4.4.0"), real_cluster.controller, bootstrap_option="--bootstrap-controller")
+    return ConfigTools(kafka_tools(NEWEST), real_cluster.controller, bootstrap_option="--bootstrap-controller")
 
 
 @pytest.fixture(params=["broker", "controller"])
@@ -85,7 +86,7 @@ def topic(kafka_tools, real_cluster):
     """Create TOPIC with a value for retention.ms, and return the arguments that select it."""
     connection = ("--bootstrap-server", real_cluster.broker.bootstrap)
     create = ("--create", "--topic", TOPIC, "--config", "retention.ms=5000")
-    result = kafka_tools("4.4.0").run("org.apache.kafka.tools.TopicCommand", *connection, *create)
+    result = kafka_tools(NEWEST).run("org.apache.kafka.tools.TopicCommand", *connection, *create)
     assert result.returncode == 0, result.stderr
     return select_entity("topics", TOPIC)
 

@@ -19,6 +19,7 @@ from kafkaproto.messages.incremental_alter_configs_request import AlterableConfi
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import MockController
 from mockcontroller.testing.plugin import MakeMockController
+from tests.releases import NEWEST
 
 from .feature_requests import open_client
 from .real_kafka import CLUSTER_ID, RealController, wait_until
@@ -124,7 +125,7 @@ def assert_same_configs(real: RealController, mock: MockController) -> None:
 def test_described_configs_match_real_controller_before_and_after_changes(
     make_real_controller: Callable[..., RealController], make_mock_controller: MakeMockController, quorum: str
 ) -> None:
-    real = make_real_controller("4.4.0", node_id=NODE_ID, quorum=quorum)
+    real = make_real_controller(NEWEST, node_id=NODE_ID, quorum=quorum)
     mock = make_mock_controller(behaviour="vanilla", cluster_id=CLUSTER_ID, quorum=quorum)
     assert_same_configs(real, mock)
 

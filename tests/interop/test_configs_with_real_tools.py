@@ -17,6 +17,7 @@ from mockcontroller import MockController
 from mockcontroller.metadata.configs import Configs, Resource
 from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
+from tests.releases import NEWEST
 
 NODE_ID = "3000"
 """The mock's default node id."""
@@ -77,8 +78,8 @@ class Target(NamedTuple):
 
 # The tool of 4.2.1 alters only the default, since it contacts a named node directly.
 TARGETS = {
-    "one node": Target("4.4.0", NODE_ENTITY, resource_name=NODE_ID),
-    "cluster default": Target("4.4.0", DEFAULT_ENTITY, resource_name=""),
+    "one node": Target(NEWEST, NODE_ENTITY, resource_name=NODE_ID),
+    "cluster default": Target(NEWEST, DEFAULT_ENTITY, resource_name=""),
     "cluster default with an older tool": Target("4.2.1", DEFAULT_ENTITY, resource_name=""),
 }
 
@@ -92,7 +93,7 @@ class LevelChange(NamedTuple):
     violations: tuple[str, ...]
     fixes: tuple[str, ...]
     valid_configs: tuple[str, ...] = ()
-    tool_version: str = "4.4.0"
+    tool_version: str = NEWEST
 
 
 LEVEL_CHANGES = {
@@ -202,7 +203,7 @@ def test_invalid_value_is_written_when_validation_is_off(
 def test_altering_an_unregistered_node_is_rejected(
     make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
-    result = kafka_tools("4.4.0").configs(
+    result = kafka_tools(NEWEST).configs(
         "--bootstrap-controller",
         make_mock_controller().bootstrap,
         "--alter",
@@ -223,7 +224,7 @@ def test_describe_prints_values_but_hides_secrets(
     """C8: the key password has a listener prefix, because a running node ignores it otherwise."""
     secret = "listener.name.controller.ssl.key.password"
     mock = make_mock_controller()
-    tools = kafka_tools("4.4.0")
+    tools = kafka_tools(NEWEST)
     target_options = ("--bootstrap-controller", mock.bootstrap, "--entity-type", "brokers", *NODE_ENTITY)
     result = tools.configs(*target_options, "--alter", "--add-config", f"num.io.threads=9,{secret}={CANARY}")
     assert result.returncode == 0, result.stderr

@@ -20,9 +20,9 @@ from mockcontroller import MockController, running
 from mockcontroller.metadata.image import Image
 from mockcontroller.real_kafka.tools import KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.releases import NEWEST, NEWEST_RELEASE
 from tests.unit.storage.samples import fingerprint_files
 
-from .conftest import NEWEST
 from .data_directories import load_image, start, strip_patch_version
 from .real_kafka import CLUSTER_ID, RealBroker, RealController, add_stale_registration, wait_until
 from .standard_authorizer import STANDARD_AUTHORIZER
@@ -51,7 +51,7 @@ def start_from_copy(controller: RealController, copy: Path) -> None:
 
 
 def check_mock_starts_from_running_node(controller: RealController) -> None:
-    with running(from_=controller.data_folder.parent, release="4.4") as mock:
+    with running(from_=controller.data_folder.parent, release=NEWEST_RELEASE) as mock:
         assert mock.cluster_id == CLUSTER_ID
         assert mock.node_id == NODE_ID
         assert set(mock.registrations) == {NODE_ID, MARKED_ID, STALE_ID}
@@ -99,7 +99,7 @@ def assert_unchanged(directory: Path):
     [
         ("4.0.2", check_unregistering_marks),
         ("4.2.1", check_unregistering_marks),
-        ("4.4.0", check_unregistering_deletes),
+        (NEWEST, check_unregistering_deletes),
     ],
 )
 def test_mock_continues_a_copy_of_a_real_directory(

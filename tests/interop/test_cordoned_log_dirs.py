@@ -28,6 +28,7 @@ from kafkaproto.protocol.releases import release_facts
 from kafkaproto.records.entries import read_entries
 from kafkaproto.records.log import read_log
 from mockcontroller import running
+from tests.releases import NEWEST_RELEASE
 
 from .kafka_frames import exchange
 from .real_kafka import CLUSTER_ID, RealController, wait_until
@@ -88,7 +89,7 @@ def send_request(node, request: Message, version: int) -> Message:
 
 def register_broker(node) -> int:
     """Register a broker with two log directories, and return its epoch."""
-    features = release_facts("4.4").feature_ranges()
+    features = release_facts(NEWEST_RELEASE).feature_ranges()
     registration = BrokerRegistrationRequest(
         broker_id=BROKER_ID,
         cluster_id=CLUSTER_ID,

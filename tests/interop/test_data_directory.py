@@ -22,10 +22,10 @@ from mockcontroller import running
 from mockcontroller.real_kafka.tools import KafkaTools
 from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.releases import NEWEST
 from tests.soak.kill import run_kills
 from tests.unit.storage.client import Client
 
-from .conftest import NEWEST
 from .data_directories import load_image, start, strip_patch_version
 from .real_kafka import CLUSTER_ID, NodeFailedError, RealController
 
@@ -58,7 +58,7 @@ def dump_without_errors(tools: KafkaTools, data_dir: Path) -> str:
     return result.stdout
 
 
-@pytest.mark.parametrize("version", ["4.2.1", "4.4.0"])
+@pytest.mark.parametrize("version", ["4.2.1", NEWEST])
 def test_real_dump_log_reads_our_directory(kafka_tools: GetKafkaTools, tmp_path: Path, version: str) -> None:
     """The marked registration appears twice: in a segment and in the snapshot."""
     release = strip_patch_version(version)
@@ -83,7 +83,7 @@ def test_real_dump_log_reads_a_log_whose_writer_was_killed(kafka_tools: GetKafka
     dump_without_errors(kafka_tools(NEWEST), data_dir)
 
 
-@pytest.mark.parametrize("version", ["4.2.1", "4.4.0"])
+@pytest.mark.parametrize("version", ["4.2.1", NEWEST])
 @pytest.mark.parametrize(("quorum", "kraft_version"), [("dynamic", 1), ("static", 0)])
 def test_mock_starts_from_directory_formatted_by_kafka(
     make_unstarted_controller: Callable[..., RealController], version: str, quorum: Quorum, kraft_version: int
@@ -146,7 +146,7 @@ def check_mock_takes_over(controller: RealController, marked_record: RegisterCon
 
 @pytest.mark.parametrize(
     ("version", "quorum", "with_snapshot"),
-    [("4.0.2", "static", False), ("4.2.1", "dynamic", True), ("4.4.0", "static", False), ("4.4.0", "dynamic", True)],
+    [("4.0.2", "static", False), ("4.2.1", "dynamic", True), (NEWEST, "static", False), (NEWEST, "dynamic", True)],
 )
 def test_real_controller_continues_the_mocks_directory(make_unstarted_controller, version, quorum, with_snapshot):
     """The mock and the real controller take turns on one directory."""

@@ -24,6 +24,7 @@ from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.proxy import Tap
 from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.releases import NEWEST
 
 from .feature_requests import RANGES_4_4, register
 from .real_kafka import wait_until
@@ -55,7 +56,7 @@ def assert_outcomes(tools, *, mock_options, tool_command, expected):
 
 def test_unregister_controller_fails_on_a_leader_change_and_on_a_lost_response(kafka_tools: GetKafkaTools) -> None:
     assert_outcomes(
-        kafka_tools("4.4.0"),
+        kafka_tools(NEWEST),
         mock_options=["--behaviour", "vanilla", "--register", f"{STALE_ID}=4.4"],
         tool_command=["kafka-cluster", "unregister-controller", *CONNECTION, "--id", str(STALE_ID)],
         expected={LEADER_CHANGE: "clean-failure", LOST_RESPONSE: "false-failure"},
@@ -66,7 +67,7 @@ def test_remove_controller_is_left_half_done_by_a_leader_change(kafka_tools: Get
     nodes = ",".join(f"{node_id}=4.4/vanilla" for node_id in (3000, 3001, 3002, 3003))
     killed_voter = ["--controller-id", "3002", "--controller-directory-id", "{directory:3002}"]
     assert_outcomes(
-        kafka_tools("4.4.0"),
+        kafka_tools(NEWEST),
         mock_options=["--killed", "3002", "--nodes", nodes],
         tool_command=["kafka-metadata-quorum", *CONNECTION, "remove-controller", *killed_voter, "--unregister"],
         expected={LEADER_CHANGE: "half-done"},
@@ -103,8 +104,8 @@ async def unregister_during_leader_change(tools, quorum, leader) -> Completed:
 
 def test_kafkas_tool_fails_on_a_real_leader_change(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
     """Real controllers confirm the `clean-failure` that every-fault finds with the mock."""
-    tools = kafka_tools("4.4.0")
-    with RealQuorum("4.4.0", folder=tmp_path) as quorum:
+    tools = kafka_tools(NEWEST)
+    with RealQuorum(NEWEST, folder=tmp_path) as quorum:
         leader = quorum.active()
         register(leader, controller_id=STALE_ID, ranges=RANGES_4_4)
 

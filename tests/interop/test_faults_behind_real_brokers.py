@@ -8,6 +8,7 @@ from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from kafkaproto.protocol.error_codes import ErrorCode
+from tests.releases import NEWEST
 
 pytestmark = pytest.mark.interop
 TIMEOUT_S = 60
@@ -52,7 +53,7 @@ def create_topic(admin, name):
 
 
 def test_each_fault_action_has_the_expected_outcome_at_the_client(make_mock_controller, kafka_tools):
-    kafka_tools("4.4.0")  # Skips or fails the test if real Kafka cannot run.
+    kafka_tools(NEWEST)  # Skips or fails the test if real Kafka cannot run.
     mock = make_mock_controller(real_brokers=1)
     admin = AdminClient({"bootstrap.servers": mock.bootstrap_server, "log_level": 0})
     outcomes = {}

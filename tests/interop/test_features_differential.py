@@ -26,6 +26,7 @@ from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller.testing.plugin import MakeMockController
+from tests.releases import NEWEST
 
 from .feature_requests import RANGES_4_0, RANGES_4_4, STALE, Client, build_uuid, open_client, register
 from .real_kafka import CLUSTER_ID, RealController
@@ -79,7 +80,7 @@ def test_feature_and_broker_responses_match_real_controller(
     Epochs are offsets, which a real leader's no-op records shift. For that reason no heartbeat uses an exact offset.
     """
     rng = random.Random(seed)
-    real = make_real_controller("4.4.0", metadata_version="3.9")
+    real = make_real_controller(NEWEST, metadata_version="3.9")
     mock = make_mock_controller(behaviour="vanilla", metadata_version="3.9", cluster_id=CLUSTER_ID)
     for node in (real, mock):
         register(node, STALE, RANGES_4_0)

@@ -25,6 +25,7 @@ from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller import MockController
 from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
+from tests.releases import NEWEST
 
 from .feature_requests import (
     MARKED_4_0,
@@ -59,7 +60,7 @@ MOCK_ID = 3000
 MAX_API_VERSIONS_VERSION = 4
 
 
-@pytest.fixture(params=["4.2.1", "4.4.0"])
+@pytest.fixture(params=["4.2.1", NEWEST])
 def features(request: pytest.FixtureRequest, kafka_tools: GetKafkaTools) -> Tool:
     """Kafka's own `kafka-features`, called with a node and arguments."""
     tools = kafka_tools(request.param)
@@ -148,7 +149,7 @@ def test_the_marker_cannot_be_finalized(mock: MockController, features: Tool) ->
 
 
 def test_the_marker_is_hidden_from_clients(mock: MockController, kafka_tools: GetKafkaTools) -> None:
-    listed = kafka_tools("4.4.0").cluster("list-endpoints", "--bootstrap-controller", mock.bootstrap)
+    listed = kafka_tools(NEWEST).cluster("list-endpoints", "--bootstrap-controller", mock.bootstrap)
     assert str(STALE) in listed.stdout
     assert DECOMMISSION_MARKER not in listed.stdout
     with open_client(mock.host, mock.port) as client:
@@ -181,13 +182,13 @@ def test_marked_registration_blocks_only_vanilla_mocks_whose_upgrade_exceeds_its
 ) -> None:
     mock = make_mock_controller(release=release, behaviour=behaviour, metadata_version="3.9")
     register(mock, STALE, ranges)
-    result = kafka_tools("4.4.0").features(
+    result = kafka_tools(NEWEST).features(
         "--bootstrap-controller", mock.bootstrap, "upgrade", "--release-version", "4.2"
     )
     assert result.returncode == exit_code, result.stdout
 
 
-@pytest.mark.parametrize("version", ["4.2.1", "4.4.0"])
+@pytest.mark.parametrize("version", ["4.2.1", NEWEST])
 @pytest.mark.parametrize(
     ("ranges", "exit_codes"),
     [
@@ -217,7 +218,7 @@ def test_permissive_ranges_unblock_real_controllers(
     controller = make_real_controller(version, metadata_version="3.9")
     register(controller, STALE, ranges)
     for update, exit_code in exit_codes.items():
-        result = kafka_tools("4.4.0").features(
+        result = kafka_tools(NEWEST).features(
             "--bootstrap-controller", controller.bootstrap, "upgrade", "--dry-run", "--feature", update
         )
         assert result.returncode == exit_code, result.stdout
@@ -258,6 +259,6 @@ def test_static_quorum_of_registered_voters_can_become_dynamic(
     assert features(mock, "upgrade", "--feature", "kraft.version=1").returncode == 0
     output = features(mock, "describe").stdout
     assert "FinalizedVersionLevel: 1" in next(line for line in output.splitlines() if "kraft.version" in line)
-    status = kafka_tools("4.4.0").metadata_quorum("--bootstrap-controller", mock.bootstrap, "describe", "--status")
+    status = kafka_tools(NEWEST).metadata_quorum("--bootstrap-controller", mock.bootstrap, "describe", "--status")
     assert status.returncode == 0
     assert "directoryId" in status.stdout

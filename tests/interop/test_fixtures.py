@@ -14,6 +14,7 @@ from kafkaproto.fixtures.values import UNKNOWN_TAGS_KEY
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.golden.fixture_files import list_vectors, name_vector, read_documents
+from tests.releases import NEWEST
 
 from .java_programs import run_java
 
@@ -38,7 +39,7 @@ def run_serializers(kafka_tools):
 
     def run(lines_by_vector):
         all_lines = [line for lines in lines_by_vector for line in lines]
-        results = iter(run_java(kafka_tools("4.4.0"), "Serializers.java", all_lines))
+        results = iter(run_java(kafka_tools(NEWEST), "Serializers.java", all_lines))
         return [[next(results) for _ in lines] for lines in lines_by_vector]
 
     return run
@@ -177,7 +178,7 @@ def test_kafkas_parsers_reject_no_valid_vector_without_arbitrary_fields(document
     lines = [
         f"{document['type']} {vector['body']} {document['apiKey']} {vector['version']}" for document, vector in vectors
     ]
-    results = run_java(kafka_tools("4.4.0"), "Parsers.java", lines)
+    results = run_java(kafka_tools(NEWEST), "Parsers.java", lines)
 
     rejected = [pair for pair, result in zip(vectors, results, strict=True) if result != "ok"]
     assert [name_vector(document, vector) for document, vector in rejected if "arbitraryFields" not in vector] == []
@@ -192,5 +193,5 @@ def test_kafkas_consumer_accepts_only_the_valid_frames_of_its_messages(documents
         for document, vector in list_vectors(documents, section)
         if is_consumer_message(document)
     ]
-    results = run_java(kafka_tools("4.4.0"), "Parsers.java", lines)
+    results = run_java(kafka_tools(NEWEST), "Parsers.java", lines)
     assert {result.split()[0] for result in results} == {outcome}

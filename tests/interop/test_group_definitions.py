@@ -13,6 +13,7 @@ from kafkaproto.config.builtin import definitions
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.differential.config_steps import GROUP, METRICS, get_value_pool
 from tests.interop.java_programs import run_java
+from tests.releases import NEWEST
 
 SEED = 20267
 NUMBER_ALPHABET = "0123456789+-.,eE \t_"
@@ -81,7 +82,7 @@ def test_each_config_accepts_the_same_values_as_kafka(kafka_tools: GetKafkaTools
     cases = list(_generate_cases(random.Random(SEED)))
     lines = [f"{resource}\t{name}\t{base64.b64encode(text.encode()).decode()}" for resource, name, text in cases]
 
-    verdicts = run_java(kafka_tools("4.4.0"), "GroupConfigs.java", lines)
+    verdicts = run_java(kafka_tools(NEWEST), "GroupConfigs.java", lines)
 
     assert verdicts.count(ACCEPTED) > MIN_CASES_PER_VERDICT
     assert verdicts.count(REJECTED) > MIN_CASES_PER_VERDICT

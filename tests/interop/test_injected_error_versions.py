@@ -22,6 +22,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from mockcontroller import running
 from mockcontroller.exchange.errors import error_response
+from tests.releases import NEWEST
 from tests.unit.controller.large_messages import build_large_message
 
 from .java_programs import run_java
@@ -141,7 +142,7 @@ def send_with_injected_error(mock, connection: socket.socket, key: ApiKey, versi
 
 @pytest.fixture(scope="module")
 def tools(kafka_tools):
-    return kafka_tools("4.4.0")
+    return kafka_tools(NEWEST)
 
 
 @pytest.fixture(scope="module")

@@ -12,10 +12,11 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Shar
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType
 
 from mockcontroller.embedded.handle import FaultNotTriggeredError
+from tests.releases import NEWEST
 
 from .java_programs import run_java
 
-RELEASE = "4.4.0"
+RELEASE = NEWEST
 TIMEOUT_S = 60
 BROKER_ID = 1
 """The id that the mock gives to its first real broker."""

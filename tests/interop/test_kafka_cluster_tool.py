@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.releases import NEWEST, RELEASES_SINCE_4_0
 
 from .real_kafka import CLUSTER_ID, RealBroker, RealController, add_stale_registration
 from .real_quorum import RealQuorum
@@ -106,7 +107,7 @@ def list_controller_ids(bootstrap: str) -> list[int]:
 def assert_tools_agree(tools: GetKafkaTools, *arguments: str, rows_in_order: bool = True) -> None:
     """Check that our tool and Kafka 4.4.0's have the same output and exit code."""
     actual = run_our_tool(*arguments)
-    expected = tools("4.4.0").cluster(*arguments)
+    expected = tools(NEWEST).cluster(*arguments)
     assert actual.returncode == expected.returncode
     if rows_in_order:
         assert actual.stdout == expected.stdout
@@ -165,7 +166,7 @@ def test_unsupported_cluster_fails_decommission_but_not_unregister(options: tupl
         assert list_controller_ids(bootstrap) == [MOCK_ID, STALE_ID]
 
 
-@pytest.fixture(scope="module", params=["4.0", "4.1", "4.2", "4.3", "4.4"])
+@pytest.fixture(scope="module", params=RELEASES_SINCE_4_0)
 def patched_bootstrap(request: pytest.FixtureRequest) -> Iterator[str]:
     """The address of a patched mock of each release, at the lowest metadata.version that has registrations."""
     options = ("--release", request.param, "--metadata-version", "3.7-IV0", *STALE_REGISTRATION)
@@ -311,7 +312,7 @@ def test_mismatched_endpoint_type_is_rejected(real_cluster: RealCluster, kafka_t
 @pytest.mark.parametrize(
     ("version", "metadata_version", "reason"),
     [
-        pytest.param("4.4.0", "4.3", "--reregister", id="level too low for unregistering"),
+        pytest.param(NEWEST, "4.3", "--reregister", id="level too low for unregistering"),
         pytest.param("4.2.1", None, "does not list API key 94", id="release lacks UnregisterController"),
         pytest.param("4.0.2", "3.6", "3.7-IV0", id="level too low for controller registrations"),
     ],
@@ -327,7 +328,7 @@ def test_real_controller_without_support_reports_the_reason(
     controller = make_real_controller(version, metadata_version=metadata_version)
     arguments = ("unregister-controller", "-C", controller.bootstrap, "--id", str(STALE_ID))
     our_result = run_our_tool(*arguments)
-    kafka_result = kafka_tools("4.4.0").cluster(*arguments)
+    kafka_result = kafka_tools(NEWEST).cluster(*arguments)
     for result in (our_result, kafka_result):
         assert result.returncode == 0
         assert result.stdout.count("\n") == 1

@@ -8,6 +8,7 @@ from collections.abc import Callable
 import pytest
 
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
+from tests.releases import NEWEST
 
 from .feature_requests import (
     RANGES_4_0,
@@ -45,7 +46,7 @@ CLUSTER_COMMANDS = (
 def assert_tools_agree(tools: GetKafkaTools, *arguments: str) -> None:
     """Check that our tool and Kafka's agree on the exit code, on stdout, and on whether stderr is empty."""
     actual = run_our_tool("kafka_features", *arguments)
-    expected = tools("4.4.0").features(*arguments)
+    expected = tools(NEWEST).features(*arguments)
     assert actual.returncode == expected.returncode
     assert actual.stdout == merge_repeated_reasons(expected.stdout)
     assert bool(actual.stderr) == bool(expected.stderr)
@@ -70,7 +71,7 @@ def test_output_matches_kafkas_tool(
     kafka_tools: GetKafkaTools,
 ) -> None:
     """The commands run in order on each node, so later ones see the levels that earlier ones finalized."""
-    real = make_real_controller("4.4.0", metadata_version="3.9")
+    real = make_real_controller(NEWEST, metadata_version="3.9")
     mock = make_mock_controller(behaviour="vanilla", metadata_version="3.9", register=[f"{STALE}=4.0"])
     register(real, STALE, RANGES_4_0)
     for node in (real, mock):
@@ -98,7 +99,7 @@ def test_output_without_a_cluster_matches_kafkas_tool(kafka_tools: GetKafkaTools
 def test_our_tools_unblock_a_real_upgrade_by_unregistering_the_stale_controller(
     make_real_controller: Callable[..., RealController],
 ) -> None:
-    controller = make_real_controller("4.4.0")
+    controller = make_real_controller(NEWEST)
     connection = ("--bootstrap-controller", controller.bootstrap)
     # Leave one feature to upgrade, which a 4.0 controller does not support.
     assert run_our_tool("kafka_features", *connection, "disable", "--feature", "share.version").returncode == 0

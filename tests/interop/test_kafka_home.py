@@ -19,6 +19,7 @@ from mockcontroller.real_kafka.input_validator import InputValidator
 from mockcontroller.upgrade.checks import rule_sets
 from mockcontroller.upgrade.checks.rules import configs, startup
 from tests.golden.reported_clusters import NODE, extract_clusters
+from tests.releases import NEWEST, NEWEST_RELEASE
 from tests.unit.tools.command_lines import run_line
 from tests.written_log import write_log
 
@@ -57,7 +58,7 @@ def clusters(tmp_path_factory):
 
 @pytest.fixture
 def home(kafka_tools):
-    return kafka_tools("4.4.0").distribution.folder
+    return kafka_tools(NEWEST).distribution.folder
 
 
 @pytest.fixture
@@ -216,7 +217,7 @@ def test_an_incomplete_properties_file_is_not_checked(plan, clusters, tmp_path):
 @pytest.fixture(scope="module")
 def validator(kafka_tools):
     """The JVM with which ``--kafka-home`` replays records."""
-    with InputValidator(kafka_tools("4.4.0").distribution.jars) as validator:
+    with InputValidator(kafka_tools(NEWEST).distribution.jars) as validator:
         yield validator
 
 
@@ -238,11 +239,11 @@ def test_an_invalid_record_is_rejected_only_if_its_transaction_is_committed(vali
 
 def test_a_running_cluster_is_replayed_from_its_snapshot(home, tmp_path):
     notices = []
-    with running(release="4.4", behaviour="vanilla", topic=["orders:3"], data_dir=tmp_path) as mock:
+    with running(release=NEWEST_RELEASE, behaviour="vanilla", topic=["orders:3"], data_dir=tmp_path) as mock:
         mock.snapshot()
-        options = {"release_version": "4.4", "kafka_home": home, "on_notice": notices.append}
+        options = {"release_version": NEWEST_RELEASE, "kafka_home": home, "on_notice": notices.append}
         facts = inspect_cluster(bootstrap_controllers=mock.bootstrap, **options)
-    report = render_json(check_cluster(facts, Goal(release_version="4.4")))
+    report = render_json(check_cluster(facts, Goal(release_version=NEWEST_RELEASE)))
     assert report["outcome"] == "passed"
     assert facts.verdicts.log == ()
     assert "--kafka-home" not in " ".join(report["assumptions"])
@@ -259,7 +260,7 @@ def test_the_binaries_must_be_those_of_the_target(home, clusters):
 
 
 def test_incomplete_jars_are_named(home, clusters, tmp_path):
-    (tmp_path / "kafka-clients-4.4.0.jar").symlink_to(home / "lib" / "kafka-clients-4.4.0.jar")
+    (tmp_path / f"kafka-clients-{NEWEST}.jar").symlink_to(home / "lib" / f"kafka-clients-{NEWEST}.jar")
     code, _, err = run_line(
         f"kafka-upgrade check --from {clusters / 'cluster-3.9'} --release-version 4.4 --kafka-home {tmp_path}"
     )

@@ -14,6 +14,7 @@ import pytest
 from kafkaproto import SchemaError, SchemaSet
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.tools.inspect.kafkaproto_command import main
+from tests.releases import NEWEST
 from tests.unit.tools.inspect.command_runs import run_failing
 
 from .release_jars import fetch_jars
@@ -26,12 +27,12 @@ API_VERSIONS_BODY = "0261 0231 00"
 
 
 def test_the_jars_of_4_4_0_are_the_bundled_set(capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["schemas", "diff", "bundled", str(fetch_jars("4.4.0"))]) == 0
+    assert main(["schemas", "diff", "bundled", str(fetch_jars(NEWEST))]) == 0
     assert capsys.readouterr().out == ""
 
 
 def test_diff_lists_the_additions_from_4_2_1_to_4_4_0(capsys: pytest.CaptureFixture[str]) -> None:
-    arguments = ["schemas", "diff", str(fetch_jars("4.2.1")), str(fetch_jars("4.4.0"))]
+    arguments = ["schemas", "diff", str(fetch_jars("4.2.1")), str(fetch_jars(NEWEST))]
     assert main(arguments) == EXIT_DIFFERENT
     lines = capsys.readouterr().out.splitlines()
     assert not [line for line in lines if line.startswith("- ")]
@@ -52,7 +53,7 @@ def test_diff_lists_the_additions_from_4_2_1_to_4_4_0(capsys: pytest.CaptureFixt
 
 
 def test_json_diff_lists_the_added_api_keys(capsys: pytest.CaptureFixture[str]) -> None:
-    arguments = ["schemas", "diff", str(fetch_jars("4.2.1")), str(fetch_jars("4.4.0"))]
+    arguments = ["schemas", "diff", str(fetch_jars("4.2.1")), str(fetch_jars(NEWEST))]
     assert main([*arguments, "--format", "json"]) == EXIT_DIFFERENT
     diff = json.loads(capsys.readouterr().out)
     added_keys = {schema["apiKey"] for schema in diff["added"] if schema["type"] == "request"}
@@ -76,7 +77,7 @@ def test_invalid_definition_in_a_jar_is_reported_with_its_location(
 ) -> None:
     jar = tmp_path / "kafka-clients-4.4.1.jar"
     member = "common/message/UnregisterControllerRequest.json"
-    with zipfile.ZipFile(fetch_jars("4.4.0") / "kafka-clients-4.4.0.jar") as source:
+    with zipfile.ZipFile(fetch_jars(NEWEST) / f"kafka-clients-{NEWEST}.jar") as source:
         text = source.read(member).decode()
     broken = text.replace('"int32"', '"int31"')
     with zipfile.ZipFile(jar, "w") as target:

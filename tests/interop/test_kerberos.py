@@ -12,8 +12,9 @@ from pathlib import Path
 import pytest
 
 from mockcontroller.real_kafka.tools import KafkaTools
+from tests.releases import NEWEST
 
-from .conftest import NEWEST, RealCluster
+from .conftest import RealCluster
 from .kerberos_realm import (
     MODULE,
     REALM,

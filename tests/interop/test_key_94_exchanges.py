@@ -16,16 +16,17 @@ import kafkaproto
 from kafkaproto.constants import METADATA_PARTITION
 from kafkaproto.messages import RegisterControllerRecord, UnregisterControllerRecord
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.protocol.releases import release_facts
+from kafkaproto.protocol.releases import RELEASES, get_measured_version, release_facts
 from kafkaproto.records.entries import read_entries
 from kafkaproto.records.log import read_log
 from tests.golden.exchanges import list_expected_records, send_request
 from tests.golden.fixture_files import KEY_94_EXCHANGES
+from tests.releases import NEWEST_RELEASE
 
 from .real_kafka import RealController, Voter, add_stale_registration, random_uuid, reserve_port
 from .real_quorum import start_voters
 
-VERSIONS = {"4.3": "4.3.1", "4.4": "4.4.0"}
+VERSIONS = {release: get_measured_version(release) for release in RELEASES}
 AUTHORIZERS = {"standard": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
 FIRST_NODE_ID = 3000
 """The mock's default node id. In every exchange, this node is the leader."""
@@ -44,7 +45,7 @@ def parse_mock_options(arguments):
     """Parse the options that have a counterpart in real Kafka. Any other one fails the test."""
     parser = argparse.ArgumentParser()
     parser.add_argument("--behaviour", choices=["vanilla"])
-    parser.add_argument("--release", choices=VERSIONS, default="4.4")
+    parser.add_argument("--release", choices=VERSIONS, default=NEWEST_RELEASE)
     parser.add_argument("--metadata-version")
     parser.add_argument("--authorizer", choices=AUTHORIZERS)
     parser.add_argument("--quorum", choices=["static", "dynamic"], default="dynamic")

@@ -17,9 +17,9 @@ from kafkaproto.protocol.releases import registered_features, release_of
 from mockcontroller import running
 from mockcontroller.command.main import main
 from mockcontroller.storage.remote_log import read_cluster
+from tests.releases import NEWEST, NEWEST_RELEASE
 from tests.unit.tools.in_process import run
 
-from .conftest import NEWEST
 from .feature_requests import STALE, register
 from .real_kafka import RealController, wait_until
 
@@ -132,7 +132,7 @@ def test_upgrade_is_reported_as_blocked_until_the_stale_registration_supports_it
 
 
 def test_running_old_observer_is_reported_as_an_obstacle(make_real_controller):
-    leader = make_real_controller("4.4.0", metadata_version="3.9")
+    leader = make_real_controller(NEWEST, metadata_version="3.9")
     observer = make_real_controller("4.2.1", node_id=leader.node_id + 1, join=leader)
     _, report = explain_live_upgrade(leader)
     obstacles = {(obstacle["nodeId"], obstacle["role"]) for obstacle in report["obstacles"]}
@@ -140,8 +140,10 @@ def test_running_old_observer_is_reported_as_an_obstacle(make_real_controller):
 
 
 def test_report_through_a_broker_matches_report_through_a_controller(real_cluster):
-    _, by_broker = explain_upgrade("--bootstrap-server", real_cluster.broker.bootstrap, target="4.4")
-    _, by_controller = explain_upgrade("--bootstrap-controller", real_cluster.controller.bootstrap, target="4.4")
+    _, by_broker = explain_upgrade("--bootstrap-server", real_cluster.broker.bootstrap, target=NEWEST_RELEASE)
+    _, by_controller = explain_upgrade(
+        "--bootstrap-controller", real_cluster.controller.bootstrap, target=NEWEST_RELEASE
+    )
     assert strip_roles(by_broker) == strip_roles(by_controller)
     assert by_broker["nodes"] == by_controller["nodes"]
 
@@ -149,7 +151,7 @@ def test_report_through_a_broker_matches_report_through_a_controller(real_cluste
 def test_missing_permission_is_reported_in_one_line(make_real_controller):
     authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
     real = make_real_controller(properties={"authorizer.class.name": authorizer})
-    result = run(main, "explain-upgrade", "--bootstrap-controller", real.bootstrap, "--release-version", "4.4")
+    result = run(main, "explain-upgrade", "--bootstrap-controller", real.bootstrap, "--release-version", NEWEST_RELEASE)
     assert result.code == INCOMPLETE
     assert "the check is incomplete" in result.out
     assert result.err.count("\n") == 1

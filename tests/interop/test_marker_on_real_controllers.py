@@ -24,13 +24,13 @@ from kafkaproto.records.log import LogWriter, read_log
 from kafkaproto.records.snapshot import SnapshotReader, snapshots
 from mockcontroller import MockOptions, running
 from mockcontroller.real_kafka.tools import Completed, KafkaTools
+from tests.releases import NEWEST
 from tests.unit.storage.client import Client
 
 from .feature_requests import RANGES_4_4, Ranges, register
 from .metadata_versions import MV_3_3_IV3, MV_3_8_IV0, MV_4_0_IV3, MV_4_4_IV2
 from .real_kafka import CLUSTER_ID, RealController, wait_until
 
-NEWEST = "4.4.0"
 # Controller ids. By default a mock adds the marker, and widens the range of each feature that its release knows.
 MARKED_BY_4_2 = 9990
 MARKED_BY_4_0 = 9991

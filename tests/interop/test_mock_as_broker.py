@@ -12,6 +12,7 @@ from pathlib import Path
 
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.testing.plugin import MakeMockController, StartRealNode
+from tests.releases import NEWEST
 
 from .broker_clients import BrokerClients, collect_log_warnings
 from .real_kafka import wait_until
@@ -43,7 +44,7 @@ def test_open_clients_switch_to_a_real_broker(
 ) -> None:
     """Covers Java and confluent-kafka clients. A record that was queued before the broker joined is delivered."""
     mock = make_mock_controller(broker_listen="127.0.0.1:0")
-    with BrokerClients("4.4.0", mock.bootstrap_server) as java:
+    with BrokerClients(NEWEST, mock.bootstrap_server) as java:
         java.run("create", JAVA_TOPIC, mock.node_id)  # The mock is the only replica.
         with run_open_clients(mock.bootstrap_server) as program:
             wait_until(

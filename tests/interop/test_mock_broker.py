@@ -9,6 +9,7 @@ from contextlib import ExitStack
 import pytest
 
 from kafkaproto.messages import RegisterBrokerRecord
+from tests.releases import NEWEST
 from tests.unit.mock_broker.process import ExitResult, poll_until, run, running_broker_process
 
 from .broker_states import list_broker_states, read_log_entries
@@ -116,8 +117,8 @@ def test_inconsistent_cluster_id_exits_with_one_error_line(real_controller: Real
 
 def test_broker_does_not_register_at_a_real_controller_that_only_its_config_names(kafka_tools, tmp_path):
     """Without -C (--bootstrap-controller), the controller must be a mock, even on the loopback interface."""
-    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
-    with RealController("4.4.0", node_id=3000, quorum="dynamic", folder=tmp_path / "node") as real:
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
+    with RealController(NEWEST, node_id=3000, quorum="dynamic", folder=tmp_path / "node") as real:
         (tmp_path / "server.properties").write_text(f"node.id=5\ncontroller.quorum.voters=3000@{real.host}:{real.port}")
         code, out, error = run("--config", str(tmp_path / "server.properties"))
         assert code == 1

@@ -16,6 +16,7 @@ from kafkaproto.protocol.releases import release_of
 from kafkaproto.records.state_files import read_meta_properties
 from kafkaproto.tools.kafka import kafka_storage
 from mockcontroller import MockOptions, running
+from tests.releases import VERSIONS_SINCE_4_0
 from tests.unit.mock_broker.process import ExitResult, running_broker_process
 
 from .broker_states import list_broker_states, read_log_entries
@@ -59,7 +60,7 @@ def summarize_registration(controller: RealController, broker_id: int) -> dict[s
     }
 
 
-@pytest.mark.parametrize("version", ["4.0.2", "4.1.2", "4.2.1", "4.3.1", "4.4.0"])
+@pytest.mark.parametrize("version", VERSIONS_SINCE_4_0)
 def test_registration_matches_a_real_broker_of_each_release(
     make_real_controller: Callable[..., RealController], tmp_path: Path, version: str
 ) -> None:

@@ -19,6 +19,7 @@ from kafkaproto.protocol.releases import DECOMMISSION_MARKER, release_of
 from mockcontroller import MockController
 from mockcontroller.real_kafka.tools import Completed, KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
+from tests.releases import NEWEST
 
 ACTIVE_ID = 3000
 """The id that a mock has by default."""
@@ -56,14 +57,14 @@ class ClusterTool:
 
 def test_cluster_id_prints_the_mocks_id(make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
     mock = make_mock_controller(behaviour="vanilla", register=[STALE_REGISTRATION])
-    tool = ClusterTool(kafka_tools("4.4.0"), mock)
+    tool = ClusterTool(kafka_tools(NEWEST), mock)
     assert tool("cluster-id").stdout.strip() == f"Cluster ID: {mock.cluster_id}"
 
 
 def test_vanilla_4_4_unregisters_a_stale_controller_only_once(make_mock_controller, kafka_tools):
     """Unregistering deletes the registration, so a second attempt fails (U1, U2)."""
     mock = make_mock_controller(behaviour="vanilla", register=[STALE_REGISTRATION])
-    tool = ClusterTool(kafka_tools("4.4.0"), mock)
+    tool = ClusterTool(kafka_tools(NEWEST), mock)
     assert tool.list_ids() == [ACTIVE_ID, STALE_ID]
 
     result = tool.unregister(STALE_ID)
@@ -87,14 +88,14 @@ def test_vanilla_4_4_unregisters_a_stale_controller_only_once(make_mock_controll
 )
 def test_u5_vanilla_4_4_rejects_active_and_unknown_ids(make_mock_controller, kafka_tools, target_id, exception):
     mock = make_mock_controller(behaviour="vanilla")
-    result = ClusterTool(kafka_tools("4.4.0"), mock).unregister(target_id)
+    result = ClusterTool(kafka_tools(NEWEST), mock).unregister(target_id)
     assert result.returncode == 1
     assert exception in result.stderr
 
 
 def test_api_versions_lists_the_controller_apis(mock_controller: MockController, kafka_tools: GetKafkaTools) -> None:
     """S1: the node must register its real address, or the tool waits for 60 s."""
-    result = ClusterTool(kafka_tools("4.4.0"), mock_controller)("api-versions")
+    result = ClusterTool(kafka_tools(NEWEST), mock_controller)("api-versions")
     assert result.returncode == 0
     assert f"{mock_controller.bootstrap} (id: {ACTIVE_ID} rack: null isFenced: false) -> (" in result.stdout
     assert "UnregisterController(94): 0 [usable: 0]" in result.stdout
@@ -107,7 +108,7 @@ def test_vanilla_4_4_reports_unsupported_below_4_4_iv2(
     """U5: the tool prints UNSUPPORTED_VERSION on stdout and exits with 0."""
     mock = make_mock_controller(behaviour="vanilla", metadata_version="4.3", register=[STALE_REGISTRATION])
     before = len(mock.records)
-    result = ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
+    result = ClusterTool(kafka_tools(NEWEST), mock).unregister(STALE_ID)
     assert result.returncode == 0
     assert "not support" in result.stdout
     assert len(mock.records) == before
@@ -120,7 +121,7 @@ def test_patched_release_marks_the_registration_once(
 ) -> None:
     """Marking works at the lowest metadata.version that has registrations (D1, D4, D5, D6)."""
     mock = make_mock_controller(release=release, metadata_version="3.7-IV0", register=[STALE_REGISTRATION])
-    tool = ClusterTool(kafka_tools("4.4.0"), mock)
+    tool = ClusterTool(kafka_tools(NEWEST), mock)
     result = tool.unregister(STALE_ID)
     assert result.returncode == 0, result.stderr
     assert tool.list_ids() == [ACTIVE_ID, STALE_ID]
@@ -138,7 +139,7 @@ def test_patched_release_rejects_active_and_unknown_ids(
     release: str, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
     mock = make_mock_controller(release=release, metadata_version="3.7-IV0", register=[STALE_REGISTRATION])
-    tool = ClusterTool(kafka_tools("4.4.0"), mock)
+    tool = ClusterTool(kafka_tools(NEWEST), mock)
     before = mock.records
     assert INVALID_REQUEST in tool.unregister(ACTIVE_ID).stderr
     assert NOT_REGISTERED in tool.unregister(UNKNOWN_ID).stderr
@@ -160,14 +161,14 @@ def assert_guard_rejected(result: Completed, mock: MockController) -> None:
 )
 def test_d9_guard_rejects_a_static_voter(make_mock_controller, kafka_tools, quorum_options):
     mock = make_mock_controller(**PATCHED_4_2, **quorum_options)
-    result = ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
+    result = ClusterTool(kafka_tools(NEWEST), mock).unregister(STALE_ID)
     assert_guard_rejected(result, mock)
     assert "controller.quorum.voters" in result.stderr
 
 
 def test_d10_guard_rejects_a_dynamic_voter(make_mock_controller, kafka_tools):
     mock = make_mock_controller(**PATCHED_4_2, voters=[ACTIVE_ID, STALE_ID])
-    result = ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
+    result = ClusterTool(kafka_tools(NEWEST), mock).unregister(STALE_ID)
     assert_guard_rejected(result, mock)
     assert "remove-controller" in result.stderr
     assert "controller.quorum.voters" not in result.stderr
@@ -175,19 +176,19 @@ def test_d10_guard_rejects_a_dynamic_voter(make_mock_controller, kafka_tools):
 
 def test_guards_accept_a_non_voter(make_mock_controller, kafka_tools):
     mock = make_mock_controller(**PATCHED_4_2)
-    assert ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID).returncode == 0
+    assert ClusterTool(kafka_tools(NEWEST), mock).unregister(STALE_ID).returncode == 0
 
 
 def test_patched_4_4_marks_the_registration_below_4_4_iv2(make_mock_controller, kafka_tools):
     mock = make_mock_controller(metadata_version="4.4-IV1", register=[STALE_REGISTRATION])
-    assert ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID).returncode == 0
+    assert ClusterTool(kafka_tools(NEWEST), mock).unregister(STALE_ID).returncode == 0
     assert DECOMMISSION_MARKER in str(mock.registrations[STALE_ID])
 
 
 def test_patched_4_4_deletes_the_registration_at_4_4_iv2(make_mock_controller, kafka_tools):
     """That metadata.version is the first that has UnregisterControllerRecord (D6, D7)."""
     mock = make_mock_controller(metadata_version="4.4-IV2", register=[STALE_REGISTRATION])
-    tool = ClusterTool(kafka_tools("4.4.0"), mock)
+    tool = ClusterTool(kafka_tools(NEWEST), mock)
     assert tool.unregister(STALE_ID).returncode == 0
     assert STALE_ID not in mock.registrations
     assert NOT_REGISTERED in tool.unregister(STALE_ID).stderr
@@ -195,12 +196,12 @@ def test_patched_4_4_deletes_the_registration_at_4_4_iv2(make_mock_controller, k
 
 def test_guards_reject_the_deletion_of_a_voter(make_mock_controller, kafka_tools):
     mock = make_mock_controller(voters=[ACTIVE_ID, STALE_ID], register=[f"{STALE_ID}=4.4"])
-    assert ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID).returncode == 1
+    assert ClusterTool(kafka_tools(NEWEST), mock).unregister(STALE_ID).returncode == 1
 
 
 def test_u2_without_guards_a_voter_is_deleted_as_in_kip_1312(make_mock_controller, kafka_tools):
     mock = make_mock_controller(voters=[ACTIVE_ID, STALE_ID], register=[f"{STALE_ID}=4.4"], guards="none")
-    assert ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID).returncode == 0
+    assert ClusterTool(kafka_tools(NEWEST), mock).unregister(STALE_ID).returncode == 0
     assert STALE_ID not in mock.registrations
 
 
@@ -209,7 +210,7 @@ def test_vanilla_4_2_does_not_support_unregister_controller(
 ) -> None:
     """D16: the tool never sends the request, and the mock closes a connection that does."""
     mock = make_mock_controller(release="4.2", behaviour="vanilla", register=[STALE_REGISTRATION])
-    result = ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
+    result = ClusterTool(kafka_tools(NEWEST), mock).unregister(STALE_ID)
     assert result.returncode == 0
     assert "not support" in result.stdout
     assert ApiKey.UNREGISTER_CONTROLLER not in {request.api_key for request in mock.received}

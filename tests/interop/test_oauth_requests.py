@@ -16,8 +16,8 @@ from tests.oauth_provider import (
     write_properties,
     write_server_properties,
 )
+from tests.releases import NEWEST
 
-from .conftest import NEWEST
 from .our_tools import run_our_tool
 from .real_kafka import reserve_port
 

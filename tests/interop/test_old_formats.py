@@ -12,6 +12,7 @@ from kafkaproto.records import Record, encode_batch
 from kafkaproto.tools.inspect import dump_log
 from tests.golden.corpora import walk_structs
 from tests.property.random_messages import BUNDLED, random_message
+from tests.releases import NEWEST
 from tests.seeding import SEED
 
 from .java_programs import run_java
@@ -37,14 +38,14 @@ def dump_with_both(kafka_tools, tmp_path, capsys):
         segment = tmp_path / f"{0:020}.log"
         segment.write_bytes(data)
         assert dump_log.main([option, "--show-secrets", str(segment)]) == 0
-        kafka_result = kafka_tools("4.4.0").dump_log(option, "--files", str(segment))
+        kafka_result = kafka_tools(NEWEST).dump_log(option, "--files", str(segment))
         return capsys.readouterr().out.splitlines(), kafka_result.stdout.splitlines()
 
     return dump
 
 
 def test_dump_of_legacy_messages_matches_kafka(kafka_tools, dump_with_both):
-    tools = kafka_tools("4.4.0")
+    tools = kafka_tools(NEWEST)
     data = bytes.fromhex("".join(run_java(tools, "LegacyMessages.java", [])))
     our_lines, kafka_lines = dump_with_both(data, "--print-data-log")
     assert len(kafka_lines) > 100, "the comparison is vacuous unless Kafka dumped the messages"

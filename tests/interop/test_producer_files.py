@@ -7,6 +7,7 @@ import pytest
 
 from kafkaproto.tools.inspect import dump_log
 from tests.property.random_messages import ROUNDS, random_damage
+from tests.releases import NEWEST
 from tests.seeding import SEED
 from tests.unit.records.producer_samples import (
     BROKER_SNAPSHOT,
@@ -35,7 +36,7 @@ class Dump(NamedTuple):
 @pytest.fixture
 def dump_with_both(kafka_tools, tmp_path, capsys):
     """Return a function that dumps a file with our tool and with Kafka's."""
-    with resident_tools(kafka_tools("4.4.0")) as run:
+    with resident_tools(kafka_tools(NEWEST)) as run:
 
         def dump(name, data):
             path = tmp_path / name

@@ -10,6 +10,7 @@ from confluent_kafka.admin import AdminClient, ConfigResource
 from kafkaproto.protocol.addresses import parse_addresses
 from mockcontroller import running_cluster
 from mockcontroller.real_kafka.process import reserve_port
+from tests.releases import NEWEST
 
 from .proxy_clients import TIMEOUT_S, build_settings, list_requests
 
@@ -30,7 +31,7 @@ def first_port():
 @pytest.fixture(scope="module")
 def cluster(kafka_tools, first_port):
     """Three controllers and two proxied brokers. The topic has two partitions, each with a replica on both."""
-    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
     with running_cluster(
         nodes=f"{CONTROLLER_ID}=4.4,{NEXT_LEADER_ID}=4.4,3002=4.4",
         real_brokers=2,

@@ -12,6 +12,7 @@ from confluent_kafka import KafkaError, KafkaException, Producer
 
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
+from tests.releases import NEWEST
 from tests.unit.control.harness import control_port
 
 from .proxy_clients import DELIVERED, TIMEOUT_S, build_settings, create_topic, list_requests, produce
@@ -34,7 +35,7 @@ producer.close()
 @pytest.fixture(scope="module")
 def mock(kafka_tools):
     """A mock with one proxied broker. Alice is a super user, and Bob has no permissions."""
-    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
     with running(
         real_brokers=1,
         proxy_brokers=True,
@@ -86,7 +87,7 @@ def test_an_old_client_with_raw_sasl_tokens_reaches_the_oldest_release(make_mock
 
 
 def test_the_control_port_shows_proxied_requests_without_passwords(kafka_tools):
-    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
     with control_port() as port:
         cluster = port.start_cluster(real_brokers=1, proxy_brokers=True, topic="orders", sasl_user="alice=wonderland")
         path = f"/clusters/{cluster['id']}"

@@ -12,6 +12,7 @@ from pathlib import Path
 from kafkaproto.messages import VotersRecord
 from mockcontroller.real_kafka.tools import KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
+from tests.releases import NEWEST
 
 from .quorum_tool import normalize_output, run_our_quorum_tool
 from .real_kafka import RealController, random_uuid, wait_until
@@ -84,10 +85,10 @@ def test_our_tool_adds_describes_and_removes_a_real_voter(
     kafka_tools: GetKafkaTools, make_real_controller: Callable[..., RealController], tmp_path: Path
 ) -> None:
     """An observer becomes a voter, stops, and is removed with --unregister (U4)."""
-    tools = kafka_tools("4.4.0")
-    with RealQuorum("4.4.0", node_ids=(3000, 3001), quorum="dynamic", folder=tmp_path / "quorum") as quorum:
+    tools = kafka_tools(NEWEST)
+    with RealQuorum(NEWEST, node_ids=(3000, 3001), quorum="dynamic", folder=tmp_path / "quorum") as quorum:
         active = quorum.active()
-        observer = make_real_controller("4.4.0", node_id=3002, join=active)
+        observer = make_real_controller(NEWEST, node_id=3002, join=active)
         add_voter(tools, quorum, observer)
         check_descriptions_match_kafkas_tool(tools, quorum)
         observer.stop()
@@ -113,7 +114,7 @@ def test_mock_adds_a_real_controller_as_voter(
 ) -> None:
     """The mock connects to the real node, and records its kraft.version range, which is 0-1 in Kafka 4.4."""
     mock = make_mock_controller()
-    real = make_real_controller("4.4.0", node_id=3001)
+    real = make_real_controller(NEWEST, node_id=3001)
     config = str(real.folder / "server.properties")
     result = run_our_quorum_tool("--bootstrap-controller", mock.bootstrap, "--command-config", config, "add-controller")
     assert result.returncode == 0

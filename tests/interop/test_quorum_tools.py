@@ -15,6 +15,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller import MockCluster
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockCluster
+from tests.releases import NEWEST
 
 from .quorum_tool import normalize_output, run_our_quorum_tool
 from .real_kafka import CLUSTER_ID, random_uuid, wait_until
@@ -49,7 +50,7 @@ def _write_node_files(directory: Path, node_id: int, address: str, directory_id:
     return config
 
 
-@pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
+@pytest.mark.parametrize("version", [NEWEST, "4.2.1"])
 @pytest.mark.parametrize(
     ("options", "role_counts"),
     [
@@ -73,7 +74,7 @@ def test_describe_through_a_follower_matches_kafkas_tool(version, options, role_
     assert {role: expected.stdout.count(role) for role in role_counts} == role_counts
 
 
-@pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
+@pytest.mark.parametrize("version", [NEWEST, "4.2.1"])
 def test_kafkas_tool_removes_a_voter_only_once(version, make_mock_cluster, kafka_tools):
     cluster = make_mock_cluster(nodes=THREE_NODES)
     directory_id = _find_directory_id(cluster, voter_id=3002)
@@ -89,7 +90,7 @@ def test_kafkas_tool_removes_a_voter_only_once(version, make_mock_cluster, kafka
     assert "VoterNotFoundException" in repeated.stderr
 
 
-@pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
+@pytest.mark.parametrize("version", [NEWEST, "4.2.1"])
 def test_kafkas_tool_adds_a_removed_voter_only_once(version, make_mock_cluster, kafka_tools, tmp_path):
     cluster = make_mock_cluster(nodes=THREE_NODES)
     connection = ("--bootstrap-controller", cluster.bootstrap)
@@ -107,7 +108,7 @@ def test_kafkas_tool_adds_a_removed_voter_only_once(version, make_mock_cluster, 
     assert "DuplicateVoterException" in repeated.stderr
 
 
-@pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
+@pytest.mark.parametrize("version", [NEWEST, "4.2.1"])
 def test_adding_an_unreachable_voter_times_out(
     version: str, make_mock_cluster: MakeMockCluster, kafka_tools: GetKafkaTools, tmp_path: Path
 ) -> None:
@@ -126,7 +127,7 @@ def test_both_tools_remove_and_unregister_on_one_connection(
     """With --unregister, UnregisterController follows RemoveRaftVoter, and both tools print the same (U4)."""
     expected_apis = [ApiKey.REMOVE_RAFT_VOTER, ApiKey.UNREGISTER_CONTROLLER]
     outputs = []
-    for run in (kafka_tools("4.4.0").metadata_quorum, run_our_quorum_tool):
+    for run in (kafka_tools(NEWEST).metadata_quorum, run_our_quorum_tool):
         # A fixed seed gives both clusters the same directory ids, which the tools print.
         cluster = make_mock_cluster(nodes=THREE_NODES, voters="3000,3001,3003", register=["3003=4.4"], seed=7)
         command = ("remove-controller", "-i", "3003", "-d", _find_directory_id(cluster, voter_id=3003), "--unregister")
@@ -147,7 +148,7 @@ def test_failed_removal_suggests_unregister_controller(
     make_mock_cluster: MakeMockCluster, kafka_tools: GetKafkaTools
 ) -> None:
     """U4: a static quorum rejects the removal."""
-    tools = kafka_tools("4.4.0")
+    tools = kafka_tools(NEWEST)
     static = make_mock_cluster(nodes=THREE_NODES, quorum="static")
     for run in (tools.metadata_quorum, run_our_quorum_tool):
         remove = ("remove-controller", "-i", "3001", "-d", random_uuid(), "--unregister")
@@ -162,7 +163,7 @@ def test_failed_unregistration_suggests_unregister_controller(
     make_mock_cluster: MakeMockCluster, kafka_tools: GetKafkaTools
 ) -> None:
     """U4: a cluster below 4.4-IV2 removes the voter, but rejects the unregistration."""
-    tools = kafka_tools("4.4.0")
+    tools = kafka_tools(NEWEST)
     old_cluster = make_mock_cluster(nodes=THREE_NODES, metadata_version="4.4-IV1")
     remove = ("remove-controller", "-i", "3001", "-d", _find_directory_id(old_cluster, voter_id=3001), "--unregister")
     result = tools.metadata_quorum("--bootstrap-controller", old_cluster.bootstrap, *remove)
@@ -175,7 +176,7 @@ def test_failed_unregistration_suggests_unregister_controller(
 def test_active_controller_removes_itself_but_stays_registered(
     make_mock_cluster: MakeMockCluster, kafka_tools: GetKafkaTools
 ) -> None:
-    tools = kafka_tools("4.4.0")
+    tools = kafka_tools(NEWEST)
     cluster = make_mock_cluster(nodes=THREE_NODES)
     connection = ("--bootstrap-controller", cluster.bootstrap)
     directory_id = _find_directory_id(cluster, voter_id=3000)

@@ -19,8 +19,8 @@ from kafkaproto.records.state_files import (
     write_quorum_state,
 )
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.releases import NEWEST
 
-from .conftest import NEWEST
 from .metadata_logs import copy_complete_log, run_our_dump
 from .real_kafka import CLUSTER_ID, RealController, add_stale_registration
 

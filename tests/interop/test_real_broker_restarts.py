@@ -19,6 +19,7 @@ from mockcontroller.node import broker_runner
 from mockcontroller.node.cluster import RealBrokerError
 from mockcontroller.real_kafka.process import wait_until
 from tests.browser import wait_for_text
+from tests.releases import NEWEST
 from tests.unit.control.harness import ControlPortClient, control_port
 
 pytestmark = pytest.mark.interop
@@ -28,7 +29,7 @@ SHORT_SESSION = {"broker_session_timeout_ms": 4000}
 
 @pytest.fixture(autouse=True)
 def _require_kafka(kafka_tools):
-    kafka_tools("4.4.0")
+    kafka_tools(NEWEST)
 
 
 def produce(settings, value):

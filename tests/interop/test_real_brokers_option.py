@@ -14,6 +14,7 @@ from kafkaproto.protocol.releases import release_of
 from mockcontroller import arunning, running_cluster
 from mockcontroller.node import broker_probe
 from mockcontroller.real_kafka.process import wait_until
+from tests.releases import NEWEST
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 
@@ -51,7 +52,7 @@ def produce_and_consume(settings):
 
 @pytest.mark.parametrize("page", ["setups.md", "broker-faults.md"])
 def test_documented_examples_work(tmp_path, kafka_tools, page):
-    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
     # The sections are alternatives, whose servers use the same ports.
     for section in (ROOT / "docs/guides/testing" / page).read_text("utf-8").split("\n## "):
         with Session(tmp_path) as session:
@@ -61,7 +62,7 @@ def test_documented_examples_work(tmp_path, kafka_tools, page):
 @pytest.fixture(scope="module")
 def cluster(kafka_tools):
     """A cluster with SASL_SSL. Alice is a super user, and Bob has no permissions."""
-    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
     with running_cluster(
         nodes=",".join(f"{node_id}=4.4" for node_id in CONTROLLER_IDS),
         real_brokers=len(BROKER_IDS),
@@ -164,7 +165,7 @@ async def find_coordinator(connection, key_type):
 
 @pytest.mark.parametrize("security", SECURITY)
 async def test_broker_listener_of_the_mock_names_the_real_broker_as_coordinator(kafka_tools, security):
-    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
     async with arunning(real_brokers=1, broker_listen="127.0.0.1:0", **SECURITY[security]) as mock:
         connection = await connect_to_broker_listener(mock, read_client_config(mock, security))
         for key_type, topic in COORDINATOR_TOPICS.items():
@@ -177,7 +178,7 @@ async def test_broker_listener_of_the_mock_names_the_real_broker_as_coordinator(
         await connection.aclose()
 
 
-@pytest.mark.parametrize(("version", "security"), [("4.4.0", "plaintext"), ("4.4.0", "sasl"), ("3.9.1", "plaintext")])
+@pytest.mark.parametrize(("version", "security"), [(NEWEST, "plaintext"), (NEWEST, "sasl"), ("3.9.1", "plaintext")])
 async def test_probe_finds_whether_a_broker_has_applied_a_metadata_offset(kafka_tools, monkeypatch, version, security):
     kafka_tools(version)  # Skips the test if this release cannot run.
     # A slow machine must not fail the probe.

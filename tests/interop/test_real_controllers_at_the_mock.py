@@ -17,6 +17,7 @@ from mockcontroller import MockController, running
 from mockcontroller.real_kafka.process import reserve_port
 from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.releases import NEWEST
 from tests.unit.storage.client import Client
 
 from .feature_requests import open_client, try_upgrade
@@ -82,7 +83,7 @@ def check_copy_leads_a_separate_quorum(data_dir: Path, leader: RealNode) -> None
 def join_as_voter(mock: MockController, nodes: ExitStack) -> RealNode:
     """Start a real controller, which ``nodes`` stops, and wait until it has added itself to the mock's voters."""
     auto_join = {"controller.quorum.auto.join.enable": "true"}
-    controller = JoiningNode("4.4.0", "controller", find_quorum(mock.bootstrap), REAL_ID, properties=auto_join)
+    controller = JoiningNode(NEWEST, "controller", find_quorum(mock.bootstrap), REAL_ID, properties=auto_join)
     nodes.enter_context(controller)
     wait_until(lambda: len(get_voters_record(mock).voters) == 2, "the real controller is the second voter")
     return controller
@@ -97,11 +98,11 @@ def hand_over_leadership(mock: MockController, successor: RealNode) -> None:
 
 
 def test_n3_real_controller_takes_over_for_good_and_without_warnings(kafka_tools, tmp_path):
-    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
     with ExitStack() as nodes:
         with running(data_dir=tmp_path, broker_listen="127.0.0.1:0") as mock:
             real = join_as_voter(mock, nodes)
-            broker = nodes.enter_context(JoiningNode("4.4.0", "broker", find_quorum(mock.bootstrap), BROKER_ID))
+            broker = nodes.enter_context(JoiningNode(NEWEST, "broker", find_quorum(mock.bootstrap), BROKER_ID))
             hand_over_leadership(mock, successor=real)
             check_broker_listener_forwards(mock)
 
@@ -153,6 +154,6 @@ def test_real_voter_completes_a_missing_majority() -> None:
     ) as mock:
         assert not leads_quorum(mock.host, mock.port)
         voters = [Voter(MOCK_ID, mock.port, directory_id=""), real, absent]
-        with RealController("4.4.0", REAL_ID, "static", voters=voters, cluster_id=mock.cluster_id) as controller:
+        with RealController(NEWEST, REAL_ID, "static", voters=voters, cluster_id=mock.cluster_id) as controller:
             assert describe_cluster(controller.host, controller.port).active_id == MOCK_ID
             assert REAL_ID in mock.registrations

@@ -10,12 +10,13 @@ from pathlib import Path
 import pytest
 
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.releases import NEWEST
 
 from .real_kafka import CLUSTER_ID, NodeFailedError, RealController, Voter, describe_cluster, random_uuid, running_nodes
 from .real_quorum import RealQuorum
 
 
-@pytest.mark.parametrize("version", ["4.4.0", "4.2.1", "4.0.2"])
+@pytest.mark.parametrize("version", [NEWEST, "4.2.1", "4.0.2"])
 def test_tools_of_several_releases_print_the_cluster_id(
     real_controller: RealController, kafka_tools: GetKafkaTools, version: str
 ) -> None:
@@ -35,14 +36,14 @@ def test_a_static_quorum_agrees_on_one_active_controller(static_quorum: RealQuor
         view = describe_cluster(node.host, node.port)
         assert view.active_id == active.node_id
         assert set(view.nodes) == set(static_quorum.node_ids)
-    result = kafka_tools("4.4.0").cluster("cluster-id", "--bootstrap-controller", static_quorum.bootstrap)
+    result = kafka_tools(NEWEST).cluster("cluster-id", "--bootstrap-controller", static_quorum.bootstrap)
     assert result.stdout == f"Cluster ID: {CLUSTER_ID}\n"
 
 
 @pytest.mark.parametrize(
     ("version", "quorum", "metadata_version", "expected_level", "kraft_version"),
     [
-        pytest.param("4.4.0", "dynamic", "4.3", "4.3-IV0", 1, id="release name"),
+        pytest.param(NEWEST, "dynamic", "4.3", "4.3-IV0", 1, id="release name"),
         pytest.param("4.2.1", "static", "3.9-IV0", "3.9-IV0", 0, id="exact level"),
         pytest.param("4.0.2", "dynamic", None, "4.0-IV3", 1, id="latest by default"),
     ],
@@ -65,24 +66,24 @@ def test_controller_starts_with_the_requested_quorum_and_metadata_version(
 
 
 def test_a_node_that_does_not_start_shows_its_log(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
-    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
-    node = RealController("4.4.0", folder=tmp_path, properties={"num.network.threads": "-1"})
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
+    node = RealController(NEWEST, folder=tmp_path, properties={"num.network.threads": "-1"})
     with pytest.raises(NodeFailedError, match=r"num\.network\.threads"), node:
         pass
     assert not node.alive
 
 
 def test_a_fixed_port_that_is_taken_is_an_error(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
-    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
     with socket.create_server(("127.0.0.1", 0)) as taken:
-        node = RealController("4.4.0", folder=tmp_path, port=taken.getsockname()[1])
+        node = RealController(NEWEST, folder=tmp_path, port=taken.getsockname()[1])
         with pytest.raises(NodeFailedError, match="Address already in use"), node:
             pass
     assert node not in running_nodes()
 
 
 def test_stopped_nodes_are_gone(make_real_controller: Callable[..., RealController]) -> None:
-    controller = make_real_controller("4.4.0")
+    controller = make_real_controller(NEWEST)
     assert controller in running_nodes()
     controller.stop()
     assert not controller.alive

@@ -13,6 +13,7 @@ from pathlib import Path
 from mockcontroller import MockOptions, running
 from mockcontroller.real_kafka.quorum_member import join_mock
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController, StartRealNode
+from tests.releases import NEWEST
 
 from .broker_clients import BrokerClients, collect_log_warnings, use_broker
 from .kafka_frames import BROKER_ENDPOINT
@@ -30,7 +31,7 @@ def test_real_broker_serves_clients_without_logging_warnings(
     properties = (broker.folder / "server.properties").read_text()
     assert "log.retention.ms=1000\n" in properties
     assert "broker.heartbeat.interval.ms=1500\n" in properties
-    with BrokerClients("4.4.0", broker.bootstrap) as clients:
+    with BrokerClients(NEWEST, broker.bootstrap) as clients:
         use_broker(clients, BROKER_ID, share=True)
     broker.stop()
     assert collect_log_warnings(broker) == set()
@@ -38,14 +39,14 @@ def test_real_broker_serves_clients_without_logging_warnings(
 
 def test_broker_restarts_without_warnings_after_the_mock_lost_its_log(kafka_tools: GetKafkaTools) -> None:
     """A mock without a data directory starts with a new log, even under the same cluster id."""
-    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
     options: MockOptions = {
         "cluster_id": CLUSTER_ID,
         "listen": f"127.0.0.1:{reserve_port()}",
         "broker_session_timeout_ms": 2000,
     }
     with running(**options) as mock:
-        broker = join_mock(mock, "broker", "4.4.0", node_id=BROKER_ID, server_properties={}).start()
+        broker = join_mock(mock, "broker", NEWEST, node_id=BROKER_ID, server_properties={}).start()
         broker.stop()
     try:
         with running(**options):
@@ -57,7 +58,7 @@ def test_broker_restarts_without_warnings_after_the_mock_lost_its_log(kafka_tool
 
 def test_real_kafka_command_runs_a_broker_and_keeps_its_data(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
     """N4: the quorum and the directories in the config file are ignored, and the broker gets the mock's voters."""
-    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
     configured_dir = tmp_path / "elsewhere"
     config = tmp_path / "server.properties"
     config.write_text(
@@ -66,7 +67,7 @@ def test_real_kafka_command_runs_a_broker_and_keeps_its_data(kafka_tools: GetKaf
     )
     data = tmp_path / "data"
     with running(quorum="static") as mock:
-        command = [sys.executable, "-m", "mockcontroller.command.real_kafka", "4.4.0", "broker"]
+        command = [sys.executable, "-m", "mockcontroller.command.real_kafka", NEWEST, "broker"]
         options = ["-C", mock.bootstrap, "--config", str(config), "--data-dir", str(data)]
         with subprocess.Popen([*command, *options], stdout=subprocess.PIPE, text=True) as process:
             assert process.stdout is not None

@@ -37,6 +37,7 @@ from kafkaproto.records.state_files import (
     write_meta_properties,
     write_quorum_state,
 )
+from tests.releases import NEWEST
 
 from .feature_requests import MAX_LEVEL
 from .metadata_logs import copy_complete_log, run_our_dump
@@ -160,7 +161,7 @@ def test_real_dump_log_reads_a_segment_and_a_snapshot(kafka_tools, tmp_path, ver
 
 def test_real_dump_log_reads_a_rolled_segment_with_an_unregistration(kafka_tools, tmp_path):
     segment = write_log(tmp_path) / segment_name(SECOND_SEGMENT_OFFSET)
-    output = compare_dumps(kafka_tools("4.4.0"), segment)
+    output = compare_dumps(kafka_tools(NEWEST), segment)
     assert f'"controllerId":{MARKED_ID}' not in output
     assert MARKER_TEXT not in output
 
@@ -209,7 +210,7 @@ def check_kafka_appended_after_our_registration(partition: Path, *, offset: int,
     assert MARKER_TEXT in output
 
 
-@pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
+@pytest.mark.parametrize("version", [NEWEST, "4.2.1"])
 def test_real_controller_continues_our_log_and_snapshot(
     make_real_controller: Callable[..., RealController], version: str
 ) -> None:

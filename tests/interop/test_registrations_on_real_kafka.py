@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.releases import NEWEST
 
 from .real_kafka import (
     FEATURES_OF_4_0,
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
 def test_a_stale_registration_is_listed_until_it_is_unregistered(
     real_controller: RealController, kafka_tools: GetKafkaTools, controller_id: int
 ) -> None:
-    tools = kafka_tools("4.4.0")
+    tools = kafka_tools(NEWEST)
     unregister = (
         "unregister-controller",
         "--bootstrap-controller",
@@ -55,10 +56,10 @@ def test_stale_registration_blocks_a_feature_that_it_lacks(
 ) -> None:
     """A 4.0 registration has no range for share.version (F1)."""
     # Kafka names only one obstacle, and other tests leave stale registrations at the shared controller.
-    controller = make_real_controller("4.4.0")
+    controller = make_real_controller(NEWEST)
     add_stale_registration(controller, controller_id, features=FEATURES_OF_4_0)
 
-    result = kafka_tools("4.4.0").features(
+    result = kafka_tools(NEWEST).features(
         "--bootstrap-controller", controller.bootstrap, "upgrade", "--feature", "share.version=1", "--dry-run"
     )
 
@@ -71,7 +72,7 @@ def test_controller_is_unregistered_through_a_broker(
 ) -> None:
     controller, broker = real_cluster
     add_stale_registration(controller, controller_id)
-    result = kafka_tools("4.4.0").cluster(
+    result = kafka_tools(NEWEST).cluster(
         "unregister-controller", "--bootstrap-server", broker.bootstrap, "--id", str(controller_id)
     )
     assert result.returncode == 0
@@ -82,8 +83,8 @@ def test_controller_is_unregistered_through_a_broker(
 def test_crashed_observer_stays_registered_and_rejoins(
     make_real_controller: Callable[..., RealController],
 ) -> None:
-    first = make_real_controller("4.4.0", node_id=3000)
-    observer = make_real_controller("4.4.0", node_id=3001, join=first)
+    first = make_real_controller(NEWEST, node_id=3000)
+    observer = make_real_controller(NEWEST, node_id=3001, join=first)
     assert set(first.registered()) == {3000, 3001}
     observer.kill()
     # Its registration outlives it: that is what makes a dead controller block upgrades.
@@ -96,5 +97,5 @@ def test_describe_cluster_is_unsupported_below_3_7_iv0(
     make_real_controller: Callable[..., RealController],
 ) -> None:
     """Controllers register only from that metadata.version on."""
-    controller = make_real_controller("4.4.0", quorum="static", metadata_version="3.6")
+    controller = make_real_controller(NEWEST, quorum="static", metadata_version="3.6")
     assert describe_cluster(controller.host, controller.port).error == ErrorCode.UNSUPPORTED_VERSION

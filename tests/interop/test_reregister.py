@@ -16,9 +16,9 @@ from kafkaproto.client.blocking import AdminClient
 from kafkaproto.client.registrations import RegistrationReader, Registrations
 from kafkaproto.tools.kafka import kafka_features
 from mockcontroller.real_kafka.process import wait_until
+from tests.releases import NEWEST
 from tests.unit.tools.in_process import run
 
-from .conftest import NEWEST
 from .metadata_versions import MV_3_7_IV0, MV_3_7_IV4
 from .real_kafka import RealBroker, add_stale_registration
 from .real_quorum import RealQuorum

@@ -22,6 +22,7 @@ from mockcontroller import MockController
 from mockcontroller.real_kafka.quorum_member import JoiningNode, Quorum
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 from tests.certificates import Certificates
+from tests.releases import NEWEST
 
 from .java_programs import run_java
 
@@ -50,7 +51,7 @@ def test_kafkas_tool_authenticates_with_the_generated_client_properties(
     make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
     mock = make_mock_controller(tls="auto", sasl_user=USER)
-    result = kafka_tools("4.4.0").cluster(
+    result = kafka_tools(NEWEST).cluster(
         "cluster-id", "--bootstrap-controller", mock.bootstrap, "--command-config", mock.client_properties
     )
     assert result.returncode == 0, result.stderr
@@ -65,7 +66,7 @@ def run_java_clients(kafka_tools: GetKafkaTools, clients: list[JavaClient], tmp_
         file = tmp_path / f"{index}.properties"
         file.write_text("".join(f"{join_key_value(*entry)}\n" for entry in client.settings.items()))
         lines.append(f"{client.address} {file}")
-    return run_java(kafka_tools("4.4.0"), "Admins.java", lines)
+    return run_java(kafka_tools(NEWEST), "Admins.java", lines)
 
 
 def list_warnings(caplog: pytest.LogCaptureFixture) -> list[str]:
@@ -199,6 +200,6 @@ def test_real_broker_authenticates_to_the_mock(
 ) -> None:
     """Entering the ``with`` block waits until the mock has unfenced the broker."""
     mock = make_mock_controller(tls="auto", sasl_user=USER)
-    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
-    with SecuredBroker("4.4.0", mock):
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
+    with SecuredBroker(NEWEST, mock):
         assert {request.principal for request in list(mock.received)} == {"User:alice"}

@@ -14,8 +14,8 @@ from kafkaproto.messages import VotersRecord
 from kafkaproto.records.snapshot import SnapshotReader
 from mockcontroller.real_kafka.tools import KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.releases import NEWEST
 
-from .conftest import NEWEST
 from .storage_cases import Case, list_cases
 from .storage_inputs import (
     DIRECTORY_ID_1,

@@ -9,8 +9,8 @@ import re
 
 from kafkaproto.protocol.releases import release_facts
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.releases import NEWEST, NEWEST_RELEASE
 
-from .conftest import NEWEST
 from .real_kafka import CLUSTER_ID
 from .storage_runs import run_kafka_tool, run_our_tool
 
@@ -121,7 +121,7 @@ FEATURE_LEVELS = range(-1, 5)
 
 def list_lookups() -> list[list[str]]:
     """List the command lines that need no config file, with every valid name and level and some invalid ones."""
-    facts = release_facts("4.4")
+    facts = release_facts(NEWEST_RELEASE)
     names = [*RELEASE_ARGUMENTS, *(level.version for level in facts.metadata_versions)]
     names += sorted({level.release for level in facts.metadata_versions})
     levels = [*FEATURE_ARGUMENTS, *(f"metadata.version={level}" for level in METADATA_LEVELS)]

@@ -19,6 +19,7 @@ from kafkaproto.client import ClientConfig, PasswordCredentials
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.protocol.releases import release_of
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.releases import NEWEST
 
 from .our_tools import run_our_tool
 from .real_kafka import RealBroker, RealController, Voter, random_uuid, reserve_port, wait_until
@@ -91,7 +92,7 @@ def test_real_controller_starts_with_the_formatted_levels(
     assert finalized["kraft.version"] == KRAFT_VERSIONS[quorum]
 
 
-@pytest.mark.parametrize(("version", "level"), [("4.2.1", "4.2"), ("4.4.0", None)])
+@pytest.mark.parametrize(("version", "level"), [("4.2.1", "4.2"), (NEWEST, None)])
 def test_real_quorum_starts_from_our_format(
     make_unstarted_controller: Callable[..., RealController], version: str, level: str | None
 ) -> None:
@@ -117,7 +118,7 @@ def build_combined_config(controller: RealController) -> str:
     return "".join(f"{join_key_value(name, value)}\n" for name, value in properties.items())
 
 
-@pytest.mark.parametrize(("version", "level", "since"), [("4.4.0", None, "4.3-IV0"), ("4.2.1", "4.2", "4.2-IV0")])
+@pytest.mark.parametrize(("version", "level", "since"), [(NEWEST, None, "4.3-IV0"), ("4.2.1", "4.2", "4.2-IV0")])
 def test_config_constraint_violation_prevents_format_until_fixed(
     make_unstarted_controller: Callable[..., RealController],
     tmp_path: Path,

@@ -3,8 +3,9 @@
 from pathlib import Path
 
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.releases import NEWEST
 
-from .conftest import NEWEST, RealCluster
+from .conftest import RealCluster
 from .our_tools import run_our_tool
 
 # The options of each command, in the order in which they run. {broker} and {controller} are the ids of the two nodes.

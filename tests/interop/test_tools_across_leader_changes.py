@@ -13,6 +13,7 @@ import pytest
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockCluster
+from tests.releases import NEWEST
 
 STALE_ID = 9990
 """A controller that is registered, but does not run."""
@@ -23,7 +24,7 @@ FOLLOWER_CASES = [
 """The id of the follower that the tool bootstraps from, and of the active controller."""
 
 
-@pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
+@pytest.mark.parametrize("version", [NEWEST, "4.2.1"])
 @pytest.mark.parametrize(("follower_id", "active_id"), FOLLOWER_CASES)
 def test_list_endpoints_works_through_a_follower(version, follower_id, active_id, make_mock_cluster, kafka_tools):
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", register=[f"{STALE_ID}=4.0", "9991=4.0"])
@@ -37,7 +38,7 @@ def test_list_endpoints_works_through_a_follower(version, follower_id, active_id
 
 
 def unregister_stale_controller(kafka_tools, bootstrap):
-    return kafka_tools("4.4.0").cluster(
+    return kafka_tools(NEWEST).cluster(
         "unregister-controller", "--bootstrap-controller", bootstrap, "--id", str(STALE_ID)
     )
 

@@ -8,12 +8,13 @@ from __future__ import annotations
 import pytest
 
 from kafkaproto.protocol.releases import release_of
+from tests.releases import NEWEST, VERSIONS_SINCE_4_0
 
 from .metadata_versions import MV_4_0_IV0
 
 STALE_ID = 9990
 UNKNOWN_BROKER_ID = 77
-RELEASES = ["4.0.2", "4.1.2", "4.2.1", "4.3.1", "4.4.0"]
+RELEASES = VERSIONS_SINCE_4_0
 
 
 def start_mock(make_mock_controller, version):
@@ -62,8 +63,8 @@ def test_features_tool_of_4_0_fails_for_an_unknown_feature(make_mock_controller,
 
 
 def test_cluster_tool_of_4_4_reports_an_unknown_broker(make_mock_controller, kafka_tools):
-    connection = ("--bootstrap-controller", start_mock(make_mock_controller, "4.4.0").bootstrap)
-    result = kafka_tools("4.4.0").cluster("unregister", *connection, "--id", str(UNKNOWN_BROKER_ID))
+    connection = ("--bootstrap-controller", start_mock(make_mock_controller, NEWEST).bootstrap)
+    result = kafka_tools(NEWEST).cluster("unregister", *connection, "--id", str(UNKNOWN_BROKER_ID))
     assert "BrokerIdNotRegisteredException" in result.stderr
 
 

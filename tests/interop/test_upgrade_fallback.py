@@ -2,12 +2,13 @@
 
 import pytest
 
+from tests.releases import NEWEST_RELEASE
 from tests.upgrade.cluster import Cluster
 from tests.upgrade.fallback import check_fallback_writes_nothing
 from tests.upgrade.node import VERSIONS
 
 
-@pytest.mark.parametrize("release", ["3.9", "4.4"])
+@pytest.mark.parametrize("release", ["3.9", NEWEST_RELEASE])
 def test_a_validate_only_update_writes_nothing(release, kafka_tools, tmp_path):
     kafka_tools(VERSIONS[release])
     with Cluster(tmp_path) as cluster:

@@ -16,11 +16,12 @@ import pytest
 
 from mockcontroller import running
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.releases import NEWEST
 
 from .feature_requests import RANGES_4_0, RANGES_4_4, STALE, register, try_upgrade
 from .metadata_versions import MV_3_3_IV3, MV_4_1_IV1, MV_4_2_IV1
 from .real_kafka import RealController, wait_until
-from .upgrade_operator import NEWEST, OLDER, Operator
+from .upgrade_operator import OLDER, Operator
 
 SECOND_STALE_ID = 9991
 

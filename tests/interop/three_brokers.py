@@ -3,6 +3,7 @@
 from contextlib import ExitStack, contextmanager
 
 from mockcontroller import running_cluster
+from tests.releases import NEWEST, NEWEST_RELEASE
 
 from .real_kafka import RealBroker, RealCombined
 
@@ -19,7 +20,7 @@ _PROPERTIES = {
 
 
 @contextmanager
-def real_brokers(directory, version="4.4.0"):
+def real_brokers(directory, version=NEWEST):
     """Run a combined node and two brokers of this Kafka version, and yield their client addresses."""
     combined_id, *other_ids = BROKER_IDS
     with ExitStack() as stack:
@@ -34,7 +35,7 @@ def real_brokers(directory, version="4.4.0"):
 
 
 @contextmanager
-def mock_brokers(release="4.4"):
+def mock_brokers(release=NEWEST_RELEASE):
     """Run three mock nodes with broker listeners, and yield their client addresses."""
     nodes = ",".join(f"{broker_id}={release}" for broker_id in BROKER_IDS)
     with running_cluster(

@@ -7,11 +7,11 @@ from typing import NamedTuple
 from mockcontroller import MockCluster, MockController
 from mockcontroller.real_kafka.tools import Completed, KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.releases import NEWEST
 
 from .real_kafka import RealController
 
 OLDER = "4.2.1"
-NEWEST = "4.4.0"
 Node = MockController | MockCluster | RealController
 
 

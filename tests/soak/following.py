@@ -19,6 +19,7 @@ from mockcontroller import MockCluster, MockController, running, running_cluster
 from mockcontroller.real_kafka.process import reserve_port, wait_until
 from mockcontroller.real_kafka.quorum_member import JoiningNode, join_mock
 from mockcontroller.state.raft import NO_LEADER
+from tests.releases import NEWEST
 
 FOLLOWER_APIS = {ApiKey.FETCH, ApiKey.BROKER_HEARTBEAT}
 BROKER_ID = 1
@@ -111,7 +112,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="make follow-test", description=__doc__)
     parser.add_argument("--rounds", type=int, default=100, metavar="N", help="changes of leaders; default: %(default)s")
     parser.add_argument("--seed", type=int, default=random.randrange(2**32), metavar="N")
-    parser.add_argument("--version", default="4.4.0", help="release of the broker; default: %(default)s")
+    parser.add_argument("--version", default=NEWEST, help="release of the broker; default: %(default)s")
     options = parser.parse_args()
     print(f"seed {options.seed}", flush=True)
     print_durations("failovers", time_failovers(options.version, options.rounds, random.Random(options.seed)))

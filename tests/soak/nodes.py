@@ -27,9 +27,10 @@ from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum, se
 from tests.interop.broker_clients import BrokerClients, collect_log_warnings, use_broker
 from tests.interop.kafka_frames import leads_quorum
 from tests.interop.real_kafka import RealController
+from tests.releases import VERSIONS_SINCE_4_0
 from tests.unit.command.process import MockProcess
 
-RELEASES = ("4.0.2", "4.1.2", "4.2.1", "4.3.1", "4.4.0")
+RELEASES = VERSIONS_SINCE_4_0
 FIRST_WITH_SHARE_GROUPS = parse_version("4.2.0")
 FIRST_WITH_AUTO_JOIN = parse_version("4.2.0")
 JOINING_CONTROLLER_ID = 3001

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.protocol.releases import RELEASES, get_measured_version
 from kafkaproto.schema.text import load_object
 from scripts.import_release import changes, definitions, facts, release
 from scripts.import_release.__main__ import main
@@ -124,9 +125,7 @@ def test_every_bundled_definition_is_in_canonical_form() -> None:
 
 def test_every_bundled_facts_file_is_in_canonical_form() -> None:
     files = sorted(SCHEMAS.glob("releases/kafka-*.json"))
-    assert [file.stem for file in files] == [
-        f"kafka-{release}" for release in ("3.9.1", "4.0.2", "4.1.2", "4.2.1", "4.3.1", "4.4.0")
-    ]
+    assert [file.stem for file in files] == [f"kafka-{get_measured_version(release)}" for release in sorted(RELEASES)]
     for file in files:
         release_facts = facts.read(file)
         assert release_facts is not None

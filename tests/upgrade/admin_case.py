@@ -8,6 +8,7 @@ import trustme
 
 from kafkaproto.client import ClientConfig
 from tests.certificates import Certificates
+from tests.releases import NEWEST_RELEASE
 
 from .case_table import format_row
 from .network import format_host_name
@@ -23,7 +24,7 @@ from .security import (
 )
 from .upgrade import under_load
 
-_TARGET = "4.4"
+_TARGET = NEWEST_RELEASE
 _FILE_PROVIDER = {
     "config.providers": "file",
     "config.providers.file.class": "org.apache.kafka.common.config.provider.FileConfigProvider",

@@ -9,8 +9,9 @@ from __future__ import annotations
 from functools import partial
 
 from kafkaproto.protocol.releases import is_since
+from tests.releases import NEWEST_RELEASE
 
-from .node import BROKER, CONTROLLER, NEWEST_RELEASE, STALE_ID, VERSIONS
+from .node import BROKER, CONTROLLER, STALE_ID, VERSIONS
 from .planner import request_report
 from .polling import eventually
 

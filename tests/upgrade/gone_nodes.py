@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from .node import NEWEST_RELEASE
+from tests.releases import NEWEST_RELEASE
+
 from .planner import request_plan
 
 

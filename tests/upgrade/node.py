@@ -14,7 +14,6 @@ from .polling import eventually
 
 VERSIONS = dict(LAST_TESTED_PATCHES)
 """The patch release that is run for each release line."""
-NEWEST_RELEASE = list(VERSIONS)[-1]
 BROKER = "broker"
 CONTROLLER = "controller"
 COMBINED = "broker,controller"

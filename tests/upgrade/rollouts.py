@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from tests.releases import NEWEST_RELEASE
+
 from .levels import LEVEL_3_9_IV0
 from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, STALE_ID
 from .planner import request_plan
@@ -9,7 +11,7 @@ from .upgrade import under_load
 
 SEPARATE_ROLES = {1: CONTROLLER, 2: CONTROLLER, 3: CONTROLLER, 4: BROKER, 5: BROKER, 6: BROKER}
 _OLD = "3.9"
-_TARGET = "4.4"
+_TARGET = NEWEST_RELEASE
 _PASSWORD_CONFIG = "listener.name.client.ssl.key.password"
 _PASSWORD = "not-for-any-output"
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from contextlib import contextmanager
 
+from tests.releases import NEWEST_RELEASE
+
 from .data_loss import check_voided_retention
 from .gates import check_blocked_by, list_restarts, names_node
 from .levels import LEVEL_3_9_IV0
@@ -13,7 +15,7 @@ from .polling import TIMEOUT_S
 from .upgrade import under_load
 
 _OLD = "3.9"
-_TARGET = "4.4"
+_TARGET = NEWEST_RELEASE
 _UPGRADE = ("--release-version", _TARGET, "--wait", "60")
 """The wait suffices for a node's start. A gate uses all of it on a node that does not recover."""
 _SHORT_WAIT_S = 15

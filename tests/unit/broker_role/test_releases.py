@@ -4,6 +4,7 @@ import pytest
 
 from kafkaproto.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.releases import RELEASES, is_since
 from mockcontroller import running
 from tests.unit.broker_role.requests import create_assigned_topic, send
 
@@ -14,10 +15,10 @@ CLUSTER_DEFAULT = ""
 THROTTLE_RATE = "leader.replication.throttled.rate"
 IO_THREADS = "num.io.threads"
 
-THROTTLE_RATE_IS_READ_ONLY = {"3.9": True, "4.0": True, "4.1": True, "4.2": True, "4.3": False, "4.4": False}
+THROTTLE_RATE_IS_READ_ONLY = {release: not is_since(release, "4.3") for release in RELEASES}
 
 
-@pytest.fixture(scope="module", params=["3.9", "4.0", "4.1", "4.2", "4.3", "4.4"])
+@pytest.fixture(scope="module", params=RELEASES)
 def release(request):
     return request.param
 

@@ -5,6 +5,7 @@ import pytest
 from kafkaproto.client import AdminError, ClientConfig
 from kafkaproto.client.blocking import AdminClient
 from mockcontroller import running
+from tests.releases import NEWEST_RELEASE
 
 NODE_ID = 3000
 OPTIONS = {
@@ -15,7 +16,7 @@ OPTIONS = {
     "topic": "old:2",  # The topic "old" has two partitions.
 }
 
-on_several_releases = pytest.mark.parametrize("mock", ["3.9", "4.0", "4.4"], indirect=True)
+on_several_releases = pytest.mark.parametrize("mock", ["3.9", "4.0", NEWEST_RELEASE], indirect=True)
 at_controllers = pytest.mark.parametrize("connect", ["controllers"], indirect=True)
 through_brokers = pytest.mark.parametrize("connect", ["servers"], indirect=True)
 

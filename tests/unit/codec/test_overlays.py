@@ -13,6 +13,7 @@ from kafkaproto import SchemaError, SchemaSet, UnknownMessageError
 from kafkaproto.messages.static_configs import BrokerRegistrationRequest
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.schema.directories import bundled_directory
+from tests.releases import NEWEST
 from tests.unit.codec.samples import build_definition, build_field, dump_definition
 from tests.unit.codec.schema_sets import (
     DEFINITION_COUNT,
@@ -76,7 +77,7 @@ def test_overlay_without_replaces_conflicts_with_the_original(tmp_path: Path) ->
         BUNDLED.overlaid(tmp_path / "overlay")
     error_text = str(caught.value)
     assert "overlay/DecommissionControllerRequest.json" in error_text
-    assert "kafka-4.4.0/message/UnregisterControllerRequest.json" in error_text
+    assert f"kafka-{NEWEST}/message/UnregisterControllerRequest.json" in error_text
     assert '"replaces": "UnregisterControllerRequest"' in error_text
     assert "API key 94" in error_text
 

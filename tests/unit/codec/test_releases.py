@@ -16,7 +16,7 @@ from kafkaproto import SchemaError, SchemaSet
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, RELEASES, load_facts, release_facts
-from kafkaproto.schema.directories import data_directory
+from kafkaproto.schema.directories import BUNDLED_RELEASE, data_directory
 
 LATEST_METADATA_VERSIONS = {
     "3.9": (21, "3.9-IV0"),
@@ -35,16 +35,9 @@ def is_removed(api) -> bool:
     return api.max < 0
 
 
-def test_releases_3_9_to_4_4_are_known() -> None:
-    assert RELEASES == ("3.9", "4.0", "4.1", "4.2", "4.3", "4.4")
-    assert [release_facts(release).full for release in RELEASES] == [
-        "3.9.1",
-        "4.0.2",
-        "4.1.2",
-        "4.2.1",
-        "4.3.1",
-        "4.4.0",
-    ]
+def test_releases_are_ordered_and_end_with_the_bundled_one() -> None:
+    assert tuple(LATEST_METADATA_VERSIONS) == RELEASES
+    assert release_facts(RELEASES[-1]).full == BUNDLED_RELEASE
 
 
 def test_facts_are_loaded_once() -> None:
@@ -56,7 +49,7 @@ def test_release_is_found_by_its_full_version() -> None:
     assert release_facts("4.2.1") == release_facts("4.2.2")
 
 
-@pytest.mark.parametrize("release", ["3.8", "4.4.1", "4", "", "4.5"])
+@pytest.mark.parametrize("release", ["3.8", "4.4.99", "4", "", "99.0"])
 def test_unknown_release_reports_the_known_ones(release: str) -> None:
     with pytest.raises(ValueError, match=r"there are 3\.9, 4\.0, 4\.1, 4\.2, 4\.3, 4\.4"):
         release_facts(release)

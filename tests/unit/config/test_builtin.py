@@ -25,8 +25,9 @@ from kafkaproto.config.builtin import (
 )
 from kafkaproto.config.definitions import NO_DEFAULT, ConfigType, Violation
 from kafkaproto.schema.directories import data_directory
+from tests.releases import NEWEST
 
-FACTS = json.loads((data_directory() / "releases" / "configs-4.4.0.json").read_text("utf-8"))
+FACTS = json.loads((data_directory() / "releases" / f"configs-{NEWEST}.json").read_text("utf-8"))
 LATEST_LEVEL = 33  # metadata.version 4.4-IV2
 RESOURCES = [
     ("broker", broker_configs),

@@ -41,6 +41,7 @@ from kafkaproto.messages.describe_configs_response import (
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig, AlterConfigsResource
 from kafkaproto.messages.static_configs.broker_registration_request import BrokerRegistrationRequest, StaticConfig
 from kafkaproto.messages.static_configs.register_broker_record import BrokerStaticConfig, RegisterBrokerRecord
+from tests.releases import NEWEST
 
 TOPIC = ConfigResourceType.TOPIC
 BROKER = ConfigResourceType.BROKER
@@ -54,7 +55,7 @@ CONSTRAINED_LEVELS = (LIST_RULE_LEVEL, PATTERN_RULE_LEVEL, RAISING_RULE_LEVEL)
 """Arbitrary levels of metadata.version, each with another kind of rule that rejects the canary."""
 
 KAFKA_CONFIGS = json.loads(
-    (kafkaproto.schema.directories.data_directory() / "releases" / "configs-4.4.0.json").read_text("utf-8")
+    (kafkaproto.schema.directories.data_directory() / "releases" / f"configs-{NEWEST}.json").read_text("utf-8")
 )
 SENSITIVE = [config["name"] for config in KAFKA_CONFIGS["broker"] if config["sensitive"]]
 PASSWORD_NAMES = [

@@ -16,9 +16,10 @@ from kafkaproto.config.definitions import ConfigDef, ConfigType
 from kafkaproto.config.static import collect_static_configs, read_properties
 from kafkaproto.config.values import ConfigError
 from kafkaproto.schema.directories import data_directory
+from tests.releases import NEWEST
 
 MINIMAL_PROPERTIES = "process.roles=broker\nnode.id=1\ncontroller.listener.names=CONTROLLER\n"
-FACTS = json.loads((data_directory() / "releases" / "configs-4.4.0.json").read_text("utf-8"))["broker"]
+FACTS = json.loads((data_directory() / "releases" / f"configs-{NEWEST}.json").read_text("utf-8"))["broker"]
 """The description of each broker config, as recorded from Kafka."""
 SAMPLE_BY_TYPE = {"BOOLEAN": "TRUE", "LIST": "a, b", "DOUBLE": "12345678", "STRING": "other", "CLASS": "o.x.Y"}
 INTEGER_SAMPLE = "1111"

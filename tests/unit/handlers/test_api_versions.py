@@ -15,7 +15,7 @@ from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.messages.voters_record import Voter
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.releases import RELEASES, release_facts
+from kafkaproto.protocol.releases import RELEASES, is_since, release_facts
 from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import dispatch_request, running_controller
 
@@ -24,7 +24,7 @@ API_KEYS_OF_EVERY_RELEASE = [
     1, 17, 18, 19, 20, 29, 30, 31, 32, 33, 36, 37, 38, 39, 40, 41, 43, 44, 45, 46, 49, 50, 51, 52, 53, 54, 55, 56, 57,
     58, 59, 60, 62, 63, 64, 67, 70, 73, 80, 81, 82,
 ]  # fmt: skip
-ADDITIONAL_API_KEYS = {"4.4": [ApiKey.UNREGISTER_CONTROLLER]}
+ADDITIONAL_API_KEYS = {release: [ApiKey.UNREGISTER_CONTROLLER] for release in RELEASES if is_since(release, "4.4")}
 
 LEADER_ID = 3000
 """The default id of the controller under test."""

@@ -8,12 +8,12 @@ import pytest
 from kafkaproto.messages import UnregisterControllerRequest, UnregisterControllerResponse
 from kafkaproto.messages.decommission import DecommissionControllerRequest, DecommissionControllerResponse
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.protocol.releases import RELEASES
+from kafkaproto.protocol.releases import RELEASES, is_since
 from tests.unit.controller.harness import STALE_4_0, STALE_ID, running_controller
 
 KEY_94 = ApiKey.UNREGISTER_CONTROLLER
 WITH_STALE = {"register": [STALE_4_0]}
-OLDER_RELEASES = [release for release in RELEASES if release != "4.4"]
+OLDER_RELEASES = [release for release in RELEASES if not is_since(release, "4.4")]
 
 # Nodes as (release, behaviour). The fork's behaviour is "patched".
 OLDER_STOCK_NODES = [(release, "vanilla") for release in OLDER_RELEASES]

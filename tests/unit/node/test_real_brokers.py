@@ -17,6 +17,7 @@ from mockcontroller import running
 from mockcontroller.node.cluster import RealBrokerError
 from mockcontroller.node.ports import ListenError
 from mockcontroller.real_kafka.process import reserve_port, running_nodes
+from tests.releases import NEWEST
 from tests.unit.control.harness import control_port
 
 COMMAND = [sys.executable, "-m", "mockcontroller", "--listen=127.0.0.1:0", "--real-brokers=1"]
@@ -25,10 +26,10 @@ COMMAND = [sys.executable, "-m", "mockcontroller", "--listen=127.0.0.1:0", "--re
 @pytest.fixture
 def without_java(tmp_path, monkeypatch):
     """Set up a stub Kafka distribution, a JAVA_HOME that has no Java, and ``tmp`` as the temporary directory."""
-    for directory in ("bin", "tmp", "kafka-4.4.0/lib"):
+    for directory in ("bin", "tmp", f"kafka-{NEWEST}/lib"):
         (tmp_path / directory).mkdir(parents=True)
     for name in ("kafka_2.13", "kafka-tools", "kafka-clients"):
-        (tmp_path / f"kafka-4.4.0/lib/{name}-4.4.0.jar").touch()
+        (tmp_path / f"kafka-{NEWEST}/lib/{name}-{NEWEST}.jar").touch()
     monkeypatch.setenv("KAFKAPROTO_CACHE", str(tmp_path))
     monkeypatch.setenv("KAFKAPROTO_NO_CLASS_ARCHIVE", "1")
     monkeypatch.setenv("JAVA_HOME", str(tmp_path))

@@ -14,6 +14,7 @@ from mockcontroller.options.cluster import node_configs
 from mockcontroller.options.node import NodeConfig, StaleRegistration
 from mockcontroller.options.table import OF_ONE_NODE, OPTIONS, REPEATED, OptionError
 from mockcontroller.options.typed import NodeOptions
+from tests.releases import NEWEST_RELEASE
 
 # Levels of metadata.version.
 LEVEL_3_3_IV3 = 7
@@ -27,7 +28,7 @@ LEVEL_4_4 = 33
 def test_default_is_a_patched_4_4_alone_in_a_dynamic_quorum() -> None:
     config = NodeConfig.of()
     assert config.node_id == 3000
-    assert config.release == "4.4"
+    assert config.release == NEWEST_RELEASE
     assert config.metadata_version == LEVEL_4_4
     assert config.quorum == "dynamic"
     assert config.voters == (3000,)

@@ -17,6 +17,7 @@ from kafkaproto.records.log import LogWriter
 from kafkaproto.records.state_files import MetaProperties, read_meta_properties
 from mockcontroller.state.raft import NO_LEADER
 from mockcontroller.storage.directory import MetadataDirectory
+from tests.releases import NEWEST_RELEASE
 from tests.unit.storage.samples import (
     CLUSTER_ID,
     END_OFFSET,
@@ -52,7 +53,7 @@ def test_s3_copy_in_memory_takes_the_sources_state_and_leaves_it_unchanged(tmp_p
         assert config.cluster_id == CLUSTER_ID
         assert config.voters == (1, 2, 3)
         assert config.metadata_version == 25
-        assert config.release == "4.4"
+        assert config.release == NEWEST_RELEASE
         assert config.dynamic is True
         assert config.listener_name == "CONTROLLER"
         assert store.raft.epoch == QUORUM_STATE_EPOCH
