@@ -109,8 +109,9 @@ async def test_observer_starts_at_epoch_zero_and_learns_the_leader_epoch(observe
 async def test_fetches_carry_no_replica_id(observer, follower, new_leader):
     """With a replica id, the quorum would list the client among its observers."""
     await observer.fetch(offset=HIGH_WATERMARK, last_epoch=LEADER_EPOCH)
-    for fetch in list_fetches(follower) + list_fetches(new_leader):
-        assert fetch.replica_id == fetch.replica_state.replica_id == NO_REPLICA_ID
+    for node in (follower, new_leader):
+        replica_ids = {(fetch.replica_id, fetch.replica_state.replica_id) for fetch in list_fetches(node)}
+        assert replica_ids == {(NO_REPLICA_ID, NO_REPLICA_ID)}
 
 
 async def test_diverging_log_is_a_protocol_error(nursery, autojump_clock):

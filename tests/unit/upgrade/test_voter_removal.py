@@ -44,7 +44,10 @@ def test_kafka_3_7_cannot_drop_a_static_voter():
 
 def test_upgrade_to_3_8_can_drop_a_static_voter():
     facts = stop(build_cluster("3.7", voters=(1, 2, 3, 4, 5), dynamic=False), 5)
-    assert all(step.is_safe for step in plan(facts, version="3.8", gone={5}).steps)
+    assessment = plan(facts, version="3.8", gone={5})
+    assert summarize(assessment) == ["restart 2, 3, 4, 1", "decommission-controller", "upgrade"]
+    assert {restart.drop_voters for restart in assessment.steps[0].restarts} == {(5,)}
+    assert all(step.is_safe for step in assessment.steps)
 
 
 def test_node_can_be_declared_gone_only_ten_seconds_after_its_last_fetch():
