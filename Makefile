@@ -60,22 +60,25 @@ ifneq ($(shell cat $(READY) 2>/dev/null),$(CURDIR))
 $(READY): force
 endif
 $(READY): requirements.lock pyproject.toml
-	@echo "make: installing the locked dependencies into $(VENV); this may take a few minutes" >&2
 	@set -eu; \
 	uv=$$(command -v uv || true); \
 	python=$$($(find_python)) || true; \
 	if [ -n "$$uv" ]; then \
+		echo "make: creating $(VENV) with uv and $${python:-Python $(MIN)}" >&2; \
 		"$$uv" venv --quiet --clear --python "$${python:-$(MIN)}" $(VENV); \
-		"$$uv" pip install --quiet --python $(BIN)/python --require-hashes -r requirements.lock; \
-		"$$uv" pip install --quiet --python $(BIN)/python --no-deps --no-build-isolation -e .; \
+		pip_install() { "$$uv" pip install --quiet --python $(BIN)/python "$$@"; }; \
 	elif [ -n "$$python" ]; then \
+		echo "make: creating $(VENV) with $$python" >&2; \
 		"$$python" -m venv --clear $(VENV) || { \
 			echo "make: $$python can't create a virtual environment (on Debian: apt-get install python3-venv)" >&2; exit 1; }; \
-		$(BIN)/python -m pip install --quiet --disable-pip-version-check --require-hashes -r requirements.lock; \
-		$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation -e .; \
+		pip_install() { $(BIN)/python -m pip install --quiet --disable-pip-version-check "$$@"; }; \
 	else \
 		echo "make: no Python $(MIN) or later found; install one, or name it: make PYTHON=/path/to/python3" >&2; exit 1; \
 	fi; \
+	echo "make: installing the locked dependencies into $(VENV); this may take a few minutes" >&2; \
+	pip_install --require-hashes -r requirements.lock; \
+	echo "make: installing this project$(if $(KAFKAPROTO_PURE),, and compiling its codec in C)" >&2; \
+	pip_install --no-deps --no-build-isolation -e .; \
 	printf '%s\n' '$(CURDIR)' > $@
 	@echo "make: the commands are in $(BIN)" >&2
 

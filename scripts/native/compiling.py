@@ -34,6 +34,7 @@ def compile_native(binary: Path, *flags: str) -> None:
     command = [*find_compiler(), *_FLAGS, *flags, f"-I{_find_python_headers()}", *sources]
     if sysconfig.get_platform().startswith("macosx"):
         command += _MACOS_FLAGS
+    print(f"make: compiling the codec in C with {command[0]}", file=sys.stderr)
     binary.parent.mkdir(parents=True, exist_ok=True)
     # The module is moved into place only when it is complete, since a program may start meanwhile.
     with tempfile.TemporaryDirectory(dir=binary.parent) as directory:

@@ -126,6 +126,12 @@ def test_missing_compiler_is_an_error_in_ci(checkout, environment, compiler):
     assert checkout.run(sys.executable, "-m", "scripts.native", **environment, CI="true").returncode == 1
 
 
+def test_setup_reports_compiling_on_stderr_only(checkout: Checkout) -> None:
+    result = checkout.make("setup", CC="cc")
+    assert result.stderr == "make: compiling the codec in C with cc\n"
+    assert result.stdout == ""
+
+
 def test_make_continues_without_a_compiler(checkout: Checkout) -> None:
     result = checkout.make("setup", CC="no-such-compiler")
     assert result.returncode == 0
