@@ -17,6 +17,7 @@ from mockcontroller.upgrade.facts.cluster import ClusterFacts, StaticConfig
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts.situation import STRIMZI_LISTENER
 from scripts.notes_page import read_notes
+from tests.releases import NEWEST
 from tests.unit.upgrade.clusters import (
     build_cluster,
     build_controller,
@@ -122,6 +123,11 @@ def test_each_note_is_handled_in_exactly_one_way():
 
 
 def test_each_imported_release_has_notes():
+    """Without its notes, a plan would present a release as if it changed nothing."""
+    assert NEWEST in {note.version for note in NOTES}, (
+        f"add the upgrade notes of Kafka {NEWEST} to scripts/upgrade_notes.toml, "
+        "and its known defects to upgrade/checks/patches.py"
+    )
     assert {note.release for note in NOTES} == set(REGISTERING_RELEASES)
 
 
