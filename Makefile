@@ -37,7 +37,7 @@ find_python = for p in $(PYTHON) python3 python3.14 python3.13 python3.12 python
 .DEFAULT_GOAL := help
 
 # The groups of `make help`. Each target's text is the comment after its ##.
-DAILY_WORK := setup serve test lint fmt generate docs clean help
+DAILY_WORK := setup serve check test lint fmt generate docs clean help
 LONG_TESTS := test-extended sanitize lowest-test fuzz differential histories plan-test replan-test gate-test resume-test upgrade-test \
 	tools-test live-test nodes-test follow-test clients-test suites-test failure-points wireshark-test capture-test handshake-test kill-test \
 	power-test disk-test bench
@@ -99,6 +99,9 @@ serve: setup ## run the mock controller on 127.0.0.1:9093 with one stale registr
 # The tests start hundreds of processes. Where PYTHONDONTWRITEBYTECODE is set, each would compile the source again.
 bytecode: setup
 	@$(BIN)/python -m compileall -q kafkaproto server/mockcontroller
+
+check: lint bytecode ## for the edit loop: lint, and the tests of the codec, client, handlers, options and planner that start no process
+	$(BIN)/pytest -q $(SHARED) --edit-loop
 
 # Test files are distributed among processes. With TESTS a single process runs, as -s and --pdb need.
 test: bytecode ## run the quick tests, with a fixed seed (TESTS="paths or options" selects any tests)

@@ -18,6 +18,8 @@ settings.load_profile("untimed")
 # Helper modules assert too, and pytest explains a failed assertion only in modules that it rewrites.
 pytest.register_assert_rewrite("tests.differential", "tests.golden", "tests.interop", "tests.property", "tests.unit")
 
+pytest_plugins = ["tests.edit_loop"]
+
 browser = _browser.browser
 
 EXTENDED = (

@@ -1,0 +1,55 @@
+"""Tests the selection of `make check`."""
+
+from pathlib import Path
+
+import pytest
+
+from tests import edit_loop
+
+pytest_plugins = ["pytester"]
+
+ROOT = Path(__file__).resolve().parents[2]
+TESTS = """
+import subprocess
+import sys
+
+import pytest
+
+def start():
+    subprocess.run([sys.executable, "--version"], check=True)
+
+@pytest.fixture(scope="module")
+def started():
+    start()
+
+def test_unmarked():
+    start()
+
+def test_unmarked_with_fixture(started):
+    pass
+
+@pytest.mark.process
+def test_marked():
+    start()
+
+def test_without_process():
+    pass
+"""
+
+
+@pytest.mark.parametrize(
+    ("options", "passed"),
+    [(["--edit-loop"], ["test_without_process"]), ([], ["test_excluded", "test_marked", "test_without_process"])],
+)
+def test_selected_test_that_starts_a_process_fails(pytester, options, passed):
+    pytester.makepyfile(**{"tests/unit/codec/test_a": TESTS, "tests/unit/tools/test_b": "def test_excluded(): pass"})
+
+    passes, _, failures = pytester.inline_run(*options, plugins=[edit_loop]).listoutcomes()
+
+    assert sorted(report.head_line for report in passes) == passed
+    assert [report.head_line for report in failures] == ["test_unmarked", "test_unmarked_with_fixture"]
+    assert all("@pytest.mark.process" in report.longreprtext for report in failures)
+
+
+def test_each_directory_exists():
+    assert [directory for directory in edit_loop.DIRECTORIES if not (ROOT / directory).is_dir()] == []
