@@ -190,8 +190,8 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "config", "FILE",
             "a node's server.properties; only these are used: auto.create.topics.enable, min.insync.replicas, "
-            "listeners, advertised.listeners, controller.listener.names, listener.security.protocol.map, ssl.*, sasl.*, "
-            "listener.name.*, connections.max.reauth.ms, connection.failed.authentication.delay.ms; "
+            "listeners, advertised.listeners, controller.listener.names, listener.security.protocol.map, ssl.*, "
+            "sasl.*, listener.name.*, connections.max.reauth.ms, connection.failed.authentication.delay.ms; "
             "log.dirs is never touched; --listen and --broker-listen replace the addresses of the first listeners",
             PATH, scope=Scope.SERVER, otherwise="none",
         ),
