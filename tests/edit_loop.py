@@ -6,6 +6,7 @@ Such a test fails if it does start one, also in `make test`, until it is marked 
 import os
 import subprocess
 from functools import wraps
+from multiprocessing.process import BaseProcess
 
 import pytest
 
@@ -51,7 +52,7 @@ def pytest_configure(config):
     # An audit hook would be shorter, but would slow down every test.
     patch = pytest.MonkeyPatch()
     config.add_cleanup(patch.undo)
-    for owner, name in ((subprocess.Popen, "__init__"), (os, "fork"), (os, "system")):
+    for owner, name in ((subprocess.Popen, "__init__"), (BaseProcess, "start"), (os, "fork"), (os, "system")):
         if hasattr(owner, name):
             patch.setattr(owner, name, record_calls(getattr(owner, name)))
 

@@ -242,7 +242,7 @@ _OLDER_REGISTRATIONS: Mapping[str, Mapping[str, tuple[int, int]]] = {
 """The feature ranges that controllers of older releases register. Their configs are the only other known facts."""
 
 _PATCHES_WITHOUT_FACT_FILES = ("3.3.2", "3.4.1", "3.5.2", "3.6.2", "3.7.2", "3.8.1", "3.9.2", "4.2.2", "4.3.2")
-"""The tested patch versions of the older releases, and those that share the facts of an earlier patch version."""
+"""The tested patch versions of the older releases, and those that share the facts of another patch version."""
 
 
 def _find_last_patches() -> Mapping[str, str]:
@@ -274,7 +274,7 @@ def release_facts(release: str) -> ReleaseFacts:
     minor = release_of(release)
     path = _find_fact_files().get(minor)
     # A full version must be a patch version that was measured.
-    if path is None or release not in (minor, path.stem.removeprefix("kafka-"), LAST_TESTED_PATCHES[minor]):
+    if path is None or release not in (minor, path.stem.removeprefix("kafka-"), *_PATCHES_WITHOUT_FACT_FILES):
         raise ValueError(f"no facts of Kafka {release!r}; there are {', '.join(RELEASES)}")
     return load_facts(path)
 

@@ -42,7 +42,7 @@ def main(arguments: list[str] | None = None) -> int:
     if options.dry_run:
         print("Nothing was written.")
     else:
-        print(f"Written to {imported.directory} and {imported.facts_file}.")
+        print(f"Written to {imported.schemas}.")
     return 0
 
 

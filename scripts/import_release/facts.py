@@ -97,7 +97,7 @@ def run_program(distribution: KafkaDistribution, program: Path) -> Any:
         command, stdin=subprocess.DEVNULL, env=java_environment(), capture_output=True, encoding="utf-8", check=False
     )
     if process.returncode:
-        heading = f"Kafka {distribution.version} did not report its facts (is this a JDK?):"
+        heading = f"{program.name} failed on Kafka {distribution.version}; its classes may differ, or this is no JDK:"
         error_lines = process.stderr.strip().splitlines()[:_QUOTED_ERROR_LINES]
         raise ImportReleaseError("\n".join([heading, *error_lines]))
     return json.loads(process.stdout)

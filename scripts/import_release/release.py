@@ -13,7 +13,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from kafkaproto.schema.directories import BUNDLED_RELEASE
+from kafkaproto.schema.directories import BUNDLED_RELEASE, list_imported_versions
 from mockcontroller.real_kafka.distribution import KafkaDistribution, parse_version
 from scripts.import_release import changes, configs, definitions, facts
 from scripts.import_release.definitions import Abouts, Definition
@@ -69,41 +69,53 @@ class Import:
         return self.schemas / "releases" / f"kafka-{self.release}.json"
 
     def describe_changes(self) -> Iterator[str]:
-        """Yield the differences from the base's definitions, and from the stored facts of this release and the base."""
+        """Yield the differences from the base's definitions, and from the facts of this minor release and the base."""
         if self.base is not None:
             base_definitions = definitions.read_directory(self.schemas / f"kafka-{self.base}")
             lines = list(changes.compare_definitions(base_definitions, self.definitions))
             yield from _format_section("Definitions", self.base, lines)
-        compared_releases = [self.release]
-        if self.base is not None and self.base != self.release:
-            compared_releases.append(self.base)
-        for release in compared_releases:
-            stored_facts = facts.read(self.schemas / "releases" / f"kafka-{release}.json")
+        facts_files = self._list_facts_of_minor_release()
+        if self.base is not None:
+            facts_files.append(self.schemas / "releases" / f"kafka-{self.base}.json")
+        for facts_file in dict.fromkeys(facts_files):
+            stored_facts = facts.read(facts_file)
             if stored_facts is not None:
                 lines = list(changes.compare_facts(stored_facts, self.facts))
                 yield from _format_section("Facts", stored_facts["release"], lines)
 
     def write(self) -> None:
-        """Write the release's files, and delete the definitions that it does not have.
+        """Write the release's facts in place of those of another patch release.
 
-        The newest release replaces the definitions and config facts of earlier ones, and so becomes the bundled one.
+        The newest release also replaces the definitions and config facts, and so becomes the bundled one.
         """
+        versions = list_imported_versions(self.schemas)
+        if all(parse_version(version) <= parse_version(self.release) for version in versions):
+            self._write_definitions()
+        self.facts_file.parent.mkdir(parents=True, exist_ok=True)
+        self.facts_file.write_text(facts.render(self.facts), encoding="utf-8")
+        for facts_file in self._list_facts_of_minor_release():
+            if facts_file != self.facts_file:
+                facts_file.unlink()
+        if self.config_facts is None:
+            return
+
+        self._locate_config_facts(self.release).write_text(facts.render(self.config_facts), encoding="utf-8")
+        for release in versions:
+            if parse_version(release) < parse_version(self.release):
+                self._locate_config_facts(release).unlink()
+                shutil.rmtree(self.schemas / f"kafka-{release}")
+
+    def _write_definitions(self) -> None:
         for obsolete_file in definitions.read_directory(self.directory).keys() - self.definitions.keys():
             (self.directory / obsolete_file).unlink()
         for file, definition in self.definitions.items():
             path = self.directory / file
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(definitions.render(definition), encoding="utf-8")
-        self.facts_file.parent.mkdir(parents=True, exist_ok=True)
-        self.facts_file.write_text(facts.render(self.facts), encoding="utf-8")
-        if self.config_facts is None:
-            return
 
-        self._locate_config_facts(self.release).write_text(facts.render(self.config_facts), encoding="utf-8")
-        for release in list_present_releases(self.schemas):
-            if parse_version(release) < parse_version(self.release):
-                shutil.rmtree(self.schemas / f"kafka-{release}")
-                self._locate_config_facts(release).unlink(missing_ok=True)
+    def _list_facts_of_minor_release(self) -> list[Path]:
+        major, minor, *_ = self.release.split(".")
+        return sorted(self.facts_file.parent.glob(f"kafka-{major}.{minor}.*.json"))
 
     def _locate_config_facts(self, release: str) -> Path:
         return self.schemas / "releases" / f"configs-{release}.json"
@@ -116,15 +128,9 @@ def _format_section(title: str, base: str, lines: list[str]) -> Iterator[str]:
         yield f"  {line}"
 
 
-def list_present_releases(schemas: Path) -> list[str]:
-    """Return the releases whose definitions ``schemas`` has, oldest first."""
-    releases = [path.name.removeprefix("kafka-") for path in schemas.glob("kafka-*.*.*")]
-    return sorted(releases, key=parse_version)
-
-
 def choose_base(schemas: Path, release: str) -> str | None:
     """Return the release to compare an import with: the same release if it is present, or else the newest one."""
-    present_releases = list_present_releases(schemas)
+    present_releases = list_imported_versions(schemas)
     if release in present_releases:
         return release
     return present_releases[-1] if present_releases else None
@@ -135,7 +141,7 @@ def collect_own_texts(schemas: Path, release: str) -> dict[str, Abouts]:
 
     The texts come from the newest release in ``schemas``. Any texts that ``release`` already has take precedence.
     """
-    present_releases = list_present_releases(schemas)
+    present_releases = list_imported_versions(schemas)
     source_releases = [release]
     if present_releases and present_releases[-1] != release:
         source_releases = [present_releases[-1], release]

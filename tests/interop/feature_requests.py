@@ -18,6 +18,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, release_facts
 from mockcontroller import MockController
+from tests.releases import NEWEST
 
 from .kafka_frames import receive_exactly
 from .real_kafka import RealController, wait_until
@@ -35,6 +36,7 @@ _MARKER_RANGE = {DECOMMISSION_MARKER: (1, 1)}
 # The ranges that a controller of each release registers.
 RANGES_4_0: Ranges = release_facts("4.0").feature_ranges()
 RANGES_4_4: Ranges = release_facts("4.4").feature_ranges()
+NEWEST_RANGES: Ranges = release_facts(NEWEST).feature_ranges()
 # A decommissioned registration that keeps its ranges.
 MARKED_4_0: Ranges = {**RANGES_4_0, **_MARKER_RANGE}
 # Decommissioned registrations that allow any upgrade of the features that their release knows.

@@ -3,12 +3,14 @@
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
+from tests.releases import NEWEST
+
 pytestmark = pytest.mark.interop
 
 
 @pytest.fixture
 def mock(make_mock_controller, kafka_tools):
-    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
     return make_mock_controller(real_brokers=1, proxy_brokers=True, topic="orders")
 
 

@@ -6,12 +6,14 @@ import pytest
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient
 
+from tests.releases import NEWEST
+
 pytestmark = pytest.mark.interop
 
 
 @pytest.fixture
 def mock(make_mock_controller, kafka_tools):
-    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
     return make_mock_controller(real_brokers=3, topic="orders:1:3", override="min.insync.replicas=2")
 
 

@@ -28,7 +28,7 @@ from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller.testing.plugin import MakeMockController
 from tests.releases import NEWEST
 
-from .feature_requests import RANGES_4_0, RANGES_4_4, STALE, Client, build_uuid, open_client, register
+from .feature_requests import NEWEST_RANGES, RANGES_4_0, STALE, Client, build_uuid, open_client, register
 from .real_kafka import CLUSTER_ID, RealController
 
 REQUEST_COUNT = 250
@@ -125,7 +125,7 @@ def _draw_request(rng: random.Random) -> Request:
 
 
 def _draw_feature_update(rng: random.Random) -> Request:
-    names = [*RANGES_4_4, "nope.version", DECOMMISSION_MARKER]
+    names = [*NEWEST_RANGES, "nope.version", DECOMMISSION_MARKER]
     update_count = rng.choice([0, 1, 1, 1, 2, 3])
     updates = [
         FeatureUpdateKey(
@@ -141,7 +141,7 @@ def _draw_feature_update(rng: random.Random) -> Request:
 
 def _draw_registration(rng: random.Random, broker_id: int) -> BrokerRegistrationRequest:
     """Draw a registration, sometimes with an unusual or missing feature, or a directory that another broker uses."""
-    ranges = dict(rng.choice([RANGES_4_4, RANGES_4_4, RANGES_4_0]))
+    ranges = dict(rng.choice([NEWEST_RANGES, NEWEST_RANGES, RANGES_4_0]))
     if rng.random() < 0.3:
         unusual_range = (rng.randrange(3), rng.randrange(30))
         feature = rng.choice([*ranges, "nope.version"])

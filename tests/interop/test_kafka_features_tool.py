@@ -8,7 +8,7 @@ from collections.abc import Callable
 import pytest
 
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
-from tests.releases import NEWEST
+from tests.releases import NEWEST, NEWEST_RELEASE
 
 from .feature_requests import (
     RANGES_4_0,
@@ -104,8 +104,8 @@ def test_our_tools_unblock_a_real_upgrade_by_unregistering_the_stale_controller(
     # Leave one feature to upgrade, which a 4.0 controller does not support.
     assert run_our_tool("kafka_features", *connection, "disable", "--feature", "share.version").returncode == 0
     register(controller, STALE, RANGES_4_0)
-    rejected = run_our_tool("kafka_features", *connection, "upgrade", "--release-version", "4.4")
+    rejected = run_our_tool("kafka_features", *connection, "upgrade", "--release-version", NEWEST_RELEASE)
     assert rejected.returncode == 1
     assert str(STALE) in rejected.stdout
     assert run_our_tool("kafka_cluster", "unregister-controller", *connection, "--id", str(STALE)).returncode == 0
-    assert run_our_tool("kafka_features", *connection, "upgrade", "--release-version", "4.4").returncode == 0
+    assert run_our_tool("kafka_features", *connection, "upgrade", "--release-version", NEWEST_RELEASE).returncode == 0

@@ -1,16 +1,17 @@
 """The first example of README.md also works with Apache Kafka's own ``kafka-cluster``."""
 
+from tests.releases import NEWEST
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 
 
 def test_readme_examples_print_what_they_show_with_real_kafka(kafka_tools, tmp_path):
     # Downloads the release, or skips the test on a machine that cannot run it.
-    kafka_tools("4.4.0")
+    kafka_tools(NEWEST)
     page, _, _ = (ROOT / "README.md").read_text("utf-8").partition("## Upgrade a cluster")
-    assert "put `real-kafka 4.4.0` before" in page
+    assert f"put `real-kafka {NEWEST}` before" in page
     assert "$ kafka-cluster " in page
-    page = page.replace("$ kafka-cluster ", "$ real-kafka 4.4.0 kafka-cluster ")
+    page = page.replace("$ kafka-cluster ", f"$ real-kafka {NEWEST} kafka-cluster ")
 
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read(page)

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.protocol.releases import RELEASES, get_measured_version
+from kafkaproto.schema.directories import list_imported_versions
 from kafkaproto.schema.text import load_object
 from scripts.import_release import changes, definitions, facts, release
 from scripts.import_release.__main__ import main
@@ -241,6 +242,8 @@ def write_release(schemas: Path, version: str, text: str) -> None:
     file.write_text(
         definitions.render(definitions.replace_abouts(parse_sample(), {"": text, "State": text})), encoding="utf-8"
     )
+    (schemas / "releases").mkdir(exist_ok=True)
+    (schemas / f"releases/configs-{version}.json").write_text("{}", encoding="utf-8")
 
 
 @pytest.fixture
@@ -256,7 +259,7 @@ def test_first_import_has_no_base(tmp_path: Path) -> None:
 
 
 def test_releases_are_listed_in_numerical_order(two_releases: Path) -> None:
-    assert release.list_present_releases(two_releases) == ["4.9.0", "4.10.0"]
+    assert list_imported_versions(two_releases) == ["4.9.0", "4.10.0"]
 
 
 def test_repeated_import_builds_on_the_same_release(two_releases: Path) -> None:
@@ -267,6 +270,27 @@ def test_repeated_import_builds_on_the_same_release(two_releases: Path) -> None:
 def test_import_of_a_new_release_builds_on_the_newest(two_releases: Path) -> None:
     assert release.choose_base(two_releases, "4.11.0") == "4.10.0"
     assert release.collect_own_texts(two_releases, "4.11.0")["Sample"] == {"": "of 4.10", "State": "of 4.10"}
+
+
+@pytest.mark.parametrize("leftover", ["kafka-4.11.0", "kafka-4.10.0.bak"])
+def test_leftover_directory_is_not_a_release(two_releases: Path, leftover: str) -> None:
+    (two_releases / leftover / "message").mkdir(parents=True)
+
+    assert list_imported_versions(two_releases) == ["4.9.0", "4.10.0"]
+    assert release.collect_own_texts(two_releases, "4.11.0")["Sample"] == {"": "of 4.10", "State": "of 4.10"}
+
+
+def test_patch_of_an_older_release_replaces_only_its_facts(two_releases: Path) -> None:
+    def build_import(version: str) -> release.Import:
+        patch_facts = build_facts(build_api(key=1, max_version=0), version=version)
+        return release.Import(two_releases, version, {"raft/Other.json": parse_sample()}, patch_facts, base="4.10.0")
+
+    build_import("4.8.0").write()
+    patch = build_import("4.8.1")
+    assert "Facts, against those of 4.8.0 in schemas: no changes" in patch.describe_changes()
+
+    patch.write()
+    assert list(two_releases.rglob("*4.8*")) == [patch.facts_file]
 
 
 @pytest.fixture

@@ -13,6 +13,7 @@ A case's docstring is its row in the summary table. "3.3 at 3.3-IV0" means Kafka
 from __future__ import annotations
 
 from kafkaproto.protocol.releases import KRAFT_VERSION
+from tests.releases import NEWEST_RELEASE
 
 from .case_table import OLD_NODE_CAUSES, CaseTable
 from .levels import LEVEL_3_9_IV0
@@ -22,7 +23,7 @@ RELEASE_CASES = CaseTable()
 case = RELEASE_CASES.register
 
 
-@case(target="4.4", convert_quorum=True)
+@case(target=NEWEST_RELEASE, convert_quorum=True)
 def from_3_7(cluster):
     """3.7, three static voters; read through a follower"""
     cluster.boot("3.7", {1: COMBINED, 2: CONTROLLER, 3: CONTROLLER})
@@ -30,19 +31,19 @@ def from_3_7(cluster):
     cluster.plan_options += ["--bootstrap-controller", follower.bootstrap]
 
 
-@case(target="4.4", convert_quorum=True)
+@case(target=NEWEST_RELEASE, convert_quorum=True)
 def combined_3_8(cluster):
     """3.8, three combined nodes"""
     cluster.boot("3.8", {1: COMBINED, 2: COMBINED, 3: COMBINED})
 
 
-@case(target="4.4")
+@case(target=NEWEST_RELEASE)
 def from_3_6(cluster):
     """3.6, whose controllers do not register"""
     cluster.boot("3.6", {1: CONTROLLER, 2: BROKER})
 
 
-@case(target="4.4", causes=[*OLD_NODE_CAUSES, "level-floor"])
+@case(target=NEWEST_RELEASE, causes=[*OLD_NODE_CAUSES, "level-floor"])
 def level_floor(cluster):
     """3.3 at 3.3-IV0"""
     cluster.boot("3.3", {1: COMBINED}, metadata_version="3.3-IV0")

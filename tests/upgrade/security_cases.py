@@ -14,6 +14,7 @@ import trustme
 
 from kafkaproto.client import ClientConfig
 from tests.certificates import Certificates
+from tests.releases import NEWEST_RELEASE
 
 from .admin_case import ordinary_admin
 from .case_table import CaseTable
@@ -33,7 +34,7 @@ SECURITY_CASES = CaseTable(ordinary_admin=ordinary_admin)
 case = SECURITY_CASES.register
 
 
-@case(target="4.4")
+@case(target=NEWEST_RELEASE)
 def secured(cluster):
     """3.9, a stale 3.7 registration, TLS with SASL and an authorizer; no super user runs the plan"""
     cluster.boot("3.9", {1: COMBINED}, metadata_version="3.7")
@@ -58,7 +59,7 @@ def _set_client_credentials(cluster, trust):
     authenticate_traffic(cluster, trust)
 
 
-@case(target="4.4")
+@case(target=NEWEST_RELEASE)
 def separate_credentials(cluster):
     """3.9, a stale 3.7 registration, SCRAM at brokers and mutual TLS at controllers; first a broker alone"""
     files = boot_with_separate_credentials(cluster, "3.9", {1: CONTROLLER, 2: BROKER}, metadata_version="3.7")

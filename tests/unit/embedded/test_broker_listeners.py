@@ -30,6 +30,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running, running_cluster
 from mockcontroller.options.table import OptionError
 from mockcontroller.real_kafka.process import wait_until
+from tests.releases import NEWEST
 from tests.unit.embedded.broker_metadata import ANY_PORT, parse_port, request_metadata
 from tests.unit.storage.broker_sample import BROKER
 from tests.unit.storage.client import Client
@@ -172,7 +173,7 @@ def test_join_group_is_rejected_with_one_hint_about_real_brokers(caplog: pytest.
         bootstrap = mock.bootstrap
     (line,) = [message for message in caplog.messages if "real-kafka" in message]
     assert "--real-brokers" in line
-    assert line.endswith(f"real-kafka 4.4.0 broker --bootstrap-controller {bootstrap}")
+    assert line.endswith(f"real-kafka {NEWEST} broker --bootstrap-controller {bootstrap}")
 
 
 def test_appending_to_a_list_without_a_default_is_a_server_error() -> None:
