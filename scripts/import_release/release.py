@@ -17,6 +17,7 @@ from kafkaproto.schema.directories import BUNDLED_RELEASE, list_imported_version
 from mockcontroller.real_kafka.distribution import KafkaDistribution, parse_version
 from scripts.import_release import changes, configs, definitions, facts
 from scripts.import_release.definitions import Abouts, Definition
+from scripts.import_release.errors import ImportReleaseError
 from scripts.import_release.facts import ReleaseFacts
 from scripts.import_release.jars import iter_definition_texts
 
@@ -84,10 +85,16 @@ class Import:
                 yield from _format_section("Facts", stored_facts["release"], lines)
 
     def write(self) -> None:
-        """Write the release's facts in place of those of another patch release.
+        """Write the release's facts in place of those of an earlier patch release.
 
         The newest release also replaces the definitions and config facts, and so becomes the bundled one.
+        Raises ``ImportReleaseError`` if a later patch release is present, since plans recommend that one.
         """
+        for facts_file in self._list_facts_of_minor_release():
+            stored = facts_file.stem.removeprefix("kafka-")
+            if parse_version(stored) > parse_version(self.release):
+                raise ImportReleaseError(f"{self.release} is older than the imported {stored}; --dry-run compares them")
+
         versions = list_imported_versions(self.schemas)
         if all(parse_version(version) <= parse_version(self.release) for version in versions):
             self._write_definitions()

@@ -280,7 +280,7 @@ def test_leftover_directory_is_not_a_release(two_releases: Path, leftover: str) 
     assert release.collect_own_texts(two_releases, "4.11.0")["Sample"] == {"": "of 4.10", "State": "of 4.10"}
 
 
-def test_patch_of_an_older_release_replaces_only_its_facts(two_releases: Path) -> None:
+def test_patch_of_an_older_release_replaces_only_the_facts_of_earlier_patches(two_releases: Path) -> None:
     def build_import(version: str) -> release.Import:
         patch_facts = build_facts(build_api(key=1, max_version=0), version=version)
         return release.Import(two_releases, version, {"raft/Other.json": parse_sample()}, patch_facts, base="4.10.0")
@@ -290,6 +290,8 @@ def test_patch_of_an_older_release_replaces_only_its_facts(two_releases: Path) -
     assert "Facts, against those of 4.8.0 in schemas: no changes" in patch.describe_changes()
 
     patch.write()
+    with pytest.raises(ImportReleaseError, match=r"older than the imported 4\.8\.1"):
+        build_import("4.8.0").write()
     assert list(two_releases.rglob("*4.8*")) == [patch.facts_file]
 
 
