@@ -90,24 +90,31 @@ class Import:
         The newest release also replaces the definitions and config facts, and so becomes the bundled one.
         Raises ``ImportReleaseError`` if a later patch release is present, since plans recommend that one.
         """
+        self._reject_earlier_patch()
+        versions = list_imported_versions(self.schemas)
+        if all(parse_version(version) <= parse_version(self.release) for version in versions):
+            self._write_definitions()
+        self._replace_facts()
+        if self.config_facts is not None:
+            self._locate_config_facts(self.release).write_text(facts.render(self.config_facts), encoding="utf-8")
+            self._delete_earlier_releases()
+
+    def _reject_earlier_patch(self) -> None:
         for facts_file in self._list_facts_of_minor_release():
             stored = facts_file.stem.removeprefix("kafka-")
             if parse_version(stored) > parse_version(self.release):
                 raise ImportReleaseError(f"{self.release} is older than the imported {stored}; --dry-run compares them")
 
-        versions = list_imported_versions(self.schemas)
-        if all(parse_version(version) <= parse_version(self.release) for version in versions):
-            self._write_definitions()
+    def _replace_facts(self) -> None:
         self.facts_file.parent.mkdir(parents=True, exist_ok=True)
         self.facts_file.write_text(facts.render(self.facts), encoding="utf-8")
         for facts_file in self._list_facts_of_minor_release():
             if facts_file != self.facts_file:
                 facts_file.unlink()
-        if self.config_facts is None:
-            return
 
-        self._locate_config_facts(self.release).write_text(facts.render(self.config_facts), encoding="utf-8")
-        for release in versions:
+    def _delete_earlier_releases(self) -> None:
+        """Delete their config facts and definitions. The mock still needs their other facts."""
+        for release in list_imported_versions(self.schemas):
             if parse_version(release) < parse_version(self.release):
                 self._locate_config_facts(release).unlink()
                 shutil.rmtree(self.schemas / f"kafka-{release}")
