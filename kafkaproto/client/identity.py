@@ -4,7 +4,7 @@ The intended cluster is the one with the expected id, or else the cluster of the
 Without an expected id, the client asks for the id only when it uses a second address, so a client that stays at one
 node sends no extra request. With an expected id, the first connection is verified too.
 
-So if a client's only node fails before the id is known, the retry goes to whatever its address then leads to.
+If a client's only node fails before the id is known, the retry goes to whatever its address then leads to.
 """
 
 from __future__ import annotations

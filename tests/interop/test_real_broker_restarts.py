@@ -1,4 +1,4 @@
-"""Tests ``kill``, ``stop`` and ``start`` on real brokers. The manual has the tests with three brokers."""
+"""Tests ``kill``, ``stop`` and ``start`` on real brokers. test_clients_after_broker_loss.py uses three."""
 
 import json
 import os

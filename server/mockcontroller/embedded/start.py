@@ -14,7 +14,7 @@
 When the block begins, clients can connect. When it ends, the ports are closed, and no task or thread is left. Every
 mock has a port and a state of its own. pytest is not needed.
 
-Options are those of the command, by the names that ``mock-controller --help`` has. Without ``listen`` a mock takes any
+Options are those of the command, mostly with underscores in place of hyphens. Without ``listen`` a mock takes any
 free port. These errors may be raised:
 
 * ``OptionError``, a ValueError with one line of text, if no mock can be made from the options.
