@@ -9,6 +9,7 @@ earlier response. The caller reconnects and retries.
 
 from __future__ import annotations
 
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
 from typing import TypeVar, cast
@@ -38,6 +39,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.sets import SchemaSet
 
 R = TypeVar("R", bound=Message)
+T = TypeVar("T")
 
 SOFTWARE_NAME = "kafkaproto"
 
@@ -316,6 +318,17 @@ class Connection:
                 return body
         # The class may come from an overlay, which the schema set does not have under this key.
         return self._schema_set.decode_response(frame, response_class, version).body
+
+
+async def restart_if_closed(attempt: Callable[[], Awaitable[T]]) -> T:
+    """Run ``attempt``, and restart it whenever its connection is closed before its request is sent.
+
+    Tasks share a connection, so one task's cancelled or failed request closes it for those that wait. That says nothing
+    about the node. ``attempt`` must get its connection from the pool each time.
+    """
+    while True:
+        with suppress(ConnectionClosedError):
+            return await attempt()
 
 
 def is_message_class(value: object) -> bool:

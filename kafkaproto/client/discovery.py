@@ -30,7 +30,7 @@ from kafkaproto.client.cluster_description import (
 )
 from kafkaproto.client.config import ClientConfig
 from kafkaproto.client.connect import Connector, open_stream
-from kafkaproto.client.connection import Connection
+from kafkaproto.client.connection import Connection, restart_if_closed
 from kafkaproto.client.errors import (
     AdminError,
     ClientError,
@@ -81,9 +81,27 @@ class Discovery:
 
     async def connect(self, address: Address, deadline: float) -> Connection:
         """Connect to an address. Raises ``ClusterIdError`` if it leads to another cluster."""
-        connection = await self.pool.connect(address, deadline)
-        await self.identity.verify(connection, deadline)
-        return connection
+
+        async def connect_and_verify() -> Connection:
+            connection = await self.pool.connect(address, deadline)
+            await self.identity.verify(connection, deadline)
+            return connection
+
+        return await restart_if_closed(connect_and_verify)
+
+    async def ask(
+        self, address: Address, read: Callable[[Connection, float], Awaitable[T]], deadline: float
+    ) -> tuple[Connection, T]:
+        """Connect to an address, and return the connection and the result of ``read`` on it.
+
+        If another task closes the connection first, ``read`` is repeated on a new one.
+        """
+
+        async def connect_and_read() -> tuple[Connection, T]:
+            connection = await self.connect(address, deadline)
+            return connection, await read(connection, deadline)
+
+        return await restart_if_closed(connect_and_read)
 
     async def connect_to_any(self, deadline: float) -> Connection:
         """Connect to the first usable seed."""
@@ -287,7 +305,7 @@ class Discovery:
         """Return a connection to one of the addresses for which ``matches`` is true, or ``None``.
 
         All addresses are tried concurrently, so that an unresponsive one does not delay the others. An address that
-        fails counts as no match.
+        fails counts as no match. A match cancels the other requests, which closes their connections.
         """
         search_deadline = self.pool.shorten_deadline(deadline)
         match: Connection | None = None
@@ -295,8 +313,8 @@ class Discovery:
         async def examine(address: Address) -> None:
             nonlocal match
             with suppress(ClientError):
-                connection = await self.connect(address, search_deadline)
-                if await matches(connection, search_deadline):
+                connection, is_match = await self.ask(address, matches, search_deadline)
+                if is_match:
                     match = connection
                     nursery.cancel_scope.cancel()
 
@@ -309,15 +327,17 @@ class Discovery:
         self, role: str, node_id: int, address: Address, deadline: float, *, confirm: bool
     ) -> Connection:
         """Connect to an address, and raise ``WrongNodeError`` if it turns out to lead to another node."""
-        self.book.record_owner(address, role, node_id)
-        connection = await self.connect(address, deadline)
-        if role == CONTROLLER and is_broker(connection):
-            raise WrongNodeError(address)
-        if confirm:
+
+        async def is_other_node(connection: Connection, deadline: float) -> bool:
+            if role == CONTROLLER and is_broker(connection):
+                return True
             # ``None`` means that the node does not reveal its id, which is accepted.
-            has_node_id = await confirm_node_id(connection, node_id, deadline)
-            if has_node_id is False:
-                raise WrongNodeError(address)
+            return confirm and await confirm_node_id(connection, node_id, deadline) is False
+
+        self.book.record_owner(address, role, node_id)
+        connection, is_wrong = await self.ask(address, is_other_node, deadline)
+        if is_wrong:
+            raise WrongNodeError(address)
         return connection
 
     async def _find_substitutes(
@@ -344,9 +364,12 @@ class Discovery:
         if not possible_ids:
             return None
 
-        try:
+        async def read_voters() -> dict[int, Address]:
             connection = await self.connect_to_any(deadline)
-            voters = await read_static_voters(connection, possible_ids, deadline)
+            return await read_static_voters(connection, possible_ids, deadline)
+
+        try:
+            voters = await restart_if_closed(read_voters)
         except ClientError:
             return None
 

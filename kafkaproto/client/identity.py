@@ -14,7 +14,7 @@ from weakref import WeakSet
 
 from kafkaproto.client.cluster_description import is_broker, raise_if_starting, try_description
 from kafkaproto.client.connection import Connection
-from kafkaproto.client.errors import ClusterIdError, ConnectionLostError, NodeUnreachableError
+from kafkaproto.client.errors import ClusterIdError, ConnectionClosedError, ConnectionLostError, NodeUnreachableError
 from kafkaproto.client.pool import ConnectionPool
 from kafkaproto.client.raft_fetch import confirm_cluster_id
 from kafkaproto.protocol.addresses import Address
@@ -94,6 +94,9 @@ class ClusterIdentity:
 
         try:
             await self._learn_at_origin(connection, self._pool.shorten_deadline(deadline))
+        except ConnectionClosedError:
+            # The first node has not failed, so it still defines the cluster.
+            raise
         except NodeUnreachableError as error:
             if is_bootstrap and error.address != connection.address:
                 # The first node is gone without having named its cluster, and the caller chose this one as well.

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, MutableMapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 
 import trio
 
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.discovery import Discovery
-from kafkaproto.client.errors import ClientError, WrongNodeError
+from kafkaproto.client.errors import ClientError, ConnectionClosedError, WrongNodeError
 from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.client.views import NodeApiVersions
 from kafkaproto.constants import ConfigSource
@@ -47,17 +48,23 @@ async def probe_members(
     known_configs = {} if cache is None else cache
     limiter = trio.CapacityLimiter(_CONCURRENCY)
 
+    async def read_configs(node_id: int, connection: Connection, deadline: float) -> dict[str, str | None] | None:
+        cached = known_configs.get(connection)
+        # Another node may advertise the same address, so cached configs must show the expected id.
+        if cached is not None and cached.get("node.id") == str(node_id):
+            return cached
+        return await _read_static_configs(connection, node_id, deadline)
+
     async def probe(node_id: int) -> None:
         async with limiter:
             # A broker's first listener may be firewalled, so each address has its own deadline.
             for address in addresses[node_id]:
                 deadline = discovery.pool.make_node_deadline()
                 try:
-                    connection = await discovery.connect_to_node(role, node_id, [address], deadline, confirm=True)
-                    static_configs = known_configs.get(connection)
-                    # Another node may advertise the same address, so cached configs must show the expected id.
-                    if static_configs is None or static_configs.get("node.id") != str(node_id):
-                        static_configs = await _read_static_configs(connection, node_id, deadline)
+                    found = await discovery.connect_to_node(role, node_id, [address], deadline, confirm=True)
+                    # The search for another node may close that connection at any time.
+                    read = partial(read_configs, node_id)
+                    connection, static_configs = await discovery.ask(found.address, read, deadline)
                 except ClientError as error:
                     failures.setdefault(node_id, error)
                     continue
@@ -80,6 +87,9 @@ async def _read_static_configs(connection: Connection, node_id: int, deadline: f
         configs = await read_own_configs(connection, [node_id], names=None, deadline=deadline, synonyms=True)
     except WrongNodeError:
         # The API versions are another node's too, so the whole probe has failed.
+        raise
+    except ConnectionClosedError:
+        # The node has not been asked yet.
         raise
     except ClientError:
         return None

@@ -10,7 +10,7 @@ got NOT_CONTROLLER or a timeout, may still be committed: any later error of that
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
-from contextlib import suppress
+from functools import partial
 from types import TracebackType
 from typing import Self, TypeVar, cast
 
@@ -22,14 +22,13 @@ from kafkaproto.client.cluster_description import BROKERS, CONTROLLERS, require_
 from kafkaproto.client.config import ClientConfig
 from kafkaproto.client.config_overlay import amend_config
 from kafkaproto.client.connect import Connector, open_stream
-from kafkaproto.client.connection import Connection, check, is_message_class, require_valid_version
+from kafkaproto.client.connection import Connection, check, is_message_class, require_valid_version, restart_if_closed
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import (
     AdminError,
     ClientError,
     ClusterIdError,
     ConfigError,
-    ConnectionClosedError,
     ConnectionLostError,
     DeadlineError,
     NodeUnreachableError,
@@ -211,7 +210,7 @@ class RequestRouter:
         try:
             for retries_used in range(self._config.retries + 1):
                 try:
-                    return await self._run_attempt(attempt, deadline)
+                    return await restart_if_closed(partial(attempt, deadline))
                 except ClientError as error:
                     # Another controller may be active now. The next attempt finds out.
                     self._leader.forget(error)
@@ -239,12 +238,6 @@ class RequestRouter:
             error.outcome_unknown = is_outcome_unknown
             raise
         raise AssertionError("unreachable")
-
-    async def _run_attempt(self, attempt: Callable[[float], Awaitable[T]], deadline: float) -> T:
-        """Run one attempt, and restart it if another call closes the connection that it is waiting for."""
-        while True:
-            with suppress(ConnectionClosedError):
-                return await attempt(deadline)
 
     def _prepare_retry(self, error: ClientError) -> None:
         """Report the error to ``on_retry``, and choose the node that the next attempt asks first."""

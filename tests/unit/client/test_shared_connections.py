@@ -1,0 +1,90 @@
+"""Tests that a task does not take a node for unreachable because another task closed their shared connection."""
+
+import itertools
+
+import pytest
+
+from kafkaproto.client import Address
+from kafkaproto.client.address_book import CONTROLLER
+from kafkaproto.client.connection import Connection
+from kafkaproto.client.errors import ClusterIdError
+from kafkaproto.client.node_probe import probe_members
+from kafkaproto.constants import STATIC_VOTERS
+from kafkaproto.protocol.api_keys import ApiKey
+from tests.unit.client.scripted import CLOSE, SILENCE
+from tests.unit.client.scripted_cluster import FOLLOWER, FOLLOWER_ID, FORWARD, LEADER, NO_DEADLINE, UNREACHABLE
+
+# trio runs ready tasks in a varying order, so one round covers only one interleaving.
+ROUNDS = 20
+
+
+def close_before_request(monkeypatch, number):
+    """Close the connection of one request before it is sent, as the cancellation of the request before it does."""
+    send = Connection.request
+    numbers = itertools.count(1)
+    closed = []
+
+    async def request(connection, *arguments):
+        if next(numbers) == number:
+            closed.append(connection)
+            await connection.aclose()
+        return await send(connection, *arguments)
+
+    monkeypatch.setattr(Connection, "request", request)
+    return closed
+
+
+def add_forwards(cluster):
+    forwards = {node_id: Address(FORWARD.host, FORWARD.port + node_id) for node_id in cluster.controllers}
+    for node_id, address in forwards.items():
+        cluster.add_node(node_id, address)
+    return forwards
+
+
+async def test_concurrent_probes_find_each_node_at_its_port_forward(cluster):
+    forwards = add_forwards(cluster)
+    for _ in range(ROUNDS):
+        discovery = cluster.make_discovery(*forwards.values())
+        probes, failures = await probe_members(discovery, CONTROLLER, dict.fromkeys(forwards, (UNREACHABLE,)))
+        assert failures == {}
+        assert {node_id: probe.address for node_id, probe in probes.items()} == forwards
+        assert [probe.static for probe in probes.values()] == [cluster.settings] * len(forwards)
+
+
+@pytest.mark.parametrize("failure", [SILENCE, CLOSE], ids=["silent", "closing"])
+async def test_failing_node_is_the_only_failure_of_concurrent_probes(cluster, failure, autojump_clock):
+    forwards = add_forwards(cluster)
+    cluster.script(forwards[FOLLOWER_ID], ApiKey.DESCRIBE_CONFIGS, failure)
+    discovery = cluster.make_discovery(*forwards.values())
+    _, failures = await probe_members(discovery, CONTROLLER, dict.fromkeys(forwards, (UNREACHABLE,)))
+    assert list(failures) == [FOLLOWER_ID]
+
+
+@pytest.mark.parametrize("number", [1, 2], ids=["node id", "configs"])
+async def test_probe_at_a_port_forward_continues_on_a_new_connection(cluster, monkeypatch, number):
+    cluster.add_node(FOLLOWER_ID, FORWARD)
+    closed = close_before_request(monkeypatch, number)
+    probes, _ = await probe_members(cluster.make_discovery(FORWARD), CONTROLLER, {FOLLOWER_ID: [UNREACHABLE]})
+    assert closed
+    assert probes[FOLLOWER_ID].static == cluster.settings
+
+
+@pytest.mark.parametrize("number", [1, 2, 3, 4], ids=["voter list", "cluster id", "node id", "configs"])
+async def test_probe_at_a_static_voters_address_continues_on_a_new_connection(cluster, monkeypatch, number):
+    cluster.settings[STATIC_VOTERS] = f"{FOLLOWER_ID}@{FOLLOWER}"
+    discovery = cluster.make_discovery(LEADER)
+    await discovery.describe(NO_DEADLINE)
+    closed = close_before_request(monkeypatch, number)
+    probes, _ = await probe_members(discovery, CONTROLLER, {FOLLOWER_ID: [UNREACHABLE]})
+    assert closed
+    assert probes[FOLLOWER_ID].static == cluster.settings
+
+
+@pytest.mark.parametrize("bootstrap", [[LEADER], [LEADER, FORWARD]], ids=["advertised", "bootstrap"])
+async def test_closed_connection_to_the_first_node_does_not_admit_another_cluster(cluster, monkeypatch, bootstrap):
+    cluster.add_node(FOLLOWER_ID, FORWARD, cluster_id="other")
+    discovery = cluster.make_discovery(*bootstrap)
+    await discovery.connect(LEADER, NO_DEADLINE)
+    close_before_request(monkeypatch, 1)
+    with pytest.raises(ClusterIdError):
+        await discovery.connect(FORWARD, NO_DEADLINE)
