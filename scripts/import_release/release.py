@@ -113,7 +113,7 @@ class Import:
                 facts_file.unlink()
 
     def _delete_earlier_releases(self) -> None:
-        """Delete their config facts and definitions. The mock still needs their other facts."""
+        """Delete the config facts and definitions of earlier releases. The mock still needs their other facts."""
         for release in list_imported_versions(self.schemas):
             if parse_version(release) < parse_version(self.release):
                 self._locate_config_facts(release).unlink()
