@@ -7,6 +7,7 @@ fork*, a Kafka build with the patch for KAFKA-20295, keeps the registration and 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection
+from functools import partial
 from typing import Any, cast
 
 import trio
@@ -14,6 +15,7 @@ import trio
 from kafkaproto.client.arguments import diagnose_arguments
 from kafkaproto.client.cluster_description import BROKERS, CONTROLLERS, FENCED_BROKERS_FIRST_VERSION
 from kafkaproto.client.config_overlay import amend_config
+from kafkaproto.client.connection import restart_if_closed
 from kafkaproto.client.errors import (
     AdminError,
     ClientError,
@@ -71,7 +73,7 @@ class ClusterAdmin(RequestRouter):
         deadline = self._compute_deadline()
         # A caller's own node type may extend int. Only its address distinguishes it from an id.
         if isinstance(node, int) and not hasattr(node, "address"):
-            connection = await self._connect_to_listed(node, deadline)
+            connection = await restart_if_closed(partial(self._connect_to_listed, node, deadline))
             return connection.versions
 
         node = cast("Node", node)
@@ -79,7 +81,7 @@ class ClusterAdmin(RequestRouter):
             # The caller chose this address, and there is no cluster id to verify it against.
             connection = await self._discovery.pool.connect(node.address, deadline)
         else:
-            connection = await self._connect_to_node(node, deadline)
+            connection = await restart_if_closed(partial(self._connect_to_node, node, deadline))
         return connection.versions
 
     @diagnose_arguments
@@ -154,7 +156,7 @@ class ClusterAdmin(RequestRouter):
         unregisters them. A failed check raises no error.
         """
         try:
-            quorum = await self._read_quorum(deadline)
+            quorum = await restart_if_closed(partial(self._read_quorum, deadline))
         except UnsupportedByServerError:
             # A cluster without DescribeQuorum has no quorum to endanger.
             return

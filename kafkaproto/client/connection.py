@@ -324,7 +324,7 @@ async def restart_if_closed(attempt: Callable[[], Awaitable[T]]) -> T:
     """Run ``attempt``, and restart it whenever its connection is closed before its request is sent.
 
     Tasks share a connection, so one task's cancelled or failed request closes it for those that wait. That says nothing
-    about the node. ``attempt`` must get its connection from the pool each time.
+    about the node. ``attempt`` must be safe to repeat, have a deadline, and get its connection from the pool each time.
     """
     while True:
         with suppress(ConnectionClosedError):

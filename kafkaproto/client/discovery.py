@@ -132,7 +132,7 @@ class Discovery:
         if self._needs_voters():
             # The voters matter only for a later failover, so this call must not fail without them.
             with suppress(ClientError):
-                quorum = await read_quorum(connection, self.pool.shorten_deadline(deadline))
+                _, quorum = await self.ask(connection.address, read_quorum, self.pool.shorten_deadline(deadline))
                 self.book.record_quorum(quorum)
             # A lost response closes the connection.
             connection = await self.connect(connection.address, deadline)
@@ -227,8 +227,9 @@ class Discovery:
                 continue
             with suppress(ClientError):
                 node_deadline = self.pool.shorten_deadline(deadline)
-                connection = await self._connect_as(CONTROLLER, node.id, node.address, node_deadline, confirm=False)
-                if await confirm_node_id(connection, node.id, node_deadline):
+                await self._connect_as(CONTROLLER, node.id, node.address, node_deadline, confirm=False)
+                connection, has_id = await self.ask(node.address, partial(_proves_node_id, node.id), node_deadline)
+                if has_id:
                     return connection
         return None
 
@@ -256,10 +257,6 @@ class Discovery:
         With ``confirm``, the node at an address that several nodes advertise is asked for its id. If all addresses
         fail, the error of the first is raised.
         """
-
-        async def is_wanted_node(connection: Connection, deadline: float) -> bool:
-            return await confirm_node_id(connection, node_id, deadline) is True
-
         # A firewalled address must leave time for the bootstrap addresses.
         halfway = (trio.current_time() + deadline) / 2
         try:
@@ -267,7 +264,7 @@ class Discovery:
         except ClientError:
             if role == self.book.role:
                 candidates = [address for address in self.book.bootstrap if address not in advertised]
-                connection = await self.search(candidates, is_wanted_node, deadline)
+                connection = await self.search(candidates, partial(_proves_node_id, node_id), deadline)
                 if connection is not None:
                     return connection
             raise
@@ -377,6 +374,10 @@ class Discovery:
         if address is None or not self.book.is_dialable(address):
             return None
         return address
+
+
+async def _proves_node_id(node_id: int, connection: Connection, deadline: float) -> bool:
+    return await confirm_node_id(connection, node_id, deadline) is True
 
 
 def _is_connection_failure(error: ClientError) -> bool:

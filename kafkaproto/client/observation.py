@@ -6,11 +6,13 @@ If the response to the change is lost and the retry is rejected, only that state
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
+from functools import partial
 from typing import Generic, TypeVar
 
 import trio
 
 from kafkaproto.client.config import ClientConfig
+from kafkaproto.client.connection import restart_if_closed
 from kafkaproto.client.errors import ClientError
 from kafkaproto.client.router import is_retriable
 
@@ -47,7 +49,7 @@ class Observation(Generic[S]):
         now = trio.current_time()
         read_deadline = now + (deadline - now) / _MAX_STATE_READS
         try:
-            self.state = await self._observe(read_deadline)
+            self.state = await restart_if_closed(partial(self._observe, read_deadline))
         except ClientError as error:
             if self._reads_left and self._may_retry and is_retriable(error):
                 raise

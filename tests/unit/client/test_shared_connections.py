@@ -4,15 +4,25 @@ import itertools
 
 import pytest
 
-from kafkaproto.client import Address
+from kafkaproto.client import Address, ClientConfig
 from kafkaproto.client.address_book import CONTROLLER
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import ClusterIdError
 from kafkaproto.client.node_probe import probe_members
+from kafkaproto.client.observation import Observation
 from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.protocol.api_keys import ApiKey
 from tests.unit.client.scripted import CLOSE, SILENCE
-from tests.unit.client.scripted_cluster import FOLLOWER, FOLLOWER_ID, FORWARD, LEADER, NO_DEADLINE, UNREACHABLE
+from tests.unit.client.scripted_cluster import (
+    FOLLOWER,
+    FOLLOWER_ID,
+    FORWARD,
+    LEADER,
+    LEADER_ID,
+    LOGIN,
+    NO_DEADLINE,
+    UNREACHABLE,
+)
 
 # trio runs ready tasks in a varying order, so one round covers only one interleaving.
 ROUNDS = 20
@@ -52,12 +62,15 @@ async def test_concurrent_probes_find_each_node_at_its_port_forward(cluster):
 
 
 @pytest.mark.parametrize("failure", [SILENCE, CLOSE], ids=["silent", "closing"])
-async def test_failing_node_is_the_only_failure_of_concurrent_probes(cluster, failure, autojump_clock):
+@pytest.mark.parametrize("node_id", [LEADER_ID, FOLLOWER_ID], ids=["first seed", "other seed"])
+async def test_failing_node_is_the_only_failure_of_concurrent_probes(cluster, node_id, failure, autojump_clock):
     forwards = add_forwards(cluster)
-    cluster.script(forwards[FOLLOWER_ID], ApiKey.DESCRIBE_CONFIGS, failure)
+    cluster.script(forwards[node_id], ApiKey.DESCRIBE_CONFIGS, failure)
     discovery = cluster.make_discovery(*forwards.values())
+    # Until the cluster id is known, no node can be verified without the first one that responds.
+    await discovery.describe(NO_DEADLINE)
     _, failures = await probe_members(discovery, CONTROLLER, dict.fromkeys(forwards, (UNREACHABLE,)))
-    assert list(failures) == [FOLLOWER_ID]
+    assert list(failures) == [node_id]
 
 
 @pytest.mark.parametrize("number", [1, 2], ids=["node id", "configs"])
@@ -88,3 +101,27 @@ async def test_closed_connection_to_the_first_node_does_not_admit_another_cluste
     close_before_request(monkeypatch, 1)
     with pytest.raises(ClusterIdError):
         await discovery.connect(FORWARD, NO_DEADLINE)
+
+
+async def test_api_versions_continues_on_a_new_connection(cluster, monkeypatch):
+    closed = close_before_request(monkeypatch, 1)
+    versions = await cluster.make_client(LEADER).api_versions(FOLLOWER_ID)
+    assert closed
+    assert ApiKey.DESCRIBE_QUORUM in versions.apis
+
+
+async def test_secured_client_learns_the_voters_on_a_new_connection(cluster, monkeypatch):
+    discovery = cluster.make_discovery(LEADER, login=LOGIN)
+    closed = close_before_request(monkeypatch, 2)
+    await discovery.describe(NO_DEADLINE)
+    assert closed
+    assert discovery.book.voter_ids == set(cluster.controllers)
+
+
+async def test_state_before_a_change_is_read_on_a_new_connection_without_a_retry(cluster, monkeypatch):
+    observation = Observation(cluster.make_discovery(LEADER).describe, ClientConfig(retries=0))
+    closed = close_before_request(monkeypatch, 1)
+    await observation.read(NO_DEADLINE)
+    _, description = observation.state
+    assert closed
+    assert description.node(FOLLOWER_ID).address == FOLLOWER
