@@ -42,6 +42,7 @@ async def probe_members(
     """Probe each node once, at the first of its ``addresses`` that works.
 
     Returns two mappings by node id: the probes of the nodes that responded, and the first error of each other node.
+    Until the cluster id is known, the other probes may fail too if the first node that responded hangs.
     """
     probes: dict[int, Probe] = {}
     failures: dict[int, ClientError] = {}

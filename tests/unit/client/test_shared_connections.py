@@ -11,6 +11,7 @@ from kafkaproto.client.errors import ClusterIdError
 from kafkaproto.client.node_probe import probe_members
 from kafkaproto.client.observation import Observation
 from kafkaproto.constants import STATIC_VOTERS
+from kafkaproto.messages import UnregisterControllerResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from tests.unit.client.scripted import CLOSE, SILENCE
 from tests.unit.client.scripted_cluster import (
@@ -125,3 +126,15 @@ async def test_state_before_a_change_is_read_on_a_new_connection_without_a_retry
     _, description = observation.state
     assert closed
     assert description.node(FOLLOWER_ID).address == FOLLOWER
+
+
+@pytest.mark.parametrize("number", [1, 2, 3])
+async def test_decommissioning_a_voter_warns_once_and_writes_once(cluster, monkeypatch, number):
+    cluster.script(LEADER, ApiKey.UNREGISTER_CONTROLLER, UnregisterControllerResponse())
+    closed = close_before_request(monkeypatch, number)
+    warnings = []
+    await cluster.make_client(LEADER).decommission_controller(FOLLOWER_ID, on_warning=warnings.append)
+    (warning,) = warnings
+    assert closed
+    assert warning.startswith(f"node {FOLLOWER_ID} is a voter")
+    assert len(cluster.list_requests(LEADER, ApiKey.UNREGISTER_CONTROLLER)) == 1
