@@ -123,7 +123,10 @@ def test_ctrl_c_ends_a_blocking_call(make_mock_controller: MakeMockController) -
     mock = make_mock_controller()
     fault = mock.fault("DescribeCluster", hold=True, times=None)
     program = f"""
+import signal
 from kafkaproto.client.blocking import AdminClient
+# A shell starts a background job with SIGINT ignored, and subprocesses inherit that.
+signal.signal(signal.SIGINT, signal.default_int_handler)
 with AdminClient(bootstrap_controllers={mock.bootstrap!r}) as admin:
     for _ in range(2):
         try:
@@ -145,7 +148,10 @@ with AdminClient(bootstrap_controllers={mock.bootstrap!r}) as admin:
 @pytest.mark.process
 def test_program_exits_cleanly_without_closing_its_client(mock_controller: MockController) -> None:
     program = f"""
+import signal
 from kafkaproto.client.blocking import AdminClient
+# A shell starts a background job with SIGINT ignored, and subprocesses inherit that.
+signal.signal(signal.SIGINT, signal.default_int_handler)
 print(AdminClient(bootstrap_controllers={mock_controller.bootstrap!r}).describe_cluster().cluster_id)
 """
     process = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=False)
