@@ -148,10 +148,7 @@ with AdminClient(bootstrap_controllers={mock.bootstrap!r}) as admin:
 @pytest.mark.process
 def test_program_exits_cleanly_without_closing_its_client(mock_controller: MockController) -> None:
     program = f"""
-import signal
 from kafkaproto.client.blocking import AdminClient
-# A shell starts a background job with SIGINT ignored, and subprocesses inherit that.
-signal.signal(signal.SIGINT, signal.default_int_handler)
 print(AdminClient(bootstrap_controllers={mock_controller.bootstrap!r}).describe_cluster().cluster_id)
 """
     process = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=False)
