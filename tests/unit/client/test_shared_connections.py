@@ -7,7 +7,7 @@ import pytest
 from kafkaproto.client import Address, ClientConfig
 from kafkaproto.client.address_book import CONTROLLER
 from kafkaproto.client.connection import Connection
-from kafkaproto.client.errors import ClusterIdError
+from kafkaproto.client.errors import ClusterIdError, NodeUnreachableError
 from kafkaproto.client.node_probe import probe_members
 from kafkaproto.client.observation import Observation
 from kafkaproto.constants import STATIC_VOTERS
@@ -109,6 +109,31 @@ async def test_api_versions_continues_on_a_new_connection(cluster, monkeypatch):
     versions = await cluster.make_client(LEADER).api_versions(FOLLOWER_ID)
     assert closed
     assert ApiKey.DESCRIBE_QUORUM in versions.apis
+
+
+async def test_api_versions_of_a_described_leader_continues_on_a_new_connection(cluster, monkeypatch):
+    client = cluster.make_client(FOLLOWER)
+    description = await client.describe_cluster()
+    closed = close_before_request(monkeypatch, 1)
+    versions = await client.api_versions(description.node(LEADER_ID))
+    assert closed
+    assert ApiKey.DESCRIBE_QUORUM in versions.apis
+
+
+@pytest.mark.parametrize("number", [1, 2], ids=["cluster id", "node id"])
+async def test_registered_controller_is_verified_on_a_new_connection(cluster, monkeypatch, number):
+    discovery = cluster.make_discovery(LEADER)
+    to_leader, _ = await discovery.describe(NO_DEADLINE)
+    del cluster.endpoints[LEADER]
+    await to_leader.aclose()
+    # Registered controllers are tried only when the seeds fail for the second time.
+    with pytest.raises(NodeUnreachableError):
+        await discovery.connect_to_any(NO_DEADLINE)
+
+    closed = close_before_request(monkeypatch, number)
+    connection = await discovery.connect_to_any(NO_DEADLINE)
+    assert closed
+    assert connection.address == FOLLOWER
 
 
 async def test_secured_client_learns_the_voters_on_a_new_connection(cluster, monkeypatch):
