@@ -2,11 +2,13 @@
 
 from functools import partial
 
+import pytest
 import trio
 
 from kafkaproto.client import Address, AdminClient, ClientConfig, ConfigSource, ErrorCode, PasswordCredentials
 from kafkaproto.client.address_book import CONTROLLER
 from kafkaproto.client.discovery import Discovery
+from kafkaproto.client.errors import NodeUnreachableError
 from kafkaproto.constants import BROKER_ENDPOINTS
 from kafkaproto.messages import (
     DescribeClusterResponse,
@@ -201,3 +203,13 @@ class ScriptedCluster(Network):
         records = b"".join(self.batches[: self.snapshot_end_offset])
         partition = fetch_snapshot_response.PartitionSnapshot(size=len(records), unaligned_records=records)
         return FetchSnapshotResponse(topics=[fetch_snapshot_response.TopicSnapshot(partitions=[partition])])
+
+
+async def stop_leader_and_disconnect(cluster, discovery):
+    del cluster.endpoints[LEADER]
+    await discovery.aclose()
+
+
+async def assert_unreachable(discovery):
+    with pytest.raises(NodeUnreachableError):
+        await discovery.connect_to_any(NO_DEADLINE)

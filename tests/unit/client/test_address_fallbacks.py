@@ -29,17 +29,9 @@ from tests.unit.client.scripted_cluster import (
     THIRD_ID,
     UNREACHABLE,
     WILDCARD,
+    assert_unreachable,
+    stop_leader_and_disconnect,
 )
-
-
-async def stop_leader_and_disconnect(cluster, discovery):
-    del cluster.endpoints[LEADER]
-    await discovery.aclose()
-
-
-async def assert_unreachable(discovery):
-    with pytest.raises(NodeUnreachableError):
-        await discovery.connect_to_any(NO_DEADLINE)
 
 
 async def test_registered_controller_is_the_last_resort_after_all_seeds_have_failed_twice(cluster):

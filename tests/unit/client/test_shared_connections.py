@@ -7,7 +7,7 @@ import pytest
 from kafkaproto.client import Address, ClientConfig
 from kafkaproto.client.address_book import CONTROLLER
 from kafkaproto.client.connection import Connection
-from kafkaproto.client.errors import ClusterIdError, NodeUnreachableError
+from kafkaproto.client.errors import ClusterIdError
 from kafkaproto.client.node_probe import probe_members
 from kafkaproto.client.observation import Observation
 from kafkaproto.constants import STATIC_VOTERS
@@ -23,6 +23,8 @@ from tests.unit.client.scripted_cluster import (
     LOGIN,
     NO_DEADLINE,
     UNREACHABLE,
+    assert_unreachable,
+    stop_leader_and_disconnect,
 )
 
 # trio runs ready tasks in a varying order, so one round covers only one interleaving.
@@ -123,12 +125,10 @@ async def test_api_versions_of_a_described_leader_continues_on_a_new_connection(
 @pytest.mark.parametrize("number", [1, 2], ids=["cluster id", "node id"])
 async def test_registered_controller_is_verified_on_a_new_connection(cluster, monkeypatch, number):
     discovery = cluster.make_discovery(LEADER)
-    to_leader, _ = await discovery.describe(NO_DEADLINE)
-    del cluster.endpoints[LEADER]
-    await to_leader.aclose()
+    await discovery.describe(NO_DEADLINE)
+    await stop_leader_and_disconnect(cluster, discovery)
     # Registered controllers are tried only when the seeds fail for the second time.
-    with pytest.raises(NodeUnreachableError):
-        await discovery.connect_to_any(NO_DEADLINE)
+    await assert_unreachable(discovery)
 
     closed = close_before_request(monkeypatch, number)
     connection = await discovery.connect_to_any(NO_DEADLINE)
