@@ -4,9 +4,10 @@ To pin the next release, run these commands in a checkout of its commit, with ``
 
     python -m tests.compatibility.public_surface > tests/compatibility/surfaces/$R.json
     python -m tests.compatibility.data_directories tests/compatibility/data/$R.tar.gz
+    python -m tests.compatibility.state_files > tests/compatibility/data/state-files/$R.json
     python -m tests.compatibility.record $R
 
-Then name the release in ``docs/dev/releases.md``. The tests find the new files.
+Then list the release and its number in ``docs/dev/releases.md``. The tests find the new files.
 
 To add a case for a past release, copy this directory into a checkout of that release and record there, with
 ``PYTHONPATH=.:server``. Edit a recorded value only to correct an incorrect result, and say so in ``CHANGELOG.md``.

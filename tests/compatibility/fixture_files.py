@@ -11,7 +11,7 @@ from tests.compatibility.commands import Transcript
 DEFINITIONS = Path(__file__).with_name("data") / "definitions"
 """A message with an unstable version, a tag of only that version and each value type, in any Kafka release."""
 MESSAGES = "ApiVersions 94 TopicRecord RemotePartitionDeleteMetadataRecord"
-"""One of each type of file, since a full export is slow."""
+"""One of each type of file that the first release of the format had, since a full export is slow."""
 VECTOR_LISTS = ("valid", "invalid", "exchanges")
 IDENTIFYING_KEYS = ("format", "formatVersion", "name", "type", "apiKey", "unstableVersion")
 
@@ -48,6 +48,7 @@ def record_fixtures() -> dict[str, Any]:
     """Export fixtures, and return the exit codes by command line and the format by path."""
     transcript = Transcript(DEFINITIONS=shlex.quote(str(DEFINITIONS)))
     transcript.run(f"kafkaproto fixtures --out bundled {MESSAGES}")
+    transcript.run("kafkaproto fixtures --out bundled ConsumerProtocolSubscription")
     transcript.run("kafkaproto fixtures --out custom --overlay $DEFINITIONS SampleRequest")
     transcript.run("kafkaproto fixtures --out unknown UnknownRequest")
     transcript.run("kafkaproto fixtures --unknown")

@@ -12,6 +12,7 @@ from tests.compatibility.recordings import RECORDINGS
 RECORDERS = {
     "abbreviations": "abbreviations:record_abbreviations",
     "admin_tools": "admin_tools:record_admin_tools",
+    "apply": "apply_events:record_apply",
     "check_fork": "fork_checks:record_check_fork",
     "constraints": "constraints_files:record_constraints",
     "control_port": "control_port:record_control_port",

@@ -11,6 +11,14 @@ UPGRADE_PROSE = (
     "command",
     "dryRun",
     "okToStop",
+    "health",
+    "commandArgs",
+    "dryRunArgs",
+    "okToStopArgs",
+    "healthArgs",
+    "readiness",
+    "warningCount",
+    "recommendedVersion",
     "instructions",
     "blockers",
     "remedy",
@@ -25,7 +33,7 @@ UPGRADE_PROSE = (
     "lines",
     "sections",
 )
-"""The JSON keys whose values may change between releases: text for people, and suggested command lines."""
+"""The JSON keys whose values may change between releases: text for people, warnings, and what we suggest."""
 
 EXPLAIN = "mock-controller explain-upgrade --release-version 4.2"
 CLUSTER_OPTIONS = {"release": "4.2", "metadata_version": "4.0", "cluster_id": CLUSTER_ID, "seed": 1}

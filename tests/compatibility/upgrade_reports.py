@@ -17,8 +17,9 @@ from tests.compatibility.reports import CLUSTER_OPTIONS, CONSTRAINTS, UPGRADE_PR
 from tests.unit.command.kafka_upgrade_runs import ALLOW_BY_DEFAULT, NODES, create_topic, deny_log, shorten_waits
 from tests.unit.upgrade import clusters
 
-COMMAND_KEYS = ("command", "dryRun", "okToStop")
-UNSTABLE_KEYS = {*UPGRADE_PROSE, "source"} - {*COMMAND_KEYS, "rules"}
+COMMAND_KEYS = ("command", "dryRun", "okToStop", "health")
+ARGUMENT_KEYS = tuple(f"{key}Args" for key in COMMAND_KEYS)
+UNSTABLE_KEYS = {*UPGRADE_PROSE, "source"} - {*COMMAND_KEYS, *ARGUMENT_KEYS, "rules"}
 
 # Kafka 4.4 rejects the trailing comma.
 SERVER_PROPERTIES = """\
@@ -42,12 +43,15 @@ def index_growing_values(entry: dict[str, Any]) -> dict[str, Any]:
         if entry.get(key) is not None:
             arguments = shlex.split(mask_text(entry[key]))
             entry[key] = dict.fromkeys(arguments, True)
+    for key in ARGUMENT_KEYS:
+        if entry.get(key) is not None:
+            entry[key] = dict.fromkeys(map(mask_text, entry[key]), True)
     return entry
 
 
-def parse_report(text: str) -> dict[str, Any]:
+def parse_report(text: str, unstable_keys: set[str] = UNSTABLE_KEYS) -> dict[str, Any]:
     """Return the stable parts of a JSON report."""
-    return mask(json.loads(text, object_hook=index_growing_values), UNSTABLE_KEYS)
+    return mask(json.loads(text, object_hook=index_growing_values), unstable_keys)
 
 
 def record_report(transcript: Transcript, arguments: str) -> None:
@@ -86,6 +90,10 @@ def record_combined_nodes(transcript: Transcript) -> None:
         record_report(transcript, "check --bootstrap-server $broker")
         record_report(transcript, "plan -C $healthy --release-version 4.4")
         record_report(transcript, "ok-to-stop -C $healthy --node-id 2 --wait 60")
+        record_report(transcript, "ok-to-stop -C $healthy --node-id 2 --require-healthy --wait 60")
+        record_report(transcript, "plan -C $healthy --restart-all")
+        record_report(transcript, "health -C $healthy --node-id 2 --release-version 4.2 --wait 60")
+        record_report(transcript, "health -C $healthy --node-id 2 --release-version 4.4")
         transcript.run("kafka-upgrade ok-to-stop -C $healthy --node-id 77")
         transcript.run("kafka-upgrade check -C $healthy --gone 2")
         transcript.run("kafka-upgrade check -C $healthy --expect-cluster-id MkU3OEVBNTcwNTJENDM2Qg")
@@ -114,6 +122,7 @@ def record_exit_codes(transcript: Transcript) -> None:
         "plan --from ready --release-version 9.9",
         "plan --from ready --release-version 4.2 --kafka-home missing",
         "ok-to-stop",
+        "health",
     ):
         transcript.run(f"kafka-upgrade {arguments}")
 
