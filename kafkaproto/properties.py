@@ -11,14 +11,14 @@ from typing import NamedTuple
 
 _LINE_END = r"(?:\r\n?|\n)"
 _CONTINUATION = rf"\\{_LINE_END}[ \t\f]*+"
-_BLANKS = rf"(?:[ \t\f]|{_CONTINUATION})*+"
+_BLANKS = rf"(?>[ \t\f]|{_CONTINUATION})*+"
 _LOGICAL_LINE = re.compile(
     rf"""
     [ \t\f]*+
     (?: [#!] [^\r\n]*+  # a comment
-    |   (?P<key> (?: [^\\=:\ \t\f\r\n] | {_CONTINUATION} | \\[^\r\n] )*+ )
+    |   (?P<key> (?> [^\\=:\ \t\f\r\n] | {_CONTINUATION} | \\[^\r\n] )*+ )
         {_BLANKS} (?P<separator> [=:]? ) {_BLANKS}
-        (?P<value> (?: [^\\\r\n] | {_CONTINUATION} | \\[^\r\n] )*+ )
+        (?P<value> (?> [^\\\r\n] | {_CONTINUATION} | \\[^\r\n] )*+ )
     )
     \\?  # a backslash at the end of the file, which has no line to continue
     (?: {_LINE_END} | \Z )

@@ -119,7 +119,7 @@ def _has_overlong_dotted_key(toml: str) -> bool:
     import re
 
     key_start = r"(?:^|[\[{,])"
-    bare_or_quoted_key = r"""(?:[\w-]++|"(?:[^"\\\n]|\\.)*+"|'[^'\n]*+')"""
+    bare_or_quoted_key = r"""(?:[\w-]++|"(?>[^"\\\n]|\\.)*+"|'[^'\n]*+')"""
     dotted_part = rf"[ \t]*+{bare_or_quoted_key}[ \t]*+\."
     return re.search(rf"{key_start}(?:{dotted_part}){{{MAX_NESTING}}}", toml, re.MULTILINE) is not None
 

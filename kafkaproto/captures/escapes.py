@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import re
 import string
+from collections.abc import Iterator
 
-_STRING_LITERAL = re.compile(r"""b?(["'])(?P<content>(?:\\.|(?!\1).)*+)\1""", re.DOTALL)
+_STRING_LITERAL = re.compile(r"""b?(["'])(?P<content>(?>\\.|(?!\1).)*+)\1""", re.DOTALL)
 """Text in single or double quotes, within which a quote may be escaped."""
+_OPENING_QUOTE = re.compile(r"""b?(?P<quote>["'])""")
 
 _ESCAPE = re.compile(
     rb"""\\(?:
@@ -50,7 +52,7 @@ def parse_escaped_string(text: str) -> bytes:
 
     If the text has quoted literals, their contents are joined.
     """
-    literals = list(_STRING_LITERAL.finditer(text))
+    literals = list(_iter_literals(text))
     contents = [literal["content"] for literal in literals] or [text]
     # Each literal is decoded separately, since its closing quote also ends an escape.
     parts = [content.encode("utf-8", "surrogateescape") for content in contents]
@@ -72,6 +74,23 @@ def parse_escaped_string(text: str) -> bytes:
             position = escape.end()
         data += part[position:]
     return bytes(data)
+
+
+def _iter_literals(text: str) -> Iterator[re.Match[str]]:
+    """Yield the quoted literals, in linear time."""
+    # After a quote that is never closed, no later one of its kind is. Trying each would scan the rest again.
+    unclosed_quotes: set[str] = set()
+    position = 0
+    while opening := _OPENING_QUOTE.search(text, position):
+        position = opening.end()
+        if opening["quote"] in unclosed_quotes:
+            continue
+        literal = _STRING_LITERAL.match(text, opening.start())
+        if literal is None:
+            unclosed_quotes.add(opening["quote"])
+        else:
+            position = literal.end()
+            yield literal
 
 
 def _has_ambiguous_octal(parts: list[bytes]) -> bool:

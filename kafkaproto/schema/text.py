@@ -9,7 +9,7 @@ from kafkaproto.errors import SchemaError
 
 _COMMENT_OR_STRING = re.compile(
     r"(?P<comment>//[^\n]*+|/\*.*?\*/)"  # a line or block comment
-    r'|"[^"\\\n]*+(?:\\.[^"\\\n]*+)*+"?'  # a string with its escapes
+    r'|"[^"\\\n]*+(?>\\.[^"\\\n]*+)*+"?'  # a string with its escapes
     r"|/\*.*+",  # an unterminated block comment
     re.DOTALL,
 )

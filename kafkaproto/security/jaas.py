@@ -23,8 +23,8 @@ _CONTROL_FLAGS = ("required", "requisite", "sufficient", "optional")
 
 _TOKEN = re.compile(
     r"""
-    (?: [\x00-\x20] | /\*.*?(?:\*/|\Z) | /[^\r\n]* )++  # whitespace and comments
-    | (?P<quote> ["'] ) (?P<text> (?: \\. | (?!(?P=quote)) [^\\\r\n] )*+ ) (?P=quote)
+    (?> [\x00-\x20] | /\*.*?(?:\*/|\Z) | /[^\r\n]* )++  # whitespace and comments
+    | (?P<quote> ["'] ) (?P<text> (?> \\. | (?!(?P=quote)) [^\\\r\n] )*+ ) (?P=quote)
     | (?P<word> [^\x00-\x20"'/;=\x81-\x9f]++ )
     | (?P<punctuation> . )
     """,

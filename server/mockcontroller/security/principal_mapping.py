@@ -34,9 +34,9 @@ _NEEDS_ESCAPING = re.compile(r'[,=+<>#;"\\]|^[ \r]+|[ \r]+\Z')
 
 _RULE = re.compile(
     r"""
-    \s*
-    (?: DEFAULT | RULE: (?P<pattern> (?: \\. | [^\\/] )*+ ) / (?P<name> (?: \\. | [^\\/] )*+ ) / (?P<case> [LU]? ) )?
-    \s* (?: , | \Z )
+    \s*+
+    (?: DEFAULT | RULE: (?P<pattern> (?> \\. | [^\\/] )*+ ) / (?P<name> (?> \\. | [^\\/] )*+ ) / (?P<case> [LU]? ) )?
+    \s*+ (?: , | \Z )
     """,
     re.VERBOSE | re.DOTALL,
 )

@@ -26,7 +26,7 @@ _LINE = re.compile(
         (?: =
             (?:
                 # A quoted value, which may span lines, and an optional trailing comment.
-                [ \t]*+ (?: " (?P<double> (?: [^"\\] | \\. )*+ ) " | ' (?P<single> [^']*+ ) ' )
+                [ \t]*+ (?: " (?P<double> (?> [^"\\] | \\. )*+ ) " | ' (?P<single> [^']*+ ) ' )
                 [ \t;]*+ (?: \# [^\n]*+ )?
             |
                 # An unquoted value, up to the end of the line.

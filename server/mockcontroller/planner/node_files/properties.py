@@ -27,7 +27,7 @@ _DESCRIBED_CONFIG = re.compile(r" sensitive=(?:true|false) synonyms=\{")
 """Matches a part of each config line that ``kafka-configs --describe`` prints."""
 _YAML_BLOCK = re.compile(
     r"^( *+)[\w.-]++:[ |>+-]*+\n"  # a key without a value, with its indentation as group 1
-    r"(?:[ ]*+(?:#.*+)?\n)*+"  # any blank or comment lines
+    r"(?>[ ]*+(?:#.*+)?\n)*+"  # any blank or comment lines
     r"\1(?: ++\S|- )",  # a line that is indented further, or a list item
     re.MULTILINE,
 )
@@ -35,7 +35,7 @@ _YAML_QUOTED_VALUE = re.compile(r"""^ *+[\w.-]++: ++["']""", re.MULTILINE)
 """Matches the start of a line such as ``name: "value"``."""
 _ASSIGNMENT = re.compile(r"^[ \t]*+[\w.-]++[ \t]*+=", re.MULTILINE)
 """Matches the start of a line such as ``name = value``."""
-_DOTTED_NAME = re.compile(r"[\w-]++(?:\.[\w-]++)++", re.ASCII)
+_DOTTED_NAME = re.compile(r"[\w-]++(?>\.[\w-]++)++", re.ASCII)
 _TOKEN = re.compile(r"[\w.-]+", re.ASCII)
 
 
