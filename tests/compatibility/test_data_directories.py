@@ -4,12 +4,12 @@ A release's archive has a directory for each variant of the mock's options, and 
 """
 
 import json
-import tarfile
 from pathlib import Path
 
 import pytest
 
 from mockcontroller import running
+from tests.archives import extract_archive
 from tests.compatibility.data_directories import VARIANTS, dump_records
 
 DATA = Path(__file__).with_name("data")
@@ -34,8 +34,7 @@ def check_original_has_records(directory, expected, *, static_configs):
 @pytest.mark.parametrize("variant", VARIANTS)
 @pytest.mark.parametrize("release", RELEASES)
 def test_released_directory_opens_with_all_records(tmp_path, release, variant):
-    with tarfile.open(DATA / f"{release}.tar.gz") as archive:
-        archive.extractall(tmp_path, filter="data")
+    extract_archive(DATA / f"{release}.tar.gz", tmp_path)
     expected = json.loads((tmp_path / f"{variant}.json").read_text())
     # Ten topics, each with two partitions and an ACL.
     assert sum(record.startswith(("Topic", "Partition", "AccessControl")) for record in expected) == 40

@@ -12,13 +12,13 @@ Each directory belongs to controller 3, the only voter of a static quorum, and h
 """
 
 import json
-import tarfile
 from pathlib import Path
 
 import pytest
 
 from kafkaproto.tools.kafka import kafka_configs, kafka_features
 from mockcontroller import running
+from tests.archives import extract_archive
 from tests.unit.command.explain_upgrade_runs import BLOCKED, explain, explain_as_json
 
 LEVEL_3_9 = 21
@@ -31,8 +31,7 @@ REJECTED = 1
 @pytest.fixture(scope="module")
 def clusters(tmp_path_factory):
     root = tmp_path_factory.mktemp("clusters")
-    with tarfile.open(Path(__file__).with_name("clusters") / "directories.tar.xz") as archive:
-        archive.extractall(root, filter="data")
+    extract_archive(Path(__file__).with_name("clusters") / "directories.tar.xz", root)
     return root
 
 

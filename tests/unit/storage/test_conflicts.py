@@ -7,7 +7,6 @@ The helpers such as `change_broker` build records, by default about the broker a
 
 from __future__ import annotations
 
-import tarfile
 import uuid
 from collections.abc import Sequence
 from pathlib import Path
@@ -28,6 +27,7 @@ from mockcontroller.storage.loader import load
 from mockcontroller.storage.remote_log import read_cluster
 from mockcontroller.storage.replay import Conflict, LoadResult
 from mockcontroller.storage.unknown_records import UnknownRecords
+from tests.archives import extract_archive
 from tests.unit.storage.samples import NOW_MS, PARTITION, build_directory_id, build_feature, write_batch
 
 LEVEL_3_9 = 21
@@ -222,8 +222,7 @@ def real_directories(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Load
     """The loaded directories that real Kafka wrote, by name."""
     tmp_path = tmp_path_factory.mktemp("real")
     for path in ARCHIVES.glob("*.tar.xz"):
-        with tarfile.open(path) as archive:
-            archive.extractall(tmp_path, filter="data")
+        extract_archive(path, tmp_path)
     return {
         path.parent.name: load(MetadataDirectory.find(path), unknown=UnknownRecords())
         for path in tmp_path.rglob(PARTITION)
