@@ -14,6 +14,8 @@ Each value is checked against its own limits, and then all values are checked ag
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import NamedTuple
 
 from kafkaproto.config.definitions import Violation
@@ -33,6 +35,24 @@ class NodeValidation(NamedTuple):
     """The names of the configs whose values are unknown and might be invalid."""
 
 
+_Inputs = tuple[tuple[tuple[str, str | None], ...], str, bool]
+"""The values, the release, and whether the values are complete."""
+_validations: ContextVar[dict[_Inputs, NodeValidation]] = ContextVar("validations")
+
+
+@contextmanager
+def reuse_validations() -> Iterator[None]:
+    """Make `validate_node` validate equal inputs only once within the block.
+
+    The results do not outlast the block, since the values may be secrets.
+    """
+    token = _validations.set({})
+    try:
+        yield
+    finally:
+        _validations.reset(token)
+
+
 def validate_node(values: Mapping[str, str | None], release: str, *, is_complete: bool = True) -> NodeValidation:
     """Validate the configs of a node as the given release does at startup.
 
@@ -41,6 +61,14 @@ def validate_node(values: Mapping[str, str | None], release: str, *, is_complete
 
     Releases before 3.7 were not measured, so no violations are reported for them.
     """
+    validations = _validations.get({})
+    inputs = (tuple(values.items()), release, is_complete)
+    if inputs not in validations:
+        validations[inputs] = _apply_rules(values, release, is_complete=is_complete)
+    return validations[inputs]
+
+
+def _apply_rules(values: Mapping[str, str | None], release: str, *, is_complete: bool) -> NodeValidation:
     if not is_since(release, OLDEST_MEASURED):
         return NodeValidation(violations=(), undecided=frozenset())
 

@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from functools import cached_property
 
+from kafkaproto.config.node_rules import reuse_validations
 from mockcontroller.upgrade.checks import rule_sets
 from mockcontroller.upgrade.checks.findings import Finding, Outage, OutageKind, RuleResult, Severity, chain_findings
 from mockcontroller.upgrade.checks.rules.partitions import describe_outage
@@ -129,9 +130,11 @@ def plan_upgrade(facts: ClusterFacts, goal: Goal | None = None) -> Assessment:
 
 def assess(situation: Situation) -> Assessment:
     """Check the cluster and plan the steps like `plan_upgrade`, but without validating the goal."""
-    results = rule_sets.apply_rules(rule_sets.list_present_rules(situation), situation)
-    present_findings = list(chain_findings(results))
-    steps = plan_steps(situation, present_findings)
+    # The rules judge the cluster after each simulated step, and most steps leave most configs as they are.
+    with reuse_validations():
+        results = rule_sets.apply_rules(rule_sets.list_present_rules(situation), situation)
+        present_findings = list(chain_findings(results))
+        steps = plan_steps(situation, present_findings)
     step_findings = _list_new_findings(present_findings, steps)
 
     merged_results = []

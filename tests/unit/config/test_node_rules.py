@@ -5,7 +5,7 @@
 
 import pytest
 
-from kafkaproto.config.node_rules import validate_node
+from kafkaproto.config.node_rules import reuse_validations, validate_node
 from kafkaproto.config.repairs import repair_node_config
 from kafkaproto.protocol.releases import REGISTERING_RELEASES
 
@@ -134,3 +134,17 @@ def test_unknown_value_is_undecided_only_if_a_rule_needs_it():
 def test_excerpt_is_validated_value_by_value():
     result = validate_node({"num.replica.fetchers": "0"}, "4.4", is_complete=False)
     assert [violation.config for violation in result.violations] == ["num.replica.fetchers"]
+
+
+def test_validations_are_reused_only_for_equal_inputs_and_only_within_the_block():
+    values = {**COMBINED_NODE, "metric.reporters": "a,"}
+    with reuse_validations():
+        first = validate_node(values, "4.2")
+        assert validate_node(dict(values), "4.2") is first
+        assert first.violations
+        assert not validate_node(values, "4.1").violations
+        assert not validate_node(values | {"metric.reporters": "a"}, "4.2").violations
+        assert validate_node({}, "4.2") != validate_node({}, "4.2", is_complete=False)
+
+    assert validate_node(values, "4.2") is not first
+    assert validate_node(values, "4.2") == first
