@@ -9,6 +9,7 @@ import itertools
 import os
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
+from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
@@ -23,6 +24,7 @@ from tests.releases import NEWEST
 from . import secured
 from .real_kafka import RealBroker, RealController
 from .real_quorum import RealQuorum
+from .shared_tools import SharedTools
 
 HERE = Path(__file__).parent
 _controller_ids = itertools.count(9000)
@@ -39,6 +41,12 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """``any_release`` is each release of KAFKAPROTO_RELEASES, or the newest one."""
     if "any_release" in metafunc.fixturenames:
         metafunc.parametrize("any_release", os.environ.get("KAFKAPROTO_RELEASES", NEWEST).split())
+
+
+@pytest.fixture(scope="session")
+def kafka_tools(kafka_tools: GetKafkaTools) -> GetKafkaTools:
+    """The fixture of the project's plugin, with tools that share a JVM."""
+    return cache(lambda version: SharedTools(kafka_tools(version).version))
 
 
 @pytest.fixture(scope="session")

@@ -40,6 +40,7 @@ from .kafka_frames import (
     register_controller,
     serves_api_versions,
 )
+from .shared_tools import SharedTools
 
 __all__ = [
     "CLUSTER_ID",
@@ -116,6 +117,10 @@ class ProbedNode(RealNode):
     """A node whose readiness is probed with ApiVersions and DescribeCluster."""
 
     endpoint_type: int
+
+    def __init__(self, version: str, node_id: int, *, folder: Path | None, cluster_id: str, port: int) -> None:
+        super().__init__(version, node_id, folder=folder, cluster_id=cluster_id, port=port)
+        self.tools = SharedTools(version)
 
     def readiness(self) -> str:
         """Return why the node is not ready, or an empty string if it is."""

@@ -2,7 +2,7 @@
 
 import subprocess
 from base64 import b64decode, b64encode
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
 from mockcontroller.real_kafka.java import java_environment
@@ -11,26 +11,36 @@ from mockcontroller.real_kafka.main_classes import main_class
 PROGRAM = Path(__file__).with_name("Tools.java")
 
 
-class _ToolRunner:
+class ToolRunner:
     """Sends commands to ``Tools.java``, which starts on first use, and again after a tool has exited the JVM.
 
     Each command and each result is one line of tab-separated fields, with texts in base64.
     """
 
-    def __init__(self, tools, cleanup):
+    def __init__(self, tools, *, log_level):
         self._version = tools.version
-        self._command = tools.command(str(PROGRAM), log_level="off")
-        self._cleanup = cleanup
+        self._command = tools.command(str(PROGRAM), log_level=log_level)
+        self._cleanup = ExitStack()
         self._jvm = None
 
     def run(self, tool, *arguments):
-        if self._jvm is None or self._jvm.returncode is not None:
+        """Return the exit code, stdout and stderr. ``tool`` is a tool's name or a qualified Java class name."""
+        if self._jvm is None:
             self._start_jvm()
         class_name = tool if "." in tool else main_class(tool, self._version)
         fields = [b64encode(str(field).encode()) for field in (class_name, *arguments)]
-        self._jvm.stdin.write(b"\t".join(fields) + b"\n")
-        self._jvm.stdin.flush()
-        return self._read_result()
+        try:
+            self._jvm.stdin.write(b"\t".join(fields) + b"\n")
+            self._jvm.stdin.flush()
+            return self._read_result()
+        except BaseException:
+            # After a test's timeout, the next command would get the result of this one.
+            self.close()
+            raise
+
+    def close(self):
+        self._jvm = None
+        self._cleanup.close()
 
     def _start_jvm(self):
         self._jvm = subprocess.Popen(
@@ -44,14 +54,12 @@ class _ToolRunner:
         if not exit_code:
             # The tool exited the JVM instead of returning.
             exit_code = self._jvm.wait()
+            self.close()
         return int(exit_code), b64decode(stdout).decode(), b64decode(stderr).decode()
 
 
 @contextmanager
 def resident_tools(tools):
-    """Yield ``run(tool, *arguments)``, which returns the exit code, stdout and stderr.
-
-    ``tools`` is the ``KafkaTools`` of a release. ``tool`` is a tool's name or a qualified Java class name.
-    """
-    with ExitStack() as cleanup:
-        yield _ToolRunner(tools, cleanup).run
+    """Yield `ToolRunner.run` for a JVM without logging. ``tools`` is the ``KafkaTools`` of a release."""
+    with closing(ToolRunner(tools, log_level="off")) as runner:
+        yield runner.run

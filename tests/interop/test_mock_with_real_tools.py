@@ -56,8 +56,9 @@ class ClusterTool:
 
 
 def test_cluster_id_prints_the_mocks_id(make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
+    """Here the tool has a process of its own, as it does for a user."""
     mock = make_mock_controller(behaviour="vanilla", register=[STALE_REGISTRATION])
-    tool = ClusterTool(kafka_tools(NEWEST), mock)
+    tool = ClusterTool(KafkaTools(kafka_tools(NEWEST).version), mock)
     assert tool("cluster-id").stdout.strip() == f"Cluster ID: {mock.cluster_id}"
 
 

@@ -1,0 +1,42 @@
+"""A tool gives the same result in the shared JVM as in a process of its own."""
+
+import subprocess
+from unittest.mock import Mock
+
+import pytest
+
+from mockcontroller.real_kafka.tools import KafkaTools
+from tests.releases import NEWEST
+
+
+def summarize(result):
+    """Leave out the frames of stack traces, which include the caller of the tool."""
+    messages = [line for line in result.stderr.splitlines() if not line.startswith("\t")]
+    return result.returncode, result.stdout, messages
+
+
+@pytest.mark.parametrize("version", [NEWEST, "3.9.1"])
+def test_success_rejection_and_usage_error_match_a_process(kafka_tools, mock_controller, monkeypatch, version):
+    at_mock = ["--bootstrap-controller", mock_controller.bootstrap]
+    command_lines = [
+        [*at_mock, "describe"],
+        [*at_mock, "upgrade", "--feature", "unknown=1"],
+        [*at_mock, "--unknown"],
+        [*at_mock, "describe"],
+    ]
+    shared_tools = kafka_tools(version)
+    expected = [summarize(KafkaTools(version).features(*arguments)) for arguments in command_lines]
+
+    monkeypatch.setattr(subprocess, "run", Mock(side_effect=AssertionError("the tool has its own process")))
+
+    assert [summarize(shared_tools.features(*arguments)) for arguments in command_lines] == expected
+    assert [exit_code for exit_code, _, _ in expected] == [0, 1, 1, 0]
+
+
+def test_tool_sees_the_directory_of_its_caller(kafka_tools, monkeypatch, tmp_path):
+    tools = kafka_tools(NEWEST)
+    assert tools.storage("random-uuid").returncode == 0
+    (tmp_path / "00000000000000000000.log").touch()
+    monkeypatch.chdir(tmp_path)
+
+    assert tools.dump_log("--files", "00000000000000000000.log").returncode == 0
