@@ -14,6 +14,8 @@ from pathlib import Path
 from types import TracebackType
 from typing import IO, Any, Self
 
+from tests.forked_programs import run_module
+
 COMMAND = (sys.executable, "-m", "mockcontroller")
 TIMEOUT_S = 60.0
 
@@ -26,15 +28,13 @@ class ProcessResult:
 
 
 def run_mock_controller(*options: str, env: Mapping[str, str] | None = None) -> ProcessResult:
-    """Run the program with options that make it exit by itself."""
-    completed = subprocess.run(
-        [*COMMAND, *options],
-        capture_output=True,
-        text=True,
-        timeout=TIMEOUT_S,
-        check=False,
-        env=os.environ | dict(env or {}),
-    )
+    """Run the program with options that make it exit by itself. With ``env`` it gets a new interpreter."""
+    if env is None:
+        completed = run_module("mockcontroller", *options)
+    else:
+        completed = subprocess.run(
+            [*COMMAND, *options], capture_output=True, text=True, timeout=TIMEOUT_S, check=False, env=os.environ | env
+        )
     return ProcessResult(completed.returncode, completed.stdout, completed.stderr)
 
 
