@@ -2,6 +2,7 @@
 
 VENV    := .venv
 BIN     := $(VENV)/bin
+SERVE_READY := $(VENV)/.serve-ready
 READY   := $(VENV)/.ready
 MIN     := 3.11
 LISTEN  ?= 127.0.0.1:9093
@@ -22,8 +23,16 @@ PLOTS   := $(VENV)/plots
 PUBLISH := $(VENV)/publish
 PUBLISHING := twine==7.0.0 zizmor==1.33.1 check-jsonschema==0.40.0
 KERBEROS := gssapi==1.12.0 decorator==5.3.2
-CODEC   := tests/golden tests/property tests/unit/codec tests/unit/compiler tests/unit/records
-SHARED  := --numprocesses auto --maxprocesses 4 --dist loadfile
+CODEC   := tests/golden tests/property --ignore tests/property/upgrades tests/unit/codec tests/unit/compiler tests/unit/records
+DEBIAN_PYTHON := /usr/bin/python3
+# The tests of what parses text, and a SASL login with the settings of the guide.
+PARSERS := tests/unit/test_regular_expressions.py tests/unit/security tests/unit/user_files tests/unit/config \
+	tests/unit/captures/test_dumps.py tests/unit/captures/test_escapes.py tests/unit/client/test_settings.py \
+	tests/unit/codec/test_properties.py tests/unit/codec/test_schema_parse.py tests/unit/codec/test_schema_errors.py \
+	tests/unit/planner/test_node_files.py tests/property/test_properties.py tests/property/test_user_files.py \
+	tests/unit/docs/test_connecting.py
+# The files keep their order. Sorted by their number of tests, those with a few long ones would come last.
+SHARED  := --numprocesses auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 # Long forms draw a seed unless one is given, and have no per-test timeout. make prints the seed with the command.
 KAFKAPROTO_SEED ?= $(strip $(shell od -An -N4 -tu4 /dev/urandom))
 LONG     = KAFKAPROTO_SEED=$(KAFKAPROTO_SEED) KAFKAPROTO_ROUNDS=$(ROUNDS) PYTEST_TIMEOUT=0
@@ -36,13 +45,16 @@ find_python = for p in $(PYTHON) python3 python3.14 python3.13 python3.12 python
 
 .DEFAULT_GOAL := help
 
+# The tests start hundreds of processes. Without stored bytecode, each would compile the source again.
+unexport PYTHONDONTWRITEBYTECODE
+
 # The groups of `make help`. Each target's text is the comment after its ##.
 DAILY_WORK := setup serve check test lint fmt generate docs clean help
-LONG_TESTS := test-extended sanitize lowest-test fuzz differential histories plan-test replan-test gate-test resume-test upgrade-test \
-	tools-test live-test nodes-test follow-test clients-test suites-test failure-points wireshark-test capture-test handshake-test kill-test \
-	power-test disk-test bench
+LONG_TESTS := test-core test-debian test-nightly test-extended sanitize lowest-test fuzz differential histories plan-test \
+	replan-test gate-test resume-test upgrade-test tools-test live-test nodes-test follow-test clients-test suites-test \
+	failure-points wireshark-test capture-test handshake-test kill-test power-test disk-test bench
 RELEASING  := wheel dist workflows pictures schemas lock
-.PHONY: force bytecode kerberos $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
+.PHONY: force kerberos $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
 
 # $(call list_targets,TITLE,TARGETS)
 list_targets = echo "$(1):"; for target in $(2); do \
@@ -55,56 +67,59 @@ help: ## list the targets
 
 setup: $(READY) $(NATIVE) ## create .venv with the locked dependencies and this project, and build the codec in C
 
+# $(call pip_install,ARGUMENTS): install into the virtual environment, with uv if there is one.
+pip_install = { uv=$$(command -v uv || true); \
+	if [ -n "$$uv" ]; then "$$uv" pip install --quiet --python $(BIN)/python $(1); \
+	else $(BIN)/python -m pip install --quiet --disable-pip-version-check $(1); fi; }
+
 # A virtual environment holds absolute paths: one that was moved or copied along is recreated.
-ifneq ($(shell cat $(READY) 2>/dev/null),$(CURDIR))
-$(READY): force
+ifneq ($(shell cat $(SERVE_READY) 2>/dev/null),$(CURDIR))
+$(SERVE_READY): force
 endif
-$(READY): requirements.lock pyproject.toml
+$(SERVE_READY): requirements-serve.lock requirements.lock pyproject.toml
 	@set -eu; \
 	uv=$$(command -v uv || true); \
 	python=$$($(find_python)) || true; \
 	if [ -n "$$uv" ]; then \
 		echo "make: creating $(VENV) with uv and $${python:-Python $(MIN)}" >&2; \
 		"$$uv" venv --quiet --clear --python "$${python:-$(MIN)}" $(VENV); \
-		pip_install() { "$$uv" pip install --quiet --python $(BIN)/python "$$@"; }; \
 	elif [ -n "$$python" ]; then \
 		echo "make: creating $(VENV) with $$python" >&2; \
 		"$$python" -m venv --clear $(VENV) || { \
 			echo "make: $$python can't create a virtual environment (on Debian: apt-get install python3-venv)" >&2; exit 1; }; \
-		pip_install() { $(BIN)/python -m pip install --quiet --disable-pip-version-check "$$@"; }; \
 	else \
 		echo "make: no Python $(MIN) or later found; install one, or name it: make PYTHON=/path/to/python3" >&2; exit 1; \
-	fi; \
-	echo "make: installing the locked dependencies into $(VENV); this may take a few minutes" >&2; \
-	pip_install --require-hashes -r requirements.lock; \
-	echo "make: installing this project$(if $(KAFKAPROTO_PURE),, and compiling its codec in C)" >&2; \
-	pip_install --no-deps --no-build-isolation -e .; \
-	printf '%s\n' '$(CURDIR)' > $@
+	fi
+	@echo "make: installing the locked dependencies of the commands into $(VENV)" >&2
+	@$(call pip_install,--require-hashes -r requirements-serve.lock)
+	@echo "make: installing this project$(if $(KAFKAPROTO_PURE),, and compiling its codec in C)" >&2
+	@$(call pip_install,--no-deps --no-build-isolation -e .)
+	@printf '%s\n' '$(CURDIR)' > $@
 	@echo "make: the commands are in $(BIN)" >&2
 
+# This only adds packages, so the mock of make serve may keep running.
+$(READY): $(SERVE_READY)
+	@echo "make: installing the locked dependencies of the tests and lint into $(VENV); this may take a few minutes" >&2
+	@$(call pip_install,--require-hashes -r requirements.lock)
+	@touch $@
+
 # Where it can't be built there is no such file, so that each target tries again.
-$(NATIVE): $(wildcard kafkaproto/native/*.[ch]) scripts/native/compiling.py | $(READY)
+$(NATIVE): $(wildcard kafkaproto/native/*.[ch]) scripts/native/compiling.py | $(SERVE_READY)
 	@$(BIN)/python -m scripts.native
 
 # $(call install,DIRECTORY,PACKAGES): install one target's packages into their own directory.
-install = { uv=$$(command -v uv || true); \
-	if [ -n "$$uv" ]; then "$$uv" pip install --quiet --python $(BIN)/python --target $(1) $(2); \
-	else $(BIN)/python -m pip install --quiet --disable-pip-version-check --target $(1) $(2); fi; }
+install = $(call pip_install,--target $(1) $(2))
 # The same, unless the directory exists.
 install_once = [ -d $(1) ] || { echo "make: installing what this needs into $(1)"; $(call install,$(1),$(2)); } || { rm -rf $(1); exit 1; }
 
-serve: setup ## run the mock controller on 127.0.0.1:9093 with one stale registration (SERVE="options", LISTEN=host:port)
+serve: $(SERVE_READY) $(NATIVE) ## run the mock controller on 127.0.0.1:9093 with one stale registration (SERVE="options", LISTEN=host:port)
 	@exec $(BIN)/mock-controller $(SERVE)
 
-# The tests start hundreds of processes. Where PYTHONDONTWRITEBYTECODE is set, each would compile the source again.
-bytecode: setup
-	@$(BIN)/python -m compileall -q kafkaproto server/mockcontroller
-
-check: lint bytecode ## for the edit loop: lint, and the tests of the codec, client, handlers, options and planner that start no process
+check: lint ## for the edit loop: lint, and the tests of the codec, client, handlers, options and planner that start no process
 	$(BIN)/pytest -q $(SHARED) --edit-loop
 
 # Test files are distributed among processes. With TESTS a single process runs, as -s and --pdb need.
-test: bytecode ## run the quick tests, with a fixed seed (TESTS="paths or options" selects any tests)
+test: setup ## run the quick tests, with a fixed seed (TESTS="paths or options" selects any tests)
 	$(BIN)/pytest $(or $(TESTS),$(SHARED) -m "not extended")
 
 # The extra is not in the lock file, since it needs MIT Kerberos's headers. Without optimization it compiles much faster.
@@ -113,7 +128,19 @@ kerberos: setup
 		echo "make: compiling the extra kerberos"; export CFLAGS="-O0 -g0"; \
 		$(call install,"$$($(BIN)/python -c 'import site; print(site.getsitepackages()[0])')",$(KERBEROS)); }
 
-test-extended: bytecode kerberos ## run all other tests: real nodes, other languages, docs, and the codec without its C extension
+test-core: kerberos ## run the extended tests that each change must pass: one for each outside system
+	$(BIN)/pytest $(SHARED) -m core
+
+# Without the C extension, as after the README's installation. It follows setup, which may clear the outer directory.
+test-debian: setup ## run the tests of the text parsers, and a SASL login, on Debian's own Python (TESTS="paths or options")
+	@$(DEBIAN_PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { \
+		echo "make: $(DEBIAN_PYTHON) is missing, or older than $(MIN) (on Debian 12: apt-get install python3-venv)" >&2; exit 1; }
+	KAFKAPROTO_PURE=1 $(MAKE) --no-print-directory test VENV=$(VENV)/debian PYTHON=$(DEBIAN_PYTHON) \
+		$(if $(TESTS),,TESTS='$(SHARED) -m "not extended" $(PARSERS)')
+
+test-nightly: workflows sanitize test-extended ## the second tier: workflows, sanitize and test-extended
+
+test-extended: kerberos ## run all tests that make test omits: real nodes, other languages, docs, and the codec without its C extension
 	$(BIN)/pytest $(SHARED) -m extended
 	KAFKAPROTO_PURE=1 $(BIN)/pytest $(SHARED) $(CODEC)
 
@@ -147,7 +174,7 @@ bench: setup ## run the benchmarks, into build/bench.json (BENCH="options" as --
 	$(BIN)/python -m tests.bench --json $(FIGURES) $(BENCH)
 
 sanitize: setup ## the tests of the codec under AddressSanitizer and UndefinedBehaviorSanitizer (TESTS="paths or options")
-	$(BIN)/python -m scripts.native.sanitize -q $(or $(TESTS),$(CODEC:tests/unit/codec=tests/unit/native))
+	$(BIN)/python -m scripts.native.sanitize -q $(or $(TESTS),$(SHARED) $(CODEC:tests/unit/codec=tests/unit/native))
 
 differential: setup ## the same random input to real Kafka and to us, far more than in the tests (ROUNDS=20, KAFKAPROTO_SEED=n)
 	$(LONG) $(BIN)/pytest -q -s tests/differential
@@ -243,7 +270,7 @@ dist: setup ## build the sdist and wheels into dist/ (KAFKAPROTO_PURE=1 only the
 	PYTHONPATH=$(ZIG) $(BIN)/python -m scripts.native.wheels dist
 	PYTHONPATH=$(PUBLISH) $(BIN)/python -m twine check --strict dist/*
 
-workflows: setup ## check the release workflow and the action for CI, which needs Go
+workflows: setup ## check the workflows and the action for CI, which needs Go
 	@$(call install_once,$(PUBLISH),$(PUBLISHING))
 	@[ -x $(PUBLISH)/bin/actionlint ] || GOBIN="$(CURDIR)/$(PUBLISH)/bin" go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 	$(PUBLISH)/bin/actionlint
@@ -256,15 +283,18 @@ schemas: setup ## import the definitions and facts of a release: KAFKA=x.y.z (DR
 	$(BIN)/python -m scripts.import_release $(KAFKA) $(if $(DRY_RUN),--dry-run)
 	$(if $(DRY_RUN),,$(BIN)/python -m scripts.import_release.config_history)
 
-lock: setup ## regenerate requirements.lock with the newest versions that pyproject.toml allows
+# $(call write_lock,FILE,CONTENT,OPTIONS)
+write_lock = { echo '\# $(2), for any platform and Python $(MIN) or later. Written by make lock; not edited by hand.'; \
+	"$$uv" pip compile --quiet --universal --python-version $(MIN) --generate-hashes --no-header --no-annotate \
+		--no-emit-index-url --no-emit-find-links --extra control $(3) pyproject.toml; } > $(1).new; mv $(1).new $(1)
+
+lock: setup ## regenerate the lock files with the newest versions that pyproject.toml allows
 	@set -eu; \
 	uv=$$(command -v uv || true); \
 	[ -n "$$uv" ] || { $(BIN)/python -m pip install --quiet uv; uv=$(BIN)/uv; }; \
-	{ echo '# Every dependency, for any platform and Python $(MIN) or later. Written by make lock; not edited by hand.'; \
-	  "$$uv" pip compile --quiet --universal --python-version $(MIN) --generate-hashes --no-header --no-annotate \
-		--no-emit-index-url --no-emit-find-links --upgrade --extra control --group dev pyproject.toml; } > requirements.lock.new; \
-	mv requirements.lock.new requirements.lock
+	$(call write_lock,requirements.lock,Every dependency,--group dev --upgrade); \
+	$(call write_lock,requirements-serve.lock,What make serve installs,--group serve --constraint requirements.lock)
 
 clean: ## remove .venv, caches and builds
-	rm -rf $(VENV) build dist .mypy_cache .pytest_cache .ruff_cache .import_linter_cache .hypothesis requirements.lock.new
+	rm -rf $(VENV) build dist .mypy_cache .pytest_cache .ruff_cache .import_linter_cache .hypothesis requirements*.lock.new
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +

@@ -1,4 +1,4 @@
-"""Shared fixtures, and the division into quick and extended tests."""
+"""Shared fixtures and settings."""
 
 import gc
 import logging
@@ -11,6 +11,9 @@ from hypothesis import settings
 from tests import browser as _browser
 from tests.seeding import SEED
 
+# Collecting the tests creates millions of objects that stay. By default, they would be examined every 700 objects.
+gc.set_threshold(50_000)
+
 # No deadline, since a slow machine must not fail a test.
 settings.register_profile("untimed", deadline=None, derandomize="KAFKAPROTO_SEED" not in os.environ)
 settings.load_profile("untimed")
@@ -18,47 +21,9 @@ settings.load_profile("untimed")
 # Helper modules assert too, and pytest explains a failed assertion only in modules that it rewrites.
 pytest.register_assert_rewrite("tests.differential", "tests.golden", "tests.interop", "tests.property", "tests.unit")
 
-pytest_plugins = ["tests.edit_loop"]
+pytest_plugins = ["tests.edit_loop", "tests.tiers"]
 
 browser = _browser.browser
-
-EXTENDED = (
-    "tests/differential/",
-    "tests/interop/",
-    "tests/property/upgrades/test_repairs.py",
-    "tests/property/upgrades/test_resumption.py",
-    "tests/soak/",
-    "tests/unit/docs/test_pages.py",
-    "tests/unit/client/test_item_calls_under_every_fault.py",
-    "tests/unit/command/test_every_fault.py",
-    "tests/unit/command/test_kafka_upgrade_apply.py",
-    "tests/unit/config/test_canary_cluster.py",
-    "tests/unit/config/test_canary_errors.py",
-    "tests/unit/docs/test_scenarios.py",
-    "tests/unit/failure_points/test_plugin.py",
-    "tests/unit/rollout/",
-    "tests/unit/test_native_build.py",
-    "tests/unit/test_platforms.py::test_the_code_type_checks",
-    "tests/unit/test_type_checkers.py",
-    "tests/unit/test_wheel.py",
-)
-"""Prefixes of the ids of tests that are too slow for `make test`."""
-ALWAYS_QUICK = ("tests/interop/test_mock_with_real_tools.py", "tests/interop/test_kafka_cluster_tool.py")
-"""The exceptions, so that `make test` includes some tests with real Kafka."""
-
-
-def pytest_configure(config):
-    config.addinivalue_line("markers", "extended: runs in `make test-extended` instead of `make test`")
-
-
-@pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(items):
-    for item in items:
-        is_slow = (
-            item.nodeid.startswith(EXTENDED) or item.get_closest_marker("interop") or "browser" in item.fixturenames
-        )
-        if is_slow and not item.nodeid.startswith(ALWAYS_QUICK):
-            item.add_marker("extended")
 
 
 @pytest.fixture

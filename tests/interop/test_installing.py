@@ -23,6 +23,11 @@ rm -rf build/sources
 KAFKAPROTO_PURE=1 pip install "$(echo build/sources/*)[control]"
 """
 
+SERVE_INSTALL = """
+pip install --require-hashes -r requirements-serve.lock
+KAFKAPROTO_PURE=1 pip install --no-deps --no-build-isolation .
+"""
+
 INSTALL_TEST_TOOLS = "pip install hypothesis pytest pytest-timeout pytest-trio"
 RUN_EXAMPLES = (
     "python -m pytest -p no:cacheprovider"
@@ -47,7 +52,11 @@ def environment(tmp_path: Path) -> dict[str, str]:
     return inherited | {"PATH": f"{tmp_path}/environment/bin{os.pathsep}{inherited['PATH']}"}
 
 
-@pytest.mark.parametrize("command", [DOCUMENTED_INSTALL, PURE_SDIST_INSTALL], ids=["documented", "sdist without C"])
+@pytest.mark.parametrize(
+    "command",
+    [DOCUMENTED_INSTALL, PURE_SDIST_INSTALL, SERVE_INSTALL],
+    ids=["documented", "sdist without C", "packages of make serve"],
+)
 def test_examples_run_in_a_fresh_installation(command: str, environment: dict[str, str], tmp_path: Path) -> None:
     assert_script_succeeds(command, environment, cwd=ROOT)
     assert_script_succeeds(INSTALL_TEST_TOOLS, environment, cwd=ROOT)

@@ -2,6 +2,7 @@
 
 Where Kafka 4.4.0's tool has the same command, stdout and exit code are compared. A "vanilla" mock simulates Apache
 Kafka, and a "patched" one the fork that can decommission controllers. Ids such as D7 refer to docs/dev/requirements.md.
+The tests that start real nodes are extended.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.forked_programs import run_module
 from tests.releases import NEWEST, RELEASES_SINCE_4_0
 
 from .real_kafka import CLUSTER_ID, RealBroker, RealController, add_stale_registration
@@ -37,13 +39,7 @@ DYNAMIC_VOTER_ID = 9991
 
 
 def run_our_tool(*arguments: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
-        [sys.executable, "-m", "kafkaproto.tools.kafka.kafka_cluster", *arguments],
-        capture_output=True,
-        text=True,
-        timeout=TIMEOUT_S,
-        check=False,
-    )
+    return run_module("kafkaproto.tools.kafka.kafka_cluster", *arguments)
 
 
 @contextmanager
@@ -231,6 +227,7 @@ def test_output_for_the_mock_matches_kafkas_tool(kafka_tools: GetKafkaTools, beh
         assert_tools_agree(kafka_tools, "unregister-controller", "-C", bootstrap, "--id", str(UNKNOWN_ID))
 
 
+@pytest.mark.extended
 def test_output_for_a_real_controller_matches_kafkas_tool(
     make_real_controller: Callable[..., RealController], kafka_tools: GetKafkaTools
 ) -> None:
@@ -244,6 +241,7 @@ def test_output_for_a_real_controller_matches_kafkas_tool(
     assert_tools_agree(kafka_tools, "list-endpoints", "-C", controller.bootstrap, "--include-fenced-brokers")
 
 
+@pytest.mark.extended
 def test_output_for_a_real_broker_matches_kafkas_tool(real_cluster: RealCluster, kafka_tools: GetKafkaTools) -> None:
     bootstrap = real_cluster.broker.bootstrap
     for command in ("cluster-id", "list-endpoints", "api-versions"):
@@ -251,6 +249,7 @@ def test_output_for_a_real_broker_matches_kafkas_tool(real_cluster: RealCluster,
     assert_tools_agree(kafka_tools, "list-endpoints", "-b", bootstrap, "--include-fenced-brokers")
 
 
+@pytest.mark.extended
 def test_real_controller_deletes_the_decommissioned_registration(
     real_controller: RealController, controller_id: int
 ) -> None:
@@ -263,12 +262,14 @@ def test_real_controller_deletes_the_decommissioned_registration(
     assert "CONTROLLER_ID_NOT_REGISTERED (136)" in line
 
 
+@pytest.mark.extended
 def test_real_controller_rejects_its_own_id(real_controller: RealController) -> None:
     line = run_failing_decommission(real_controller.bootstrap, real_controller.node_id)
     assert "INVALID_REQUEST (42)" in line
 
 
 @pytest.mark.parametrize("command", ["unregister-controller", "decommission-controller"])
+@pytest.mark.extended
 def test_real_broker_forwards_the_request(real_cluster: RealCluster, controller_id: int, command: str) -> None:
     controller, broker = real_cluster
     add_stale_registration(controller, controller_id)
@@ -280,6 +281,7 @@ def test_real_broker_forwards_the_request(real_cluster: RealCluster, controller_
     assert_failed(run_our_tool(*arguments), error="CONTROLLER_ID_NOT_REGISTERED (136)")
 
 
+@pytest.mark.extended
 def test_stopped_broker_can_be_unregistered_only_once(make_real_controller: Callable[..., RealController]) -> None:
     controller = make_real_controller()
     with RealBroker(controller, node_id=7) as broker:
@@ -289,6 +291,7 @@ def test_stopped_broker_can_be_unregistered_only_once(make_real_controller: Call
     assert_failed(run_our_tool(*arguments), error="BROKER_ID_NOT_REGISTERED (102)")
 
 
+@pytest.mark.extended
 def test_a_call_at_a_follower_reaches_the_active_controller(static_quorum: RealQuorum, controller_id: int) -> None:
     add_stale_registration(static_quorum.active(), controller_id)
     follower = static_quorum.followers()[0]
@@ -296,11 +299,13 @@ def test_a_call_at_a_follower_reaches_the_active_controller(static_quorum: RealQ
     assert controller_id not in static_quorum.active().registered()
 
 
+@pytest.mark.extended
 def test_unreachable_bootstrap_address_is_skipped(static_quorum: RealQuorum) -> None:
     result = run_our_tool("cluster-id", "-C", f"127.0.0.1:1,{static_quorum.bootstrap}")
     assert_succeeded(result, stdout=f"Cluster ID: {CLUSTER_ID}\n")
 
 
+@pytest.mark.extended
 def test_mismatched_endpoint_type_is_rejected(real_cluster: RealCluster, kafka_tools: GetKafkaTools) -> None:
     controller, broker = real_cluster
     assert_tools_agree(kafka_tools, "cluster-id", "-C", broker.bootstrap)
@@ -317,6 +322,7 @@ def test_mismatched_endpoint_type_is_rejected(real_cluster: RealCluster, kafka_t
         pytest.param("4.0.2", "3.6", "3.7-IV0", id="level too low for controller registrations"),
     ],
 )
+@pytest.mark.extended
 def test_real_controller_without_support_reports_the_reason(
     make_real_controller: Callable[..., RealController],
     kafka_tools: GetKafkaTools,

@@ -69,12 +69,13 @@ class Checkout:
         for package in ("kafkaproto", "scripts"):
             (directory / package / "__init__.py").touch()
         shutil.copyfile(_ROOT / "kafkaproto/native/__init__.py", self.native / "__init__.py")
-        for name in ("Makefile", "pyproject.toml", "requirements.lock"):
+        for name in ("Makefile", "pyproject.toml", "requirements.lock", "requirements-serve.lock"):
             shutil.copyfile(_ROOT / name, directory / name)
         (directory / ".venv").mkdir()
         for name in ("bin", "lib", "pyvenv.cfg"):
             (directory / ".venv" / name).symlink_to(Path(sys.prefix, name))
-        (directory / ".venv/.ready").write_text(f"{directory}\n", encoding="utf-8")
+        (directory / ".venv/.serve-ready").write_text(f"{directory}\n", encoding="utf-8")
+        (directory / ".venv/.ready").touch()
 
     def run(self, *command: str, **environment: str) -> subprocess.CompletedProcess[str]:
         """Run a command without the build variables of this test run."""
