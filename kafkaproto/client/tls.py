@@ -8,6 +8,7 @@ import trio
 
 from kafkaproto.client.errors import AuthenticationError
 from kafkaproto.protocol.addresses import Address
+from kafkaproto.security.tls_errors import find_tls_failure
 
 NO_TLS = "speaks no TLS; security.protocol must be PLAINTEXT or SASL_PLAINTEXT"
 """The reason of the ``AuthenticationError`` for a listener without TLS."""
@@ -54,8 +55,8 @@ def raise_refusal(error: BaseException, address: Address) -> None:
     For any other error, the function returns. With TLS 1.3, a server may reject the client's certificate only after the
     handshake, so errors of later reads and writes must be checked too.
     """
-    cause = error.__cause__
-    if not isinstance(cause, ssl.SSLError) or isinstance(cause, ssl.SSLEOFError):
+    cause = find_tls_failure(error)
+    if cause is None:
         return
     if isinstance(cause, ssl.SSLCertVerificationError):
         raise AuthenticationError(address, _describe_invalid_certificate(cause)) from error

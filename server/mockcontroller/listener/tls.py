@@ -9,6 +9,8 @@ from typing import Any, cast
 
 import trio
 
+from kafkaproto.security.tls_errors import find_tls_failure
+
 _PLAINTEXT_ALERT = bytes.fromhex("15 03 03 00 02 02 50")
 """The alert that a real node sends to a plaintext client: fatal, internal error. OpenSSL would send nothing."""
 
@@ -51,8 +53,8 @@ async def with_tls(stream: trio.abc.Stream, context: ssl.SSLContext) -> trio.SSL
     try:
         await tls_stream.do_handshake()
     except trio.BrokenResourceError as error:
-        cause = error.__cause__
-        if not isinstance(cause, ssl.SSLError) or isinstance(cause, ssl.SSLEOFError):
+        cause = find_tls_failure(error)
+        if cause is None:
             # Some clients reject a certificate silently. Others only probe the port.
             # Shared ciphers are known only once a ClientHello has arrived.
             has_begun = recorder.ssl_object is not None and bool(recorder.ssl_object.shared_ciphers())

@@ -10,7 +10,7 @@ import trio
 
 from kafkaproto.client import Address, AuthenticationError, ClientConfig, NodeUnreachableError
 from kafkaproto.client.pool import ConnectionPool
-from kafkaproto.client.tls import raise_refusal
+from kafkaproto.client.tls import raise_refusal, with_tls
 from tests.unit.client.scripted import SCHEMAS
 from tests.unit.client.scripted_cluster import LEADER, NO_DEADLINE
 
@@ -104,3 +104,13 @@ async def test_canonical_name_is_tried_after_a_certificate_error_if_it_resolves_
     with pytest.raises(AuthenticationError):
         await pool.connect(LEADER, NO_DEADLINE)
     assert attempts == dialled
+
+
+@pytest.mark.parametrize("last_bytes", [b"", bytes.fromhex("15 0303 0002 01 00")], ids=["nothing", "close_notify"])
+async def test_node_that_stops_during_the_handshake_has_not_rejected_the_client(last_bytes):
+    client_stream, node_stream = trio.testing.memory_stream_pair()
+    await node_stream.send_all(last_bytes)
+    await node_stream.send_eof()
+
+    with pytest.raises(trio.BrokenResourceError):
+        await with_tls(client_stream, LEADER, ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
