@@ -32,16 +32,25 @@ def _blank_out_comment(match: re.Match[str]) -> str:
     return match.group()
 
 
+def _find_trailing_comma(error: json.JSONDecodeError) -> int | None:
+    """Return the line of the comma, if the error is that nothing follows one."""
+    # From 3.13 on, Python reports the position of the comma. Before, it reports that of the next token.
+    if error.msg.startswith("Illegal trailing comma"):
+        return error.lineno
+    before_error = error.doc[: error.pos].rstrip()
+    next_character = error.doc[error.pos : error.pos + 1]
+    if before_error.endswith(",") and next_character in ("]", "}", ""):
+        return before_error.count("\n") + 1
+    return None
+
+
 def load_object(text: str, file: str) -> dict[str, object]:
     """Parse one definition. Raises ``SchemaError``, with file and line, if it is not a JSON object."""
     try:
         value: object = json.loads(without_comments(text))
     except json.JSONDecodeError as error:
-        before_error = error.doc[: error.pos].rstrip()
-        next_character = error.doc[error.pos : error.pos + 1]
-        if before_error.endswith(",") and next_character in ("]", "}", ""):
-            # The decoder may report the position of the next token, so the line of the comma is computed here.
-            comma_line = before_error.count("\n") + 1
+        comma_line = _find_trailing_comma(error)
+        if comma_line is not None:
             raise SchemaError("not JSON: a comma with nothing after it", file=file, line=comma_line) from None
         raise SchemaError(f"not JSON: {error.msg} (column {error.colno})", file=file, line=error.lineno) from None
     except RecursionError:

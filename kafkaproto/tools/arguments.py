@@ -99,6 +99,11 @@ class DiscreetParser(argparse.ArgumentParser):
         super().print_help(file)
         flush_output()
 
+    def _print_message(self, message: str, file: Any = None) -> None:
+        # argparse itself ignores a closed pipe only from Python 3.11.4 on.
+        with suppress(OSError):
+            super()._print_message(message, file)
+
     def parse_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:  # type: ignore[override]
         """Parse the arguments, and report unexpected ones without their values."""
         parsed, unknown = self.parse_known_args(args, namespace)

@@ -154,10 +154,11 @@ class _ToolOutput(io.TextIOBase):
         return len(text)
 
     def flush(self) -> None:
-        # The finalizer flushes too, possibly after the stream was closed.
-        if not self._stream.closed:
-            with suppress(BrokenPipeError):
-                self._stream.flush()
+        with suppress(BrokenPipeError):
+            self._stream.flush()
+
+    def close(self) -> None:
+        """Leave the stream to `run_tool`. The finalizer calls this, and from Python 3.13 on would print its error."""
 
 
 def _escape_unencodable_output() -> None:
