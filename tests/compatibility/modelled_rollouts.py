@@ -1,4 +1,4 @@
-"""Rollouts that together pass each stage of ``apply`` and give each of its events, on clusters of facts alone.
+"""Rollouts that together pass each stage of ``apply`` and give each of its events, on modelled clusters.
 
 A cluster logs its changes as JSON. A test can thus rebuild the cluster that a released state file belongs to, without
 any run of the current code.
@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.secrets import HIDDEN
 from mockcontroller.decisions.features.validation import Update
 from mockcontroller.metadata.features import MIGRATION
 from mockcontroller.planner import Goal
@@ -32,6 +33,7 @@ from tests.unit.upgrade.clusters import (
 
 _MAX_RUNS = 8
 _THREADS = "num.io.threads"
+_PASSWORD = {"ssl.key.password": Setting(Origin.STATIC, HIDDEN)}
 
 
 @dataclass(frozen=True)
@@ -84,7 +86,7 @@ class LoggedCluster(ModelledCluster):
         self._rollout = rollout
         for node_id in {*self.facts.controllers, *self.facts.brokers}:
             self._renew_process(node_id)
-            self.settings[node_id] = {_THREADS: Setting(Origin.STATIC, "16")}
+            self.settings[node_id] = {_THREADS: Setting(Origin.STATIC, "16"), **_PASSWORD}
 
     def change(self, kind, *arguments):
         """Call the method ``_<kind>`` with JSON values, and log that."""
@@ -158,7 +160,7 @@ class LoggedCluster(ModelledCluster):
             self.facts = transitions.change_log(self.facts, migration_state=0)
 
     def _lose_config(self, node_id):
-        self.settings[node_id] = {_THREADS: Setting(Origin.DEFAULT, "8")}
+        self.settings[node_id] = {_THREADS: Setting(Origin.DEFAULT, "8"), **_PASSWORD}
 
     def _finalize(self, levels):
         updates = [Update(feature, level) for feature, level in levels.items()]

@@ -16,7 +16,6 @@ UPGRADE_PROSE = (
     "dryRunArgs",
     "okToStopArgs",
     "healthArgs",
-    "readiness",
     "warningCount",
     "recommendedVersion",
     "instructions",

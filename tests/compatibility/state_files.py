@@ -11,14 +11,14 @@ def list_stages(rollout):
     stages = []
     with tempfile.TemporaryDirectory() as directory, open_cluster(rollout, directory) as cluster:
 
-        def note_stage(*_):
+        def record_stage(*_):
             if not cluster.state_file.exists():
                 return
             stage = {"rollout": rollout, "changes": list(cluster.changes), "file": cluster.state_file.read_text()}
             if stage not in stages:
                 stages.append(stage)
 
-        cluster.on_event = cluster.on_change = note_stage
+        cluster.on_event = cluster.on_change = record_stage
         cluster.complete()
     return stages
 
