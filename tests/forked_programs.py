@@ -1,18 +1,22 @@
 """Runs one of this project's programs in a process that is forked from a warm one, which saves its imports.
 
-The program has its own process, output and exit code, and this process's environment and directory. A test of signals,
-descriptors, imports or a variable that is read at import needs ``subprocess`` instead.
+The program has its own process, pipes and exit code, and this process's environment and directory. All such processes
+share a hash seed. A test of that, or of signals, descriptors, imports or a variable that is read at import, needs
+``subprocess`` instead.
 """
 
+import atexit
 import multiprocessing
 import os
 import runpy
 import subprocess
 import sys
-import tempfile
-from pathlib import Path
+import time
+from contextlib import ExitStack
+from multiprocessing.connection import wait
 
 TIMEOUT_S = 60
+_CHUNK_BYTES = 2**16
 
 # A test process has threads, so it cannot be forked itself.
 _CONTEXT = multiprocessing.get_context("forkserver")
@@ -23,27 +27,53 @@ _CONTEXT.set_forkserver_preload(
 
 def run_module(module, *arguments):
     """Do as ``python -m module arguments``, and return a ``CompletedProcess`` with the output as text."""
-    with tempfile.TemporaryDirectory() as directory:
-        stdout, stderr = Path(directory, "stdout"), Path(directory, "stderr")
-        process = _CONTEXT.Process(target=_run_in_child, args=(module, arguments, dict(os.environ), stdout, stderr))
+    command = [module, *map(os.fspath, arguments)]
+    deadline = time.monotonic() + TIMEOUT_S
+    with ExitStack() as cleanup:
+        readers, writers = zip(_CONTEXT.Pipe(duplex=False), _CONTEXT.Pipe(duplex=False), strict=True)
+        for end in (*readers, *writers):
+            cleanup.enter_context(end)
+        process = _CONTEXT.Process(target=_run_in_child, args=(command, dict(os.environ), writers))
         process.start()
-        try:
-            process.join(TIMEOUT_S)
-            exit_code = process.exitcode
-        finally:
-            process.kill()
-            process.join()
-            process.close()
-        if exit_code is None:
-            raise subprocess.TimeoutExpired([module, *arguments], TIMEOUT_S)
-        return subprocess.CompletedProcess([module, *arguments], exit_code, stdout.read_text(), stderr.read_text())
+        cleanup.callback(_end_process, process)
+        for writer in writers:
+            writer.close()
+
+        stdout, stderr = _read_pipes(readers, deadline)
+        process.join(deadline - time.monotonic())
+        if process.exitcode is None:
+            raise subprocess.TimeoutExpired(command, TIMEOUT_S, stdout, stderr)
+        return subprocess.CompletedProcess(command, process.exitcode, stdout, stderr)
 
 
-def _run_in_child(module, arguments, environment, stdout, stderr):
+def _read_pipes(readers, deadline):
+    """Return the text of each pipe, up to its end or the deadline."""
+    outputs = dict.fromkeys(readers, b"")
+    open_readers = set(readers)
+    while open_readers and time.monotonic() < deadline:
+        for reader in wait(open_readers, deadline - time.monotonic()):
+            chunk = os.read(reader.fileno(), _CHUNK_BYTES)
+            outputs[reader] += chunk
+            if not chunk:
+                open_readers.remove(reader)
+    return [output.decode() for output in outputs.values()]
+
+
+def _end_process(process):
+    process.kill()
+    process.join()
+    process.close()
+
+
+def _run_in_child(command, environment, writers):
     os.environ.clear()
     os.environ.update(environment)
-    for path, stream in ((stdout, sys.stdout), (stderr, sys.stderr)):
-        with path.open("wb") as file:
-            os.dup2(file.fileno(), stream.fileno())
-    sys.argv[1:] = map(os.fspath, arguments)
-    runpy.run_module(module, run_name="__main__", alter_sys=True)
+    for writer, stream in zip(writers, (sys.stdout, sys.stderr), strict=True):
+        os.dup2(writer.fileno(), stream.fileno())
+        writer.close()
+    sys.argv = command
+    try:
+        runpy.run_module(command[0], run_name="__main__", alter_sys=True)
+    finally:
+        # Not every version of multiprocessing calls these, and the mock drains its log in one.
+        atexit._run_exitfuncs()

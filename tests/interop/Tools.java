@@ -20,7 +20,7 @@ public final class Tools {
     private static final long THREAD_END_MS = 1000;
     private static final ByteArrayOutputStream OUT = new ByteArrayOutputStream(), ERR = new ByteArrayOutputStream();
 
-    /** The end of the current tool, once it has reached that. */
+    /** The result of the current tool, or null while it runs. */
     private static volatile Result result;
 
     private record Result(int exitCode, String output) {}
@@ -38,7 +38,7 @@ public final class Tools {
             String[] fields = Arrays.stream(line.split("\t", -1))
                 .map(field -> new String(Base64.getDecoder().decode(field), UTF_8)).toArray(String[]::new);
             run(fields[0], Arrays.copyOfRange(fields, 1, fields.length));
-            // A client that the tool has left open would go on sending requests, which a process of its own cannot.
+            // A client that the tool has left open must end with the tool, or it would keep sending requests.
             if (hasOpenClient()) System.exit(result.exitCode());
             results.println(result.exitCode() + "\t" + result.output());
             results.flush();
@@ -53,7 +53,8 @@ public final class Tools {
             Class.forName(mainClass).getMethod("main", String[].class).invoke(null, arguments);
             end(0);
         } catch (InvocationTargetException uncaught) {
-            for (Throwable error = uncaught.getCause(); error != null; error = error.getCause()) System.err.println(error);
+            System.err.print("Exception in thread \"main\" ");
+            uncaught.getCause().printStackTrace();
             end(1);
         }
     }

@@ -3,10 +3,12 @@
 import subprocess
 from base64 import b64decode, b64encode
 from contextlib import ExitStack, closing, contextmanager
+from multiprocessing.connection import wait
 from pathlib import Path
 
 from mockcontroller.real_kafka.java import java_environment
 from mockcontroller.real_kafka.main_classes import main_class
+from mockcontroller.real_kafka.tools import TOOL_TIMEOUT_S
 
 PROGRAM = Path(__file__).with_name("Tools.java")
 
@@ -32,9 +34,9 @@ class ToolRunner:
         try:
             self._jvm.stdin.write(b"\t".join(fields) + b"\n")
             self._jvm.stdin.flush()
-            return self._read_result()
+            return self._read_result(tool)
         except BaseException:
-            # After a test's timeout, the next command would get the result of this one.
+            # After a timeout, the next command would get the result of this one.
             self.close()
             raise
 
@@ -49,7 +51,9 @@ class ToolRunner:
         self._cleanup.enter_context(self._jvm)
         self._cleanup.callback(self._jvm.kill)
 
-    def _read_result(self):
+    def _read_result(self, tool):
+        if not wait([self._jvm.stdout], TOOL_TIMEOUT_S):
+            raise subprocess.TimeoutExpired(tool, TOOL_TIMEOUT_S)
         exit_code, stdout, stderr = self._jvm.stdout.readline().split(b"\t")
         if not exit_code:
             # The tool exited the JVM instead of returning.

@@ -27,12 +27,12 @@ _ADMIN_TOOLS = (
 _busy = threading.Lock()
 
 
-def _read_surroundings():
+def _read_process_context():
     """Return what a process inherits, apart from the variables in which pytest names its worker and test."""
     return Path.cwd(), {name: value for name, value in java_environment().items() if not name.startswith("PYTEST_")}
 
 
-_INITIAL_SURROUNDINGS = _read_surroundings()
+_INITIAL_CONTEXT = _read_process_context()
 
 
 @cache
@@ -57,7 +57,13 @@ class SharedTools(KafkaTools):
 
     def _can_share(self, main, args):
         is_admin_tool = main in {main_class(tool, self.version) for tool in _ADMIN_TOOLS}
-        # A JVM keeps logins, security providers and TLS sessions from one client to the next.
-        has_client_settings = any(str(argument).startswith("--command-config") for argument in args)
-        has_own_surroundings = self.jvm_options or _read_surroundings() != _INITIAL_SURROUNDINGS
-        return is_admin_tool and not has_client_settings and not has_own_surroundings
+        has_own_context = self.jvm_options or _read_process_context() != _INITIAL_CONTEXT
+        return is_admin_tool and not has_own_context and not self._has_client_settings(main, args)
+
+    def _has_client_settings(self, main, args):
+        """A JVM keeps logins, security providers and TLS sessions from one client to the next."""
+        options = {str(argument).partition("=")[0] for argument in args}
+        # For other tools, these two name a node's or a topic's configs.
+        if main == main_class("kafka-cluster", self.version) and options & {"--config", "-c"}:
+            return True
+        return "--command-config" in options

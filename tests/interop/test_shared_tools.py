@@ -33,6 +33,22 @@ def test_success_rejection_and_usage_error_match_a_process(kafka_tools, mock_con
     assert [exit_code for exit_code, _, _ in expected] == [0, 1, 1, 0]
 
 
+def test_uncaught_exception_matches_a_process(kafka_tools, tmp_path):
+    arguments = ("info", "--config", str(tmp_path / "missing.properties"))
+
+    result = kafka_tools(NEWEST).storage(*arguments)
+
+    assert summarize(result) == summarize(KafkaTools(NEWEST).storage(*arguments))
+    assert result.stderr.startswith("Exception in thread")
+
+
+@pytest.mark.parametrize("option", ["--command-config", "--config", "-c"])
+def test_call_with_client_settings_gets_its_own_process(kafka_tools, monkeypatch, option):
+    monkeypatch.setattr(KafkaTools, "run", Mock(return_value="result of a process"))
+
+    assert kafka_tools(NEWEST).cluster("cluster-id", option, "client.properties") == "result of a process"
+
+
 def test_tool_sees_the_directory_of_its_caller(kafka_tools, monkeypatch, tmp_path):
     tools = kafka_tools(NEWEST)
     assert tools.storage("random-uuid").returncode == 0
