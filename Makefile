@@ -25,12 +25,13 @@ PUBLISHING := twine==7.0.0 zizmor==1.33.1 check-jsonschema==0.40.0
 KERBEROS := gssapi==1.12.0 decorator==5.3.2
 CODEC   := tests/golden tests/property --ignore tests/property/upgrades tests/unit/codec tests/unit/compiler tests/unit/records
 DEBIAN_PYTHON := /usr/bin/python3
-# The tests of what parses text, and a SASL login with the settings of the guide.
-PARSERS := tests/unit/test_regular_expressions.py tests/unit/security tests/unit/user_files tests/unit/config \
+# What has differed on that Python: the text parsers, a SASL login with the settings of the guide, TLS errors and argparse.
+DEBIAN_TESTS := tests/unit/test_regular_expressions.py tests/unit/security tests/unit/user_files tests/unit/config \
 	tests/unit/captures/test_dumps.py tests/unit/captures/test_escapes.py tests/unit/client/test_settings.py \
 	tests/unit/codec/test_properties.py tests/unit/codec/test_schema_parse.py tests/unit/codec/test_schema_errors.py \
 	tests/unit/planner/test_node_files.py tests/property/test_properties.py tests/property/test_user_files.py \
-	tests/unit/docs/test_connecting.py
+	tests/unit/docs/test_connecting.py tests/unit/listener/test_tls.py tests/unit/client/test_tls_failures.py \
+	tests/unit/tools/test_every_program.py
 # The files keep their order. Sorted by their number of tests, those with a few long ones would come last.
 SHARED  := --numprocesses auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 # Long forms draw a seed unless one is given, and have no per-test timeout. make prints the seed with the command.
@@ -67,10 +68,11 @@ help: ## list the targets
 
 setup: $(READY) $(NATIVE) ## create .venv with the locked dependencies and this project, and build the codec in C
 
-# $(call pip_install,ARGUMENTS): install into the virtual environment, with uv if there is one.
+# $(call pip_install,ARGUMENTS): install into the virtual environment, with uv if there is one. An environment of uv lacks pip.
 pip_install = { uv=$$(command -v uv || true); \
 	if [ -n "$$uv" ]; then "$$uv" pip install --quiet --python $(BIN)/python $(1); \
-	else $(BIN)/python -m pip install --quiet --disable-pip-version-check $(1); fi; }
+	else $(BIN)/python -c 'import pip' 2>/dev/null || $(BIN)/python -m ensurepip >&2; \
+		$(BIN)/python -m pip install --quiet --disable-pip-version-check $(1); fi; }
 
 # A virtual environment holds absolute paths: one that was moved or copied along is recreated.
 ifneq ($(shell cat $(SERVE_READY) 2>/dev/null),$(CURDIR))
@@ -131,12 +133,12 @@ kerberos: setup
 test-core: kerberos ## run the extended tests that each change must pass: one for each outside system
 	$(BIN)/pytest $(SHARED) -m core
 
-# Without the C extension, as after the README's installation. It follows setup, which may clear the outer directory.
+# Without the C extension, as after the README's installation. Its environment is inside .venv, so that must be set up first.
 test-debian: setup ## run the tests of the text parsers, and a SASL login, on Debian's own Python (TESTS="paths or options")
 	@$(DEBIAN_PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { \
 		echo "make: $(DEBIAN_PYTHON) is missing, or older than $(MIN) (on Debian 12: apt-get install python3-venv)" >&2; exit 1; }
-	KAFKAPROTO_PURE=1 $(MAKE) --no-print-directory test VENV=$(VENV)/debian PYTHON=$(DEBIAN_PYTHON) \
-		$(if $(TESTS),,TESTS='$(SHARED) -m "not extended" $(PARSERS)')
+	KAFKAPROTO_PURE=1 $(MAKE) --no-print-directory test VENV=$(VENV)/for$(subst /,-,$(DEBIAN_PYTHON)) PYTHON=$(DEBIAN_PYTHON) \
+		$(if $(TESTS),,TESTS='$(SHARED) -m "not extended" $(DEBIAN_TESTS)')
 
 test-nightly: workflows sanitize test-extended ## the second tier: workflows, sanitize and test-extended
 

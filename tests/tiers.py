@@ -47,12 +47,15 @@ CORE = {
     "curl": (f"{_EXAMPLES}[reference/control-curl]",),
     "Go": (f"{_EXAMPLES}[guides/testing/go-go]",),
     "Node.js": (f"{_EXAMPLES}[guides/testing/nodejs-node]",),
+    "kcat and kafka-python": ("tests/interop/test_admin_tools.py::test_admin_tool_output_matches_real_brokers",),
+    "pip": ("tests/interop/test_installing.py::test_examples_run_in_a_fresh_installation[documented]",),
+    "pyright": ("tests/unit/test_type_checkers.py::test_pyright_reports_exactly_the_marked_lines",),
     "kio": ("tests/interop/test_fixtures_with_kio.py::test_kio_reads_and_writes_nine_in_ten_unlabelled_vectors",),
     "MIT Kerberos": ("tests/interop/test_kerberos.py::test_tools_and_planner_authenticate_like_kafka[keytab-contr",),
     "tshark": ("tests/interop/test_wireshark.py::test_documented_tshark_commands_work",),
     "the README": ("tests/unit/docs/test_pages.py::test_examples_print_what_the_page_shows[README.md]",),
 }
-"""The extended tests that run before each change lands: prefixes of their ids, by what they try the product with."""
+"""The extended tests that run before each change lands: prefixes of their ids, by the outside system that they use."""
 
 _CORE_PREFIXES = tuple(prefix for prefixes in CORE.values() for prefix in prefixes)
 

@@ -26,6 +26,7 @@ KAFKAPROTO_PURE=1 pip install "$(echo build/sources/*)[control]"
 SERVE_INSTALL = """
 pip install --require-hashes -r requirements-serve.lock
 KAFKAPROTO_PURE=1 pip install --no-deps --no-build-isolation .
+python -c "import pytest, pytest_timeout, pytest_trio"
 """
 
 INSTALL_TEST_TOOLS = "pip install hypothesis pytest pytest-timeout pytest-trio"
