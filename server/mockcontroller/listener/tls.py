@@ -56,8 +56,8 @@ async def with_tls(stream: trio.abc.Stream, context: ssl.SSLContext) -> trio.SSL
         cause = find_tls_failure(error)
         if cause is None:
             # Some clients reject a certificate silently. Others only probe the port.
-            # Shared ciphers are known only once a ClientHello has arrived.
-            has_begun = recorder.ssl_object is not None and bool(recorder.ssl_object.shared_ciphers())
+            # The server sends nothing until a ClientHello has arrived.
+            has_begun = paced_stream.has_sent
             reason = "it disconnected during the TLS handshake; it may not trust this listener's certificate"
             raise HandshakeError(reason, by_peer=not has_begun) from None
 
@@ -86,6 +86,7 @@ class _PacedStream(trio.abc.Stream):
     def __init__(self, stream: trio.abc.Stream) -> None:
         self._stream = stream
         self.is_in_handshake = True
+        self.has_sent = False
 
     async def receive_some(self, max_bytes: int | None = None) -> bytes | bytearray:
         data = await self._stream.receive_some(max_bytes)
@@ -94,6 +95,7 @@ class _PacedStream(trio.abc.Stream):
         return data
 
     async def send_all(self, data: bytes | bytearray | memoryview) -> None:
+        self.has_sent = True
         await self._stream.send_all(data)
 
     async def wait_send_all_might_not_block(self) -> None:
@@ -116,17 +118,15 @@ async def _wait_for_handshake_turn() -> None:
 
 
 class _RecordingContext:
-    """Wraps an SSL context to record the TLS object and outgoing buffer, which ``trio.SSLStream`` keeps private."""
+    """Wraps an SSL context to record the outgoing buffer, which ``trio.SSLStream`` keeps private."""
 
     def __init__(self, context: ssl.SSLContext) -> None:
         self._context = context
-        self.ssl_object: ssl.SSLObject | None = None
         self.outgoing = ssl.MemoryBIO()
 
     def wrap_bio(self, incoming: ssl.MemoryBIO, outgoing: ssl.MemoryBIO, **options: Any) -> ssl.SSLObject:
         self.outgoing = outgoing
-        self.ssl_object = self._context.wrap_bio(incoming, outgoing, **options)
-        return self.ssl_object
+        return self._context.wrap_bio(incoming, outgoing, **options)
 
 
 def _describe_error(error: ssl.SSLError) -> str:
