@@ -68,12 +68,20 @@ def _end_process(process):
 def _run_in_child(command, environment, writers):
     os.environ.clear()
     os.environ.update(environment)
-    for writer, stream in zip(writers, (sys.stdout, sys.stderr), strict=True):
-        os.dup2(writer.fileno(), stream.fileno())
-        writer.close()
+    stdout_writer, stderr_writer = writers
+    sys.stdout = _redirect(sys.stdout, stdout_writer)
+    sys.stderr = _redirect(sys.stderr, stderr_writer)
     sys.argv = command
     try:
         runpy.run_module(command[0], run_name="__main__", alter_sys=True)
     finally:
         # Not every version of multiprocessing calls these, and the mock drains its log in one.
         atexit._run_exitfuncs()
+
+
+def _redirect(stream, writer):
+    """Return a new stream for the same descriptor, since the old one remembers that it could seek."""
+    os.dup2(writer.fileno(), stream.fileno())
+    writer.close()
+    buffering = 1 if stream.line_buffering else -1
+    return open(stream.fileno(), "w", buffering, stream.encoding, stream.errors, closefd=False)

@@ -8,7 +8,7 @@ from tests.forked_programs import run_module
 PROGRAM = """
 import atexit, os, stat, sys
 atexit.register(print, "at exit")
-print(sys.argv[1:], os.environ["GREETING"], os.getcwd(), stat.S_ISFIFO(os.fstat(2).st_mode))
+print(sys.argv[1:], os.environ["GREETING"], os.getcwd(), stat.S_ISFIFO(os.fstat(2).st_mode), sys.stdout.seekable())
 print("more than a pipe holds " * 10_000, file=sys.stderr)
 sys.exit(3)
 """
