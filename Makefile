@@ -68,7 +68,7 @@ help: ## list the targets
 
 setup: $(READY) $(NATIVE) ## create .venv with the locked dependencies and this project, and build the codec in C
 
-# $(call pip_install,ARGUMENTS): install into the virtual environment, with uv if there is one. An environment of uv lacks pip.
+# $(call pip_install,ARGUMENTS): install into the virtual environment, with uv if there is one. An environment that uv created lacks pip.
 pip_install = { uv=$$(command -v uv || true); \
 	if [ -n "$$uv" ]; then "$$uv" pip install --quiet --python $(BIN)/python $(1); \
 	else $(BIN)/python -c 'import pip' 2>/dev/null || $(BIN)/python -m ensurepip >&2; \
@@ -134,7 +134,7 @@ test-core: kerberos ## run the extended tests that each change must pass: one fo
 	$(BIN)/pytest $(SHARED) -m core
 
 # Without the C extension, as after the README's installation. Its environment is inside .venv, so that must be set up first.
-test-debian: setup ## run the tests of the text parsers, and a SASL login, on Debian's own Python (TESTS="paths or options")
+test-debian: setup ## run the tests of text parsers, SASL, TLS errors and argparse on Debian's own Python (TESTS="paths or options")
 	@$(DEBIAN_PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { \
 		echo "make: $(DEBIAN_PYTHON) is missing, or older than $(MIN) (on Debian 12: apt-get install python3-venv)" >&2; exit 1; }
 	KAFKAPROTO_PURE=1 $(MAKE) --no-print-directory test VENV=$(VENV)/for$(subst /,-,$(DEBIAN_PYTHON)) PYTHON=$(DEBIAN_PYTHON) \
@@ -293,7 +293,7 @@ write_lock = { echo '\# $(2), for any platform and Python $(MIN) or later. Writt
 lock: setup ## regenerate the lock files with the newest versions that pyproject.toml allows
 	@set -eu; \
 	uv=$$(command -v uv || true); \
-	[ -n "$$uv" ] || { $(BIN)/python -m pip install --quiet uv; uv=$(BIN)/uv; }; \
+	[ -n "$$uv" ] || { $(call pip_install,uv); uv=$(BIN)/uv; }; \
 	$(call write_lock,requirements.lock,Every dependency,--group dev --upgrade); \
 	$(call write_lock,requirements-serve.lock,What make serve installs,--group serve --constraint requirements.lock)
 

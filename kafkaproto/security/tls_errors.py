@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ssl
 
-# Before 3.11.5, Python reports a connection that just ends as if the peer had sent close_notify.
+# Before 3.11.3, Python with OpenSSL 3 reports a connection that just ends as if the peer had sent close_notify.
 _DISCONNECTIONS = (ssl.SSLEOFError, ssl.SSLZeroReturnError)
 
 

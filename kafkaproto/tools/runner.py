@@ -158,7 +158,7 @@ class _ToolOutput(io.TextIOBase):
             self._stream.flush()
 
     def close(self) -> None:
-        """Leave the stream to `run_tool`. The finalizer calls this, and from Python 3.13 on would print its error."""
+        """Do nothing, since `run_tool` flushes. From Python 3.13 on, the finalizer would print this call's error."""
 
 
 def _escape_unencodable_output() -> None:

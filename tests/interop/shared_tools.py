@@ -61,7 +61,10 @@ class SharedTools(KafkaTools):
         return is_admin_tool and not has_own_context and not self._has_client_settings(main, args)
 
     def _has_client_settings(self, main, args):
-        """A JVM keeps logins, security providers and TLS sessions from one client to the next."""
+        """Return whether an option, by its full name, gives a file of client settings.
+
+        A JVM would keep their logins, security providers and TLS sessions for the next client.
+        """
         options = {str(argument).partition("=")[0] for argument in args}
         # For other tools, these two name a node's or a topic's configs.
         if main == main_class("kafka-cluster", self.version) and options & {"--config", "-c"}:
