@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -56,8 +55,9 @@ def check_acls_output_matches(tools, arguments, *, real, mock):
     def run_acls(bootstrap: str) -> Completed:
         return tools.acls("--bootstrap-controller", bootstrap, *arguments)
 
-    with ThreadPoolExecutor() as pool:
-        real_result, mock_result = pool.map(run_acls, (real.bootstrap, mock.bootstrap))
+    # One after the other, so that both run in the shared JVM, whose frames are part of a printed stack trace.
+    real_result = run_acls(real.bootstrap)
+    mock_result = run_acls(mock.bootstrap)
     # A real controller publishes a change shortly after it responds. The calls are idempotent, so retry.
     for _ in range(3):
         if _normalize(mock_result) == _normalize(real_result):
