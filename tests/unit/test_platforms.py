@@ -28,8 +28,8 @@ REVIEWED_CALLS = {
     ("mockcontroller/logs/stdio.py", "os.dup"): "only in Output, which Windows does not use",
     ("mockcontroller/logs/stdio.py", "os.write"): "only in Output, which Windows does not use",
     ("mockcontroller/logs/stdio.py", "select.select"): "only in Output, which Windows does not use",
-    ("mockcontroller/rollout/locks.py", "os.kill"): "only under the lock of apply, which Windows refuses",
-    ("mockcontroller/rollout/locks.py", "os.write"): "writes a file",
+    ("mockcontroller/rollout/processes/locks.py", "os.kill"): "only under the lock of apply, which Windows refuses",
+    ("mockcontroller/rollout/processes/locks.py", "os.write"): "writes a file",
     ("mockcontroller/storage/segments.py", "os.write"): "writes a file",
 }
 

@@ -8,13 +8,13 @@ from pathlib import Path
 from typing import Any
 
 from mockcontroller.planner.inputs import Inputs
-from mockcontroller.rollout.acceptances import Acceptances
-from mockcontroller.rollout.cluster_access import ClusterAccess
+from mockcontroller.rollout.approval.acceptances import Acceptances
+from mockcontroller.rollout.cluster.access import ClusterAccess
 from mockcontroller.rollout.events import Event, EventKind, Listener
-from mockcontroller.rollout.interruption import Interruption
-from mockcontroller.rollout.restarters import Restarter
-from mockcontroller.rollout.state import Approval, State
-from mockcontroller.rollout.state_file import write_state
+from mockcontroller.rollout.processes.interruption import Interruption
+from mockcontroller.rollout.processes.restarters import Restarter
+from mockcontroller.rollout.state.records import Approval, State
+from mockcontroller.rollout.state.state_file import write_state
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.goal import Goal
 from mockcontroller.upgrade.facts.members import Member

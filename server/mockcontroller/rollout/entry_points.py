@@ -16,16 +16,16 @@ from typing import Any
 import trio
 
 from mockcontroller.planner.inputs import Inputs
-from mockcontroller.rollout.acceptances import Acceptances
+from mockcontroller.rollout.approval.acceptances import Acceptances
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RolloutError
 from mockcontroller.rollout.events import Event, Listener
-from mockcontroller.rollout.interruption import Interruption
-from mockcontroller.rollout.locks import StateLocks
-from mockcontroller.rollout.opening import Confirmation
-from mockcontroller.rollout.restarters import CommandRestarter, FunctionRestarter, NodeRestart, Restarter
-from mockcontroller.rollout.run import Run
-from mockcontroller.rollout.state_file import read_state
+from mockcontroller.rollout.loop.opening import Confirmation
+from mockcontroller.rollout.loop.run import Run
+from mockcontroller.rollout.processes.interruption import Interruption
+from mockcontroller.rollout.processes.locks import StateLocks
+from mockcontroller.rollout.processes.restarters import CommandRestarter, FunctionRestarter, NodeRestart, Restarter
+from mockcontroller.rollout.state.state_file import read_state
 from mockcontroller.upgrade.facts.gate_terms import LEADER_WAIT_S
 from mockcontroller.upgrade.facts.goal import Goal
 from mockcontroller.upgrade.facts.run_options import RunOptions

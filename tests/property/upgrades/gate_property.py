@@ -10,7 +10,7 @@ import trio
 
 from mockcontroller.planner import Goal
 from mockcontroller.rollout import Event, EventKind
-from mockcontroller.rollout.state_file import read_state
+from mockcontroller.rollout.state.state_file import read_state
 from tests.property.upgrades.failures import Failure, FailureInjector
 from tests.property.upgrades.gates import parse_gate
 from tests.property.upgrades.generator import generate_healthy_cluster

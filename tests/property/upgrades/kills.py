@@ -7,8 +7,8 @@ from pathlib import Path
 from unittest import mock
 
 from mockcontroller.rollout import Event
-from mockcontroller.rollout.state import State
-from mockcontroller.rollout.state_file import write_state
+from mockcontroller.rollout.state.records import State
+from mockcontroller.rollout.state.state_file import write_state
 from tests.property.upgrades.rollouts import Rollout
 
 

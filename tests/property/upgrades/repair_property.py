@@ -10,7 +10,7 @@ from functools import partial
 
 from mockcontroller.controller.controller import Controller
 from mockcontroller.rollout import Event, EventKind
-from mockcontroller.rollout.state_file import read_state
+from mockcontroller.rollout.state.state_file import read_state
 from tests.property.upgrades.convergence_property import deny_log
 from tests.property.upgrades.execution import PlanExecution
 from tests.property.upgrades.generator import generate_cluster

@@ -12,8 +12,9 @@ import trio.testing
 
 from mockcontroller.planner import Goal
 from mockcontroller.planner.live import ClusterInspector
-from mockcontroller.rollout import RunOptions, admin_steps, apply_plan_async
-from mockcontroller.rollout.cluster_access import ClusterAccess
+from mockcontroller.rollout import RunOptions, apply_plan_async
+from mockcontroller.rollout.cluster import admin_steps
+from mockcontroller.rollout.cluster.access import ClusterAccess
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.planning import transitions
 from tests.unit.upgrade.clusters import build_cluster, change_controller

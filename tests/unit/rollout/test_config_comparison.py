@@ -7,7 +7,7 @@ import pytest
 from kafkaproto.constants import ConfigSource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult, DescribeConfigsSynonym
 from mockcontroller.metadata.configs import ALL_BROKERS
-from mockcontroller.rollout.config_comparison import compare_settings, list_hidden, record_settings
+from mockcontroller.rollout.cluster.config_comparison import compare_settings, list_hidden, record_settings
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from tests.unit.upgrade.clusters import build_cluster
 

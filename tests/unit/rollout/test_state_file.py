@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from mockcontroller.rollout import RolloutError
-from mockcontroller.rollout.state_file import read_state, write_state
+from mockcontroller.rollout.state.state_file import read_state, write_state
 from mockcontroller.upgrade.planning.steps import Restart
 from tests.unit.upgrade.clusters import stop
 

@@ -14,7 +14,7 @@ from typing import Any, get_args, get_origin, get_type_hints
 
 from kafkaproto.records.files import write_atomically
 from mockcontroller.rollout.errors import RolloutError
-from mockcontroller.rollout.state import State
+from mockcontroller.rollout.state.records import State
 
 VERSION = 1
 

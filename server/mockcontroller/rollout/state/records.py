@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from enum import StrEnum
 
 from mockcontroller.rollout.actions import list_edited_configs
-from mockcontroller.rollout.config_comparison import Setting
+from mockcontroller.rollout.cluster.config_comparison import Setting
 from mockcontroller.upgrade.facts.gate_terms import Tolerances
 from mockcontroller.upgrade.facts.processes import ProcessIdentity
 from mockcontroller.upgrade.planning.steps import Restart

@@ -7,7 +7,7 @@ from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
-from mockcontroller.rollout.state import PendingRestart
+from mockcontroller.rollout.state.records import PendingRestart
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.node_settings import read_voter_list
 from mockcontroller.upgrade.facts.unknown import Unknown

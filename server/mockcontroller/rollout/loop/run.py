@@ -16,16 +16,18 @@ from kafkaproto.protocol.releases import is_since
 from mockcontroller.decisions.release_changes import KRAFT_ONLY
 from mockcontroller.planner import waiting
 from mockcontroller.planner.liveness import WATCH_S
-from mockcontroller.rollout import admin_steps, endings, opening
 from mockcontroller.rollout.actions import SNAPSHOTS_PERMIT, Action, Hold
+from mockcontroller.rollout.checks.gates import pass_health_gate, pass_irreversible_gate, pass_stop_gate
+from mockcontroller.rollout.cluster import admin_steps
 from mockcontroller.rollout.context import RunContext
+from mockcontroller.rollout.endings import reports
 from mockcontroller.rollout.errors import RolloutError, StepError
 from mockcontroller.rollout.events import Event, EventKind
-from mockcontroller.rollout.observation import Observation, observe, try_observation
-from mockcontroller.rollout.restarts import Restarts
-from mockcontroller.rollout.resumption import can_replan_first, check_pending, finish_pending
-from mockcontroller.rollout.run_gates import pass_health_gate, pass_irreversible_gate, pass_stop_gate
-from mockcontroller.rollout.state import Progress
+from mockcontroller.rollout.loop import opening
+from mockcontroller.rollout.loop.observation import Observation, observe, try_observation
+from mockcontroller.rollout.loop.restarts import Restarts
+from mockcontroller.rollout.loop.resumption import can_replan_first, check_pending, finish_pending
+from mockcontroller.rollout.state.records import Progress
 from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.upgrade.facts.goal import GoalError
 
@@ -45,7 +47,7 @@ class Run:
         ending = None
         with context.interruption.scope:
             ending = await self._run_to_ending()
-        ending = ending or endings.report_interruption(context)
+        ending = ending or reports.report_interruption(context)
         context.on_event(ending)
         # An ending counts only once the operator has been told. Otherwise a crash here would make the same command
         # pass a hold, or restart all nodes again.
@@ -69,7 +71,7 @@ class Run:
             while ending is None:
                 ending = await self._take_first_action(await observe(context))
         except StepError as error:
-            return endings.report_failure(context, error)
+            return reports.report_failure(context, error)
         except (ClientError, DirectoryError, GoalError, RolloutError) as error:
             if isinstance(error, ClusterIdError) and context.state.approval and context.last_facts is None:
                 raise RolloutError(
@@ -77,7 +79,7 @@ class Run:
                 ) from None
             if not self._may_have_changed_cluster:
                 raise
-            return endings.report_failure(context, StepError("The run cannot go on.", [str(error)]))
+            return reports.report_failure(context, StepError("The run cannot go on.", [str(error)]))
         return ending
 
     async def _open(self) -> Event | None:
@@ -86,7 +88,7 @@ class Run:
         state = context.state
         opening.validate_resumption(context)
         if state.approval is not None:
-            message = f"Resuming from {context.options.state_file}. {' '.join(endings.describe_progress(context))}"
+            message = f"Resuming from {context.options.state_file}. {' '.join(reports.describe_progress(context))}"
             if context.goal.restart_all and not state.pending_ids:
                 message += " To restart all nodes again, delete that file."
             context.emit(EventKind.RESUMED, message, doneNodeIds=state.restarted_ids, pendingNodeIds=state.pending_ids)
@@ -108,7 +110,7 @@ class Run:
                     observation = await self._review_approved_plan()
                     if not state.pending_ids:
                         return await self._begin(observation)
-                return endings.report_readiness(context, outlook)
+                return reports.report_readiness(context, outlook)
             self._may_have_changed_cluster = True
             await finish_pending(context, self._restarts)
 
@@ -131,7 +133,7 @@ class Run:
         actions = observation.actions
         if actions and actions[0].is_manual and SNAPSHOTS_PERMIT not in actions[0].permits:
             # The next plan may differ, so there is nothing to approve yet.
-            return endings.report_manual_step(context, actions[0].step)
+            return reports.report_manual_step(context, actions[0].step)
 
         proposal = replace(context, state=proposed_state)
         # The plan omits a gone node that has been removed, but the same command will name it again.
@@ -162,7 +164,7 @@ class Run:
             await pass_stop_gate(context, first.restart.node_id)
         elif first is None or first.hold is not None:
             await pass_health_gate(context)
-        return endings.report_readiness(context, opening.describe_outlook(context, observation.actions))
+        return reports.report_readiness(context, opening.describe_outlook(context, observation.actions))
 
     async def _take_first_action(self, observation: Observation) -> Event | None:
         """Take one action, or return the last event."""
@@ -176,7 +178,7 @@ class Run:
         if opening.find_hold(context.state, action) is not None:
             if context.state.progress.must_hold or not context.options.finalize:
                 await pass_health_gate(context)
-                return endings.report_hold(context, action)
+                return reports.report_hold(context, action)
             observation = await self._pass_hold(action)
 
         if action.restart is None:
@@ -193,8 +195,8 @@ class Run:
         if is_snapshot_step or (needs_snapshot and context.state.snapshot_node_ids):
             context.state.has_requested_snapshots = True
             context.save()
-            return endings.report_missing_snapshots(context, action.step if is_snapshot_step else None)
-        return endings.report_manual_step(context, action.step) if action.is_manual else None
+            return reports.report_missing_snapshots(context, action.step if is_snapshot_step else None)
+        return reports.report_manual_step(context, action.step) if action.is_manual else None
 
     async def _pass_hold(self, action: Action) -> Observation:
         """Wait until the gate, a new plan and Kafka's dry run agree to an irreversible step in direct succession."""
@@ -252,4 +254,4 @@ class Run:
         # A node that cannot read the new levels exits only once it has fetched them.
         has_finalized = Hold.FINALIZATION in context.state.progress.passed_holds
         await pass_health_gate(context, stable_for_s=min(context.options.stable_for_s, WATCH_S) if has_finalized else 0)
-        return endings.report_completion(context, observation.plan)
+        return reports.report_completion(context, observation.plan)

@@ -8,7 +8,7 @@ from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.decisions.features.validation import Update
 from mockcontroller.rollout.actions import Hold
 from mockcontroller.rollout.context import RunContext
-from mockcontroller.rollout.state import RestartedNode, merge_restarts
+from mockcontroller.rollout.state.records import RestartedNode, merge_restarts
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.members import find_release_ranges, supports
 from mockcontroller.upgrade.facts.unknown import Unknown

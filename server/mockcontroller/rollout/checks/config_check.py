@@ -9,12 +9,12 @@ import trio
 from kafkaproto.client import ClientError
 from mockcontroller.planner import waiting
 from mockcontroller.rollout.actions import SNAPSHOTS_PERMIT, list_edited_configs
-from mockcontroller.rollout.config_comparison import Change, Setting, compare_settings, list_hidden
+from mockcontroller.rollout.checks.gates import RoundCheck, pass_start_gate
+from mockcontroller.rollout.cluster.config_comparison import Change, Setting, compare_settings, list_hidden
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
 from mockcontroller.rollout.events import Event, EventKind
-from mockcontroller.rollout.run_gates import RoundCheck, pass_start_gate
-from mockcontroller.rollout.state import PendingRestart
+from mockcontroller.rollout.state.records import PendingRestart
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.planning.restart_steps import SNAPSHOT_INTERVAL_CONFIG
 from mockcontroller.upgrade.text.document import Item, Section

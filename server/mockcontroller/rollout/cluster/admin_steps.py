@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 from kafkaproto.client import AdminClient, Resource
 from kafkaproto.constants import ConfigResourceType
-from mockcontroller.rollout.cluster_access import ClusterAccess
+from mockcontroller.rollout.cluster.access import ClusterAccess
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.planning.steps import RemovalKind, Step
 

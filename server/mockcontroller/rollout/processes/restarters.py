@@ -20,7 +20,7 @@ from typing import IO, Protocol
 import trio
 
 from mockcontroller.rollout.errors import RESUME, UNSUPPORTED_PLATFORM, RolloutError, StepError
-from mockcontroller.rollout.locks import StateLocks, record_owner
+from mockcontroller.rollout.processes.locks import StateLocks, record_owner
 from mockcontroller.upgrade.planning.steps import Restart
 
 KEEP = "keep"

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from mockcontroller.rollout.approval.hosts import choose_hosts
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RolloutError
-from mockcontroller.rollout.hosts import choose_hosts
-from mockcontroller.rollout.restarters import KEEP, NodeRestart
+from mockcontroller.rollout.processes.restarters import KEEP, NodeRestart
 from mockcontroller.upgrade.checks.rule_sets import may_exist
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.processes import ProcessIdentity, identify_process

@@ -11,7 +11,7 @@ from mockcontroller.planner.waiting import describe_stable_time, list_failures, 
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import REPAIR, RESUME, StepError
 from mockcontroller.rollout.events import EventKind
-from mockcontroller.rollout.state import PendingRestart
+from mockcontroller.rollout.state.records import PendingRestart
 from mockcontroller.upgrade.assessment import Assessment, Outcome
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.gates import check_health, check_stop

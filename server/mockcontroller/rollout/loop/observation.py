@@ -15,12 +15,12 @@ from kafkaproto.client import ClientError
 from mockcontroller.planner import waiting
 from mockcontroller.planner.partial_client import is_worth_waiting
 from mockcontroller.rollout.actions import Action, Hold, list_actions, name_start_permit
-from mockcontroller.rollout.approvals import iter_deviations, iter_obstacles, list_additions
+from mockcontroller.rollout.approval.approvals import iter_deviations, iter_obstacles, list_additions
+from mockcontroller.rollout.checks.gates import pass_health_gate
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import REPAIR, StepError
 from mockcontroller.rollout.events import EventKind
-from mockcontroller.rollout.run_gates import pass_health_gate
-from mockcontroller.rollout.state import State
+from mockcontroller.rollout.state.records import State
 from mockcontroller.upgrade.assessment import Assessment, plan_upgrade
 from mockcontroller.upgrade.checks.rule_sets import may_exist
 from mockcontroller.upgrade.facts.cluster import ClusterFacts, StaticConfig

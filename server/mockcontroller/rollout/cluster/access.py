@@ -14,8 +14,8 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.planner.command_options import tools_need_brokers
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.planner.live import ClusterInspector
-from mockcontroller.rollout.config_comparison import Setting, record_settings
-from mockcontroller.rollout.state import Approval
+from mockcontroller.rollout.cluster.config_comparison import Setting, record_settings
+from mockcontroller.rollout.state.records import Approval
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.members import Member
 

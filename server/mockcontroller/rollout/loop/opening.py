@@ -12,19 +12,19 @@ import trio
 
 from mockcontroller.planner import inspect_cluster_async
 from mockcontroller.rollout.actions import SNAPSHOTS_PERMIT, Action, Hold, describe_restart
-from mockcontroller.rollout.approvals import build_approval, carry_over, format_goal, iter_obstacles
-from mockcontroller.rollout.context import RunContext
-from mockcontroller.rollout.errors import RefusalError, RolloutError
-from mockcontroller.rollout.events import Event, EventKind
-from mockcontroller.rollout.node_requests import (
+from mockcontroller.rollout.approval.approvals import build_approval, carry_over, format_goal, iter_obstacles
+from mockcontroller.rollout.checks.node_requests import (
     build_request,
     format_roles,
     iter_missing_options,
     validate_mapped_nodes,
 )
-from mockcontroller.rollout.observation import Observation, plan_remainder
-from mockcontroller.rollout.restarters import NodeRestart
-from mockcontroller.rollout.state import Progress, State
+from mockcontroller.rollout.context import RunContext
+from mockcontroller.rollout.errors import RefusalError, RolloutError
+from mockcontroller.rollout.events import Event, EventKind
+from mockcontroller.rollout.loop.observation import Observation, plan_remainder
+from mockcontroller.rollout.processes.restarters import NodeRestart
+from mockcontroller.rollout.state.records import Progress, State
 from mockcontroller.upgrade.rendering.headlines import describe_readiness
 
 Confirmation = Callable[[str], bool]

@@ -9,9 +9,9 @@ from typing import Any
 from kafkaproto.protocol.releases import KRAFT_VERSION
 from mockcontroller.rollout.actions import Action
 from mockcontroller.rollout.context import RunContext
+from mockcontroller.rollout.endings.rollback import describe_way_back
 from mockcontroller.rollout.errors import RESUME, RefusalError, StepError
 from mockcontroller.rollout.events import Event, EventKind
-from mockcontroller.rollout.way_back import describe_way_back
 from mockcontroller.upgrade.assessment import Assessment
 from mockcontroller.upgrade.planning.restart_steps import NEEDS_SNAPSHOT
 from mockcontroller.upgrade.planning.steps import Step

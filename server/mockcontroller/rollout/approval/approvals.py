@@ -9,11 +9,11 @@ from collections.abc import Iterator, Sequence
 from collections.abc import Set as AbstractSet
 
 from mockcontroller.planner.inputs import Inputs
-from mockcontroller.rollout.acceptances import list_risks, name_risk
 from mockcontroller.rollout.actions import Action
-from mockcontroller.rollout.cluster_access import get_bootstrap, list_spare_addresses
-from mockcontroller.rollout.hosts import choose_hosts
-from mockcontroller.rollout.state import Approval, State
+from mockcontroller.rollout.approval.acceptances import list_risks, name_risk
+from mockcontroller.rollout.approval.hosts import choose_hosts
+from mockcontroller.rollout.cluster.access import get_bootstrap, list_spare_addresses
+from mockcontroller.rollout.state.records import Approval, State
 from mockcontroller.upgrade.assessment import Assessment
 from mockcontroller.upgrade.checks.findings import Finding, OutageKind
 from mockcontroller.upgrade.checks.rule_sets import may_exist

@@ -12,16 +12,21 @@ import trio
 from kafkaproto.client import ClientError
 from mockcontroller.planner.liveness import DETECTION_S
 from mockcontroller.rollout.actions import Action, describe_restart, name_start_permit
-from mockcontroller.rollout.change_check import find_deviation
-from mockcontroller.rollout.config_check import ConfigCheck
+from mockcontroller.rollout.checks.change_check import find_deviation
+from mockcontroller.rollout.checks.config_check import ConfigCheck
+from mockcontroller.rollout.checks.gates import pass_start_gate, pass_stop_gate
+from mockcontroller.rollout.checks.node_requests import (
+    build_request,
+    can_show_restart,
+    describe_unseen_restarts,
+    format_roles,
+)
+from mockcontroller.rollout.checks.process_watch import ProcessWatch
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import StepError
 from mockcontroller.rollout.events import EventKind
-from mockcontroller.rollout.node_requests import build_request, can_show_restart, describe_unseen_restarts, format_roles
-from mockcontroller.rollout.observation import Observation, end_tolerance
-from mockcontroller.rollout.process_watch import ProcessWatch
-from mockcontroller.rollout.run_gates import pass_start_gate, pass_stop_gate
-from mockcontroller.rollout.state import PendingRestart, Stage, merge_restarts
+from mockcontroller.rollout.loop.observation import Observation, end_tolerance
+from mockcontroller.rollout.state.records import PendingRestart, Stage, merge_restarts
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.processes import ProcessIdentity

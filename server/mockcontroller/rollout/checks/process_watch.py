@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
-from mockcontroller.rollout.state import RestartedNode
+from mockcontroller.rollout.state.records import RestartedNode
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.processes import ProcessIdentity, identify_process
 from mockcontroller.upgrade.text.wording import format_all_nodes

@@ -8,7 +8,7 @@ from kafkaproto.client.errors import DeadlineError, NodeUnreachableError
 from mockcontroller.planner.partial_client import is_transient
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
-from mockcontroller.rollout.state import PendingRestart
+from mockcontroller.rollout.state.records import PendingRestart
 from mockcontroller.upgrade.checks.findings import OutageKind
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 

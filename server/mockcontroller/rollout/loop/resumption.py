@@ -15,14 +15,14 @@ import trio
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.planner import waiting
 from mockcontroller.rollout.actions import Action
-from mockcontroller.rollout.change_check import find_deviation
+from mockcontroller.rollout.checks.change_check import find_deviation
+from mockcontroller.rollout.checks.gates import pass_stop_gate
+from mockcontroller.rollout.checks.node_states import is_down, is_serving, is_unseen, try_inspection
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.events import EventKind
-from mockcontroller.rollout.node_states import is_down, is_serving, is_unseen, try_inspection
-from mockcontroller.rollout.observation import Observation, observe
-from mockcontroller.rollout.restarts import Restarts
-from mockcontroller.rollout.run_gates import pass_stop_gate
-from mockcontroller.rollout.state import PendingRestart, Stage
+from mockcontroller.rollout.loop.observation import Observation, observe
+from mockcontroller.rollout.loop.restarts import Restarts
+from mockcontroller.rollout.state.records import PendingRestart, Stage
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 
 _START_S = 60

@@ -1,0 +1,1 @@
+"""What the operator approves and accepts, and whether a later plan stays within that."""

@@ -1,0 +1,1 @@
+"""What a run verifies before and after a restart."""

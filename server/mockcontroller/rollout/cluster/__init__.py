@@ -1,0 +1,1 @@
+"""A run's requests to Kafka."""

@@ -1,0 +1,1 @@
+"""A run's own machine: COMMAND, the locks and signals."""

@@ -1,0 +1,1 @@
+"""What a rollout remembers between runs. Only ``transitions`` changes it."""
