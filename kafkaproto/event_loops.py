@@ -1,4 +1,4 @@
-"""Detects the event loop of the current thread, so that an error can name the API that suits it.
+"""Detects the event loop of the current thread, and keeps its details out of errors.
 
 This module imports neither trio nor asyncio: a library that the program has not imported cannot be running.
 """
@@ -6,7 +6,8 @@ This module imports neither trio nor asyncio: a library that the program has not
 from __future__ import annotations
 
 import sys
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from typing import Literal
 
 
@@ -35,3 +36,23 @@ def require_trio(name: str, remedy: str) -> None:
     """
     if find_running_loop() != "trio":
         raise RuntimeError(f"{name} requires trio; with asyncio, use {remedy}")
+
+
+@contextmanager
+def unwrap_exception_group() -> Iterator[None]:
+    """If a nursery has only one error, raise that by itself and not in a group.
+
+    The nursery is an implementation detail of the block.
+    """
+    try:
+        yield
+    except BaseExceptionGroup as group:
+        if len(group.exceptions) != 1:
+            raise
+        error = group.exceptions[0]
+        context = error.__context__
+        try:
+            raise error
+        finally:
+            # Raising it here made the group its context, which would bring the group back into the traceback.
+            error.__context__ = context

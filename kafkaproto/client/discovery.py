@@ -247,7 +247,15 @@ class Discovery:
             is_retriable = isinstance(failures[address], NodeUnreachableError)
             return is_preferred, is_retriable
 
-        return failures[max(failures, key=rank)]
+        chosen_address = max(failures, key=rank)
+        failure = failures[chosen_address]
+        other_addresses = [address for address in book.bootstrap if address != chosen_address]
+        if other_addresses and all(isinstance(failures.get(seed), NodeUnreachableError) for seed in book.bootstrap):
+            # One address alone would make the outage of a whole cluster look like a problem of one connection.
+            book.explain(failure)
+            outage = f"no other bootstrap address responds either: {', '.join(map(str, other_addresses))}"
+            failure.note = "; ".join(filter(None, [failure.note, outage]))
+        return failure
 
     async def connect_to_node(
         self, role: str, node_id: int, advertised: Sequence[Address], deadline: float, *, confirm: bool = False

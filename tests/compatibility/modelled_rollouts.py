@@ -16,7 +16,7 @@ from kafkaproto.secrets import HIDDEN
 from mockcontroller.decisions.features.validation import Update
 from mockcontroller.metadata.features import MIGRATION
 from mockcontroller.planner import Goal
-from mockcontroller.rollout.cluster.config_comparison import Origin, Setting
+from mockcontroller.rollout.state.records import Origin, Setting
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.planning import transitions

@@ -28,7 +28,10 @@ REVIEWED_CALLS = {
     ("mockcontroller/logs/stdio.py", "os.dup"): "only in Output, which Windows does not use",
     ("mockcontroller/logs/stdio.py", "os.write"): "only in Output, which Windows does not use",
     ("mockcontroller/logs/stdio.py", "select.select"): "only in Output, which Windows does not use",
-    ("mockcontroller/rollout/processes/locks.py", "os.kill"): "only under the lock of apply, which Windows refuses",
+    (
+        "mockcontroller/rollout/processes/process_groups.py",
+        "os.kill",
+    ): "only under the lock of apply, which Windows refuses",
     ("mockcontroller/rollout/processes/locks.py", "os.write"): "writes a file",
     ("mockcontroller/storage/segments.py", "os.write"): "writes a file",
 }

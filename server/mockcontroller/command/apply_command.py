@@ -43,7 +43,7 @@ def _add_approval_options(group: argparse._ActionsContainer) -> None:
     flags = {
         "--yes": "approve the plan without asking",
         "--dry-run": "print each COMMAND, change nothing, and exit with 0 only if a run could begin",
-        "--finalize": "take the irreversible steps that come before this run's first restart",
+        "--finalize": "take the next irreversible step, unless a node has restarted since the last hold",
         "--replan": "approve the present plan in place of the one in the state file",
         "--confirm-snapshots": "each node has the metadata snapshot that an earlier run asked for",
     }
@@ -113,10 +113,11 @@ def _map_hosts(entries: Iterable[tuple[int, str]]) -> dict[int, str]:
     return hosts
 
 
-def run(options: argparse.Namespace, command: list[str]) -> int:
-    """Carry out the plan with this COMMAND, and return the exit code."""
+def run(options: argparse.Namespace, command: list[str], command_line: str) -> int:
+    """Carry out the plan with this COMMAND, and return the exit code. A failure prints ``command_line``."""
     from mockcontroller.command.apply_output import EventPrinter, ask_operator
     from mockcontroller.rollout import RolloutError, apply_plan
+    from mockcontroller.rollout.entry_points import Console
 
     with upgrade_options.exit_on_error(PROGRAM):
         goal = upgrade_options.build_goal(options)
@@ -124,18 +125,28 @@ def run(options: argparse.Namespace, command: list[str]) -> int:
         values["hosts"] = _map_hosts(options.hosts)
         inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=gate_terms.LEADER_WAIT_S)
         with upgrade_options.show_inspection(None, inputs, PROGRAM) as callbacks:
+            printer = EventPrinter(options.format, verbose=options.verbose)
+            console = Console(command_line, printer.show_wait if printer.has_terminal else None, printer.copy_output)
+
+            def notify(text: str) -> None:
+                printer.erase_wait()
+                callbacks["on_notice"](text)
+
             try:
                 ending = apply_plan(
                     goal,
                     command,
                     RunOptions(**values),
-                    on_event=EventPrinter(options.format, verbose=options.verbose),
+                    on_event=printer,
                     confirm=None if options.yes else ask_operator,
                     kafka_home=options.kafka_home,
-                    on_notice=callbacks["on_notice"],
+                    on_notice=notify,
+                    _console=console,
                     **inputs,
                 )
             except RolloutError as error:
                 raise ToolError(str(error)) from None
+            finally:
+                printer.erase_wait()
     assert ending.exit_code is not None
     return ending.exit_code

@@ -12,8 +12,11 @@ from datetime import UTC, datetime
 
 from kafkaproto.tools.output_errors import redirect_to_devnull
 from kafkaproto.tools.runner import visible
+from mockcontroller.command.status_line import StatusLine
 from mockcontroller.planner import Assessment, render_text
+from mockcontroller.planner.wait_clock import WaitStatus
 from mockcontroller.rollout import Event, EventKind
+from mockcontroller.rollout.processes.command_output import write_to_stderr
 from mockcontroller.upgrade.text import document
 from mockcontroller.upgrade.text.wording import capitalize
 
@@ -30,8 +33,33 @@ class EventPrinter:
         self._verbose = verbose
         self._streams = [sys.stdout, sys.stderr]
         self._previous_kind: EventKind | None = None
+        self._status_line = StatusLine()
+        self._is_in_line = False
+        """Whether COMMAND has begun a line, which the status line would overwrite."""
+        self.has_terminal = self._status_line.is_terminal
+
+    def show_wait(self, status: WaitStatus) -> None:
+        """Show the times of a wait on a terminal."""
+        if not self._is_in_line:
+            self._status_line.show(status)
+
+    def erase_wait(self) -> None:
+        """Make room for other output."""
+        self._status_line.erase()
+
+    def copy_output(self, text: str) -> None:
+        """Print output of COMMAND."""
+        self.erase_wait()
+        write_to_stderr(text)
+        self._is_in_line = not text.endswith("\n")
 
     def __call__(self, event: Event) -> None:
+        is_on_screen = self._status_line.is_shown and self._form != "json" and sys.stdout.isatty()
+        if is_on_screen and event.fields.get("isReminder"):
+            return
+        self.erase_wait()
+        if self._is_in_line:
+            self.copy_output("\n")
         now = datetime.now(UTC)
         if self._form == "json":
             text = json.dumps({**event.as_json(), "time": now.isoformat(timespec="milliseconds")})

@@ -252,7 +252,7 @@ def _run_until_signal(run_cases: Callable[[], Awaitable[Report]]) -> Report:
     """
     import trio
 
-    from mockcontroller.embedded.portal import unwrap_exception_group
+    from kafkaproto.event_loops import unwrap_exception_group
 
     received_signals: list[int] = []
     reports: list[Report] = []

@@ -115,25 +115,44 @@ def parse_seconds(text: str) -> float:
 
 async def run_gate(options: argparse.Namespace) -> Assessment:
     """Run the gate, and print each distinct reason to wait. Raises ``ClientError``, ``GoalError`` or ``ToolError``."""
+    from mockcontroller.command.status_line import StatusLine
     from mockcontroller.planner import wait_until_passed_async
+    from mockcontroller.planner.wait_clock import WaitClock, WaitStatus
+    from mockcontroller.planner.waiting import wait_for_gate
 
     check = build_check(options)
     inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=gate_terms.LEADER_WAIT_S)
     with upgrade_options.show_inspection(None, inputs, PROGRAM) as callbacks:
-        notify = callbacks["on_notice"]
-        if options.wait or options.stable_for:
-            # Each round would repeat the notices.
-            del callbacks["on_notice"]
+        if not options.wait and not options.stable_for:
+            return await wait_until_passed_async(check, **inputs, **callbacks)
+
+        # Each round would repeat the notices, and the status line takes the place of the log's progress.
+        notify = callbacks.pop("on_notice")
+        del callbacks["on_progress"]
+        status_line = StatusLine()
         printed_reasons: set[str] = set()
+
+        def print_line(text: str) -> None:
+            status_line.erase()
+            notify(f"waiting: {text}")
+            clock.note_output()
 
         def print_reason(reason: str) -> None:
             if reason not in printed_reasons:
                 printed_reasons.add(reason)
-                notify(f"waiting: {reason}")
+                print_line(reason)
 
-        return await wait_until_passed_async(
-            check, wait_s=options.wait, stable_for_s=options.stable_for, on_wait=print_reason, **inputs, **callbacks
-        )
+        def remind(status: WaitStatus) -> None:
+            if not status_line.is_shown:
+                print_line(status.describe())
+
+        clock = WaitClock("reading the cluster", remind, status_line.show if status_line.is_terminal else None)
+        limits = {"wait_s": options.wait, "stable_for_s": options.stable_for}
+        try:
+            async with clock.running():
+                return await wait_for_gate(check, inputs | callbacks, clock, on_wait=print_reason, **limits)
+        finally:
+            status_line.erase()
 
 
 def build_check(options: argparse.Namespace) -> Callable[[ClusterFacts], Assessment]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import shlex
 import sys
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
@@ -46,6 +47,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     Raises ``SystemExit`` for ``--help`` and errors.
     """
     arguments = list(sys.argv[1:] if argv is None else argv)
+    command_line = shlex.join([PROGRAM, *arguments])
     restart_command: list[str] = []
     # argparse would drop a further "--" from COMMAND, and could take a stray word for its program.
     if arguments[:1] == ["apply"] and "--" in arguments:
@@ -53,7 +55,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         arguments, restart_command = arguments[:separator], arguments[separator + 1 :]
     options = build_parser().parse_args(arguments)
     if options.command == "apply":
-        return run_printing(lambda: apply_command.run(options, restart_command))
+        return run_printing(lambda: apply_command.run(options, restart_command, command_line))
     return run_printing(lambda: _run(options))
 
 

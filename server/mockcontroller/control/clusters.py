@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import trio
 
+from kafkaproto.event_loops import unwrap_exception_group
 from mockcontroller.embedded.cluster import AsyncMockCluster
-from mockcontroller.embedded.portal import unwrap_exception_group
 
 if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan

@@ -11,6 +11,8 @@ from typing import Protocol, TypeVar
 
 import trio
 
+from kafkaproto.event_loops import unwrap_exception_group
+
 T = TypeVar("T")
 
 
@@ -87,23 +89,3 @@ def open_portal(token: trio.lowlevel.TrioToken) -> Portal:
         return result.result()
 
     return call
-
-
-@contextmanager
-def unwrap_exception_group() -> Iterator[None]:
-    """If a nursery has only one error, raise that by itself and not in a group.
-
-    The nursery is an implementation detail of the block.
-    """
-    try:
-        yield
-    except BaseExceptionGroup as group:
-        if len(group.exceptions) != 1:
-            raise
-        error = group.exceptions[0]
-        context = error.__context__
-        try:
-            raise error
-        finally:
-            # Raising it here made the group its context, which would bring the group back into the traceback.
-            error.__context__ = context

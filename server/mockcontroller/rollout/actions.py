@@ -63,6 +63,11 @@ class Action:
         """Return a sentence on what it does."""
         return self.step.headline or self.step.about if self.restart is None else describe_restart(self.restart)
 
+    def explain(self) -> str:
+        """Return sentences on what it does, and on why the plan has it."""
+        reason = self.step.reason if self.restart is None else self.restart.reason
+        return f"{self.describe()} {reason}".rstrip()
+
 
 def describe_restart(restart: Restart) -> str:
     """Return a sentence on one node's restart."""

@@ -8,13 +8,14 @@ from pathlib import Path
 from typing import Any
 
 from mockcontroller.planner.inputs import Inputs
+from mockcontroller.planner.wait_clock import WaitClock, WaitStatus
 from mockcontroller.rollout.approval.acceptances import Acceptances
-from mockcontroller.rollout.cluster.access import ClusterAccess
+from mockcontroller.rollout.cluster.access import ClusterAccess, list_contacts
 from mockcontroller.rollout.events import Event, EventKind, Listener
 from mockcontroller.rollout.processes.interruption import Interruption
 from mockcontroller.rollout.processes.restarters import Restarter
-from mockcontroller.rollout.state.records import Approval, State
-from mockcontroller.rollout.state.state_file import write_state
+from mockcontroller.rollout.state.records import Approval, Contact, State
+from mockcontroller.rollout.state.transitions import Journal
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.goal import Goal
 from mockcontroller.upgrade.facts.members import Member
@@ -35,12 +36,20 @@ class RunContext:
     interruption: Interruption
     on_event: Listener
     state_file: Path
-    state: State
+    journal: Journal
+    clock: WaitClock
+    command_line: str | None = None
+    """How the operator repeats this run."""
     spent_permits: set[str] = field(default_factory=set)
     """The permits that this run has used. It stops instead of repeating an action that had no effect."""
     awaited: str | None = None
-    """The reason why the run is waiting, if it is."""
+    """What an interruption would cut short, if that is worth saying."""
     _access: ClusterAccess | None = None
+
+    @property
+    def state(self) -> State:
+        """The present state, which only the journal changes."""
+        return self.journal.state
 
     @property
     def approval(self) -> Approval:
@@ -70,12 +79,30 @@ class RunContext:
     def emit(self, kind: EventKind, message: str, node_id: int | None = None, **fields: Any) -> None:
         """Report an event."""
         self.awaited = message if kind is EventKind.WAITING else None
-        self.on_event(Event(kind, message, node_id, fields))
+        if kind is EventKind.WAITING:
+            fields |= _format_times(self.clock.status, is_reminder=False)
+        self.publish(Event(kind, message, node_id, fields))
 
-    def save(self) -> None:
-        """Write the state file, unless this is a dry run. Raises ``RolloutError``."""
-        if not self.options.dry_run:
-            write_state(self.state_file, self.state)
+    def publish(self, event: Event) -> None:
+        """Report an event that is already built."""
+        self.clock.note_output()
+        self.on_event(event)
+
+    def find_host(self, node_id: int) -> str | None:
+        """Return a host for the operator to look at. Unlike that for COMMAND, it may be shared."""
+        contact = self.list_contacts().get(node_id)
+        host = self.options.hosts.get(node_id, self.approval.hosts.get(node_id))
+        return host or (None if contact is None else contact.address.host)
+
+    def list_contacts(self) -> dict[int, Contact | None]:
+        """Return all nodes that should run, each with the latest address at which it is known to have responded."""
+        approval = self.approval
+        node_ids = {*approval.voter_ids, *approval.expected_ids, *approval.hosts, *approval.contacts}
+        present = {} if self.last_facts is None else list_contacts(self.list_members(self.last_facts).values())
+        return {
+            node_id: present.get(node_id) or approval.contacts.get(node_id)
+            for node_id in sorted(node_ids.union(present) - approval.tolerances.gone)
+        }
 
     def list_members(self, facts: ClusterFacts) -> Mapping[int, Member]:
         """Return the nodes by id. One that is down may be missing, or look like a stale registration."""
@@ -89,3 +116,12 @@ class RunContext:
         """Return what the facts show of a node's process."""
         member = self.find_member(facts, node_id)
         return ProcessIdentity() if member is None else identify_process(facts, member)
+
+
+def build_reminder(status: WaitStatus) -> Event:
+    """Return the event that repeats what a silent run is waiting for."""
+    return Event(EventKind.WAITING, status.describe(), status.node_id, _format_times(status, is_reminder=True))
+
+
+def _format_times(status: WaitStatus, *, is_reminder: bool) -> dict[str, object]:
+    return {"elapsedSeconds": status.elapsed_s, "remainingSeconds": status.remaining_s, "isReminder": is_reminder}

@@ -11,27 +11,41 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, aclosing, contextmanager
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import trio
 
 from mockcontroller.planner.inputs import Inputs
+from mockcontroller.planner.wait_clock import WaitClock, WaitStatus
 from mockcontroller.rollout.approval.acceptances import Acceptances
-from mockcontroller.rollout.context import RunContext
+from mockcontroller.rollout.context import RunContext, build_reminder
 from mockcontroller.rollout.errors import RolloutError
 from mockcontroller.rollout.events import Event, Listener
 from mockcontroller.rollout.loop.opening import Confirmation
 from mockcontroller.rollout.loop.run import Run
+from mockcontroller.rollout.processes.command_output import write_to_stderr
 from mockcontroller.rollout.processes.interruption import Interruption
 from mockcontroller.rollout.processes.locks import StateLocks
 from mockcontroller.rollout.processes.restarters import CommandRestarter, FunctionRestarter, NodeRestart, Restarter
-from mockcontroller.rollout.state.state_file import read_state
+from mockcontroller.rollout.state.transitions import Journal
 from mockcontroller.upgrade.facts.gate_terms import LEADER_WAIT_S
 from mockcontroller.upgrade.facts.goal import Goal
 from mockcontroller.upgrade.facts.run_options import RunOptions
 
 RestartMethod = Callable[[NodeRestart], object] | Sequence[str | Path] | None
 _DEFAULT_OPTIONS = RunOptions()
+
+
+class Console(NamedTuple):
+    """What ``kafka-upgrade apply`` shows besides the events."""
+
+    command_line: str | None = None
+    on_tick: Callable[[WaitStatus], object] | None = None
+    on_output: Callable[[str], object] = write_to_stderr
+    """Receives the output of COMMAND."""
+
+
+_NO_CONSOLE = Console()
 
 
 def apply_plan(goal: Goal, restart: RestartMethod, options: RunOptions = _DEFAULT_OPTIONS, **arguments: Any) -> Event:
@@ -68,6 +82,7 @@ async def apply_plan_async(
     on_event: Listener = lambda _: None,
     confirm: Confirmation | None = None,
     interruption: Interruption | None = None,
+    _console: Console = _NO_CONSOLE,
     **connection: Any,
 ) -> Event:
     """Carry out the plan for the goal, and return the last event. A failed step is such an event, not an exception.
@@ -83,7 +98,7 @@ async def apply_plan_async(
     # Each name of a file must lead to the same lock.
     state_file = Path(os.path.realpath(options.state_file))  # noqa: ASYNC240, like all access to this small file
     locks = StateLocks(state_file)
-    restarter = _make_restarter(restart, locks)
+    restarter = _make_restarter(restart, locks, _console)
     inputs = Inputs(**{"leader_wait_s": LEADER_WAIT_S, **connection, "release_version": goal.release_version})
     with locks.hold_for_run():
         context = RunContext(
@@ -95,7 +110,9 @@ async def apply_plan_async(
             interruption=interruption or Interruption(),
             on_event=on_event,
             state_file=state_file,
-            state=read_state(state_file),
+            journal=Journal.open(state_file, is_dry_run=options.dry_run),
+            clock=WaitClock("Reading the cluster.", lambda status: on_event(build_reminder(status)), _console.on_tick),
+            command_line=_console.command_line,
         )
         async with aclosing(context):
             return await Run(context, confirm).execute()
@@ -114,9 +131,9 @@ def _validate(goal: Goal, options: RunOptions) -> None:
             raise RolloutError(f"--host {node_id}: {host!r} is not a host")
 
 
-def _make_restarter(restart: RestartMethod, locks: StateLocks) -> Restarter | None:
+def _make_restarter(restart: RestartMethod, locks: StateLocks, console: Console) -> Restarter | None:
     if callable(restart):
         return FunctionRestarter(restart)
     if isinstance(restart, str):
         raise RolloutError("restart: expected a function or a list of arguments, since no shell splits a string")
-    return CommandRestarter(list(map(str, restart)), locks) if restart else None
+    return CommandRestarter(list(map(str, restart)), locks, console.on_output) if restart else None

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 
 from kafkaproto.errors import KafkaProtoError
 
@@ -26,6 +26,7 @@ class StepError(Exception):
         node_id: int | None = None,
         remedy: str = REPAIR,
         accept: Iterable[str] = (),
+        suspect_ids: Iterable[int] = (),
     ) -> None:
         super().__init__(message)
         self.seen = list(seen)
@@ -33,6 +34,21 @@ class StepError(Exception):
         self.remedy = remedy
         self.accept = list(accept)
         """The values of ``--accept`` with which a run would go on."""
+        self.suspect_ids = list(suspect_ids)
+        """The nodes to look at, if those may be others than ``node_id``."""
+
+
+class CommandError(StepError):
+    """COMMAND or the restart function has failed. ``last_lines`` end its output."""
+
+    def __init__(self, node_id: int, reason: str, last_lines: Sequence[str] = ()) -> None:
+        remedy = f"{REPAIR} That repeats the restart, unless the node shows the new release by then."
+        super().__init__(f"The restart of node {node_id} failed.", [reason], node_id=node_id, remedy=remedy)
+        self.last_lines = last_lines
+
+
+class LaunchError(StepError):
+    """COMMAND could not be started, so it has changed nothing."""
 
 
 class RefusalError(StepError):

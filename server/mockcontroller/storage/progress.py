@@ -32,17 +32,18 @@ class ProgressLine:
         if not self._is_terminal or progress.seconds < self._next_update_s:
             return
         self._next_update_s = progress.seconds + EVERY_S
-        self._show(progress_text(self._label, progress))
+        self.show(progress_text(self._label, progress))
 
     def end(self) -> None:
         """Erase the line, if it was shown."""
         if self._width:
-            self._show("")
+            self.show("")
             self._stream.write("\r")
             self._stream.flush()
             self._width = 0
 
-    def _show(self, text: str) -> None:
+    def show(self, text: str) -> None:
+        """Replace the line by this text."""
         # The padding overwrites the rest of a longer previous line.
         self._stream.write(f"\r{text.ljust(self._width)}")
         self._stream.flush()

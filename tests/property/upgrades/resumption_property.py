@@ -154,7 +154,7 @@ def _list_unverifiable_restarts(rollout: Rollout) -> list[int]:
 async def _verify_death_stops_run(rollout: Rollout, rng: random.Random) -> int:
     """Check that a resumed run neither tolerates nor starts a node that has died. Then start it, and return its id."""
     hosts = rollout.hosts
-    pending_ids = read_state(rollout.state_file).pending_ids
+    pending_ids = read_state(rollout.state_file).begun_ids
     node_id = rng.choice(sorted(hosts.cluster.nodes.keys() - pending_ids))
     rollout.log(f"node {node_id} dies")
     hosts.crashed_ids.add(node_id)

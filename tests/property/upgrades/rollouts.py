@@ -103,6 +103,9 @@ class Rollout:
         return must_wait or bool(ending.fields["accept"])
 
     def _publish(self, event: Event) -> None:
+        if event.fields.get("isReminder"):
+            # It comes from another task, and says nothing new.
+            return
         for listener in self.listeners:
             listener(event)
 

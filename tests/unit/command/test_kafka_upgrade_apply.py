@@ -133,7 +133,9 @@ def test_a_failed_command_is_repeated_although_the_bootstrap_node_is_down(operat
     with operator.accept_command() as (_, command):
         operator.cluster.kill(2)
         finish(command, b"7")
-    assert read_last_event(process)["seen"] == ["COMMAND exited with 7."]
+    exit_code, state_of_node = read_last_event(process)["seen"]
+    assert exit_code == "COMMAND exited with 7."
+    assert state_of_node.startswith("Node 2 did not respond")
 
     with running_cluster(nodes="1=4.2,2=4.2,3=4.2") as other:
         assert_error(operator.start(bootstrap=other.bootstrap), "is for another cluster")

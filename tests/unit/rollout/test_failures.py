@@ -9,7 +9,7 @@ from kafkaproto.client.errors import DeadlineError, NodeUnreachableError, NotRea
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.planner import Goal, Unknown
 from mockcontroller.rollout import Interruption, RolloutError
-from mockcontroller.rollout.cluster.config_comparison import Origin, Setting
+from mockcontroller.rollout.state.records import Origin, Setting
 from mockcontroller.upgrade.facts.cluster import Gap
 from mockcontroller.upgrade.planning.steps import Restart
 from tests.unit.upgrade.clusters import (

@@ -1,6 +1,7 @@
 """The state file opens whole, or is rejected and left as it is."""
 
 import json
+import os
 import re
 from pathlib import Path
 
@@ -24,13 +25,43 @@ def test_version_1_resumes(cluster):
     assert cluster.restarted_ids == [3, 1]
 
 
-def test_a_state_is_written_as_it_was_read_and_only_for_its_owner(tmp_path):
+def test_version_1_is_migrated_whole_and_written_only_for_its_owner(tmp_path):
     path = tmp_path / "state.json"
 
     write_state(path, read_state(VERSION_1))
 
-    assert json.loads(path.read_text()) == json.loads(VERSION_1.read_text())
+    expected = json.loads(VERSION_1.read_text()) | {"version": 2}
+    expected["approval"]["contacts"] = {}
+    progress = expected["progress"]
+    progress["restarted"][0]["roles"] = None
+    progress.update(other_changes=progress.pop("unverified"), steps=progress.pop("taken_steps"), replaced_goals=[])
+    assert json.loads(path.read_text()) == expected
+    assert read_state(path) == read_state(VERSION_1)
     assert path.stat().st_mode & 0o077 == 0
+
+
+def test_a_huge_file_is_rejected_without_being_read_whole(cluster):
+    with cluster.state_file.open("wb") as file:
+        file.truncate(3 * 2**30)
+
+    with pytest.raises(RolloutError, match=r"state\.json is invalid: it is larger than 64 MiB"):
+        cluster.apply()
+
+
+def test_a_state_that_could_not_be_read_again_stops_the_run_before_any_change(cluster, monkeypatch):
+    monkeypatch.setattr("mockcontroller.rollout.state.state_file.MAX_FILE_BYTES", 100)
+
+    with pytest.raises(RolloutError, match="cannot be written: it is larger"):
+        cluster.apply()
+
+    assert cluster.requests == []
+
+
+def test_a_named_pipe_is_rejected_instead_of_awaited(cluster):
+    os.mkfifo(cluster.state_file)
+
+    with pytest.raises(RolloutError, match="not a regular file"):
+        cluster.apply()
 
 
 @pytest.mark.parametrize(
@@ -38,7 +69,9 @@ def test_a_state_is_written_as_it_was_read_and_only_for_its_owner(tmp_path):
     [
         (r"(?s).+", "", "Expecting value"),
         (r"(?s).+", "[]", "not a state file"),
-        (r'"version": 1', '"version": 2', "version 2"),
+        (r'"version": 1', '"version": 3', "version 3"),
+        (r'"must_hold": true', '"must_hold": false', "although a restart is pending"),
+        (r'"unverified": \[\]', '"unverified": [1]', ".progress.unverified has an invalid value"),
         (r'"must_hold": true,', "", ".progress.must_hold is missing"),
         (r'"must_hold": true', '"must_hold": 1', ".progress.must_hold has an invalid value"),
         (r'"stage": "failed"', '"stage": []', ".progress.pending[0].stage has an invalid value"),

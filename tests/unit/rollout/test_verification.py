@@ -7,7 +7,7 @@ import pytest
 
 from kafkaproto.client import ClientError
 from mockcontroller.planner import Goal, Unknown
-from mockcontroller.rollout.cluster.config_comparison import Origin, Setting
+from mockcontroller.rollout.state.records import Origin, Setting
 from mockcontroller.upgrade.facts.cluster import StaticConfig
 from mockcontroller.upgrade.planning.steps import Restart
 from tests.unit.upgrade.clusters import build_cluster, change_controller, stop

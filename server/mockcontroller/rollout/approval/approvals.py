@@ -7,12 +7,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from collections.abc import Set as AbstractSet
+from contextlib import suppress
+from dataclasses import replace
 
+from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.planner.inputs import Inputs
-from mockcontroller.rollout.actions import Action
+from mockcontroller.rollout.actions import Action, Hold
 from mockcontroller.rollout.approval.acceptances import list_risks, name_risk
 from mockcontroller.rollout.approval.hosts import choose_hosts
-from mockcontroller.rollout.cluster.access import get_bootstrap, list_spare_addresses
+from mockcontroller.rollout.cluster.access import get_bootstrap, list_contacts, list_spare_addresses
 from mockcontroller.rollout.state.records import Approval, State
 from mockcontroller.upgrade.assessment import Assessment
 from mockcontroller.upgrade.checks.findings import Finding, OutageKind
@@ -20,7 +23,7 @@ from mockcontroller.upgrade.checks.rule_sets import may_exist
 from mockcontroller.upgrade.checks.rules.features import kafka_accepts_dry_run
 from mockcontroller.upgrade.checks.rules.startup import log_has_no_legacy_level
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
-from mockcontroller.upgrade.facts.goal import Goal
+from mockcontroller.upgrade.facts.goal import Goal, GoalError
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.planning.announcements import Announcements, format_announcement
 from mockcontroller.upgrade.planning.plan_gates import choose_tolerances, list_expected_nodes
@@ -33,6 +36,22 @@ def format_goal(goal: Goal) -> str:
     options += ["--restart-all"] if goal.restart_all else []
     options += ["--dynamic-quorum"] if goal.dynamic_quorum else []
     return " ".join(options)
+
+
+def list_unfinished_goals(state: State, facts: ClusterFacts) -> list[str]:
+    """Return the replaced goals whose upgrades may not be finalized, so that their hold and rollback still matter."""
+    if Hold.FINALIZATION in state.passed_holds:
+        return []
+    present_level = 0 if isinstance(facts.levels, Unknown) else facts.levels.get(METADATA_VERSION, 0)
+    return [options for options in sorted(state.replaced_goals) if _read_level(options) > present_level]
+
+
+def _read_level(goal_options: str) -> int:
+    """Return the target level in a result of `format_goal`, or 0."""
+    _, _, rest = goal_options.partition("--release-version ")
+    with suppress(GoalError):
+        return Goal(release_version=rest.partition(" ")[0]).level or 0
+    return 0
 
 
 def build_approval(plan: Assessment, actions: Sequence[Action], inputs: Inputs) -> Approval:
@@ -50,28 +69,36 @@ def build_approval(plan: Assessment, actions: Sequence[Action], inputs: Inputs) 
 
     return Approval(
         goal_options=format_goal(situation.goal),
-        permits=permits,
+        permits=frozenset(permits),
         announced=announced,
-        expected_ids=set(list_expected_nodes(situation)),
-        voter_ids={node_id for node_id, member in situation.members.items() if member.is_voter},
+        expected_ids=frozenset(list_expected_nodes(situation)),
+        voter_ids=frozenset(node_id for node_id, member in situation.members.items() if member.is_voter),
         tolerances=choose_tolerances(situation),
         hosts={node_id: host for node_id, host in choose_hosts(situation).items() if isinstance(host, str)},
         bootstrap=get_bootstrap(inputs),
         spare_addresses=list_spare_addresses(situation.facts, inputs),
-        down_ids={node_id for node_id, member in situation.members.items() if member.has_down_role},
+        down_ids=frozenset(node_id for node_id, member in situation.members.items() if member.has_down_role),
+        contacts=list_contacts(situation.members.values()),
     )
 
 
-def carry_over(earlier: State, approval: Approval, facts: ClusterFacts) -> None:
-    """Add to a new approval what only the earlier one knows."""
+def carry_over(earlier: State, approval: Approval, facts: ClusterFacts) -> Approval:
+    """Return a new approval with what only the earlier one knows."""
     if earlier.approval is None:
-        return
-    for node_id in earlier.pending_ids:
-        # The new plan may lack this restart, although it must be repeated.
-        approval.announced.setdefault(node_id, earlier.approval.announced.get(node_id, []))
+        return approval
+    # The new plan may lack a restart that must be repeated or rolled back.
+    changed_ids = {node.node_id for node in earlier.changes}.union(earlier.pending)
+    announced = {node_id: outages for node_id, outages in earlier.approval.announced.items() if node_id in changed_ids}
     # Without the log, a broker that has died is not listed before Kafka 4.0.
     unlisted_ids = earlier.approval.expected_ids.difference(facts.brokers, facts.controllers, approval.tolerances.gone)
-    approval.expected_ids.update(node_id for node_id in unlisted_ids if may_exist(facts, node_id))
+    return replace(
+        approval,
+        announced={**announced, **approval.announced},
+        expected_ids=approval.expected_ids.union(node_id for node_id in unlisted_ids if may_exist(facts, node_id)),
+        contacts={
+            node_id: contact or earlier.approval.contacts.get(node_id) for node_id, contact in approval.contacts.items()
+        },
+    )
 
 
 def _name_permit(finding: Finding) -> str:
@@ -160,9 +187,9 @@ def iter_deviations(
     assert approval is not None
     for action in actions:
         if not action.permits.isdisjoint(spent_permits):
-            yield f"Done, but needed again: {action.describe()}"
+            yield f"Done, but needed again: {action.explain()}"
         elif not action.permits <= approval.permits:
-            yield f"Not approved: {action.describe()}"
+            yield f"Not approved: {action.explain()}"
 
     for finding in _iter_unannounced(actions, approval):
         yield f"Not announced: {finding.text}"
@@ -178,5 +205,5 @@ def iter_deviations(
 
 def _asks_for_known_releases(finding: Finding, state: State) -> bool:
     """Return whether the finding only asks to confirm releases that this rollout has installed."""
-    upgraded_ids = {node.node_id for node in state.progress.restarted if node.release is not None}
+    upgraded_ids = {node.node_id for node in state.restarted if node.release is not None}
     return finding.is_choice and finding.is_from(kafka_accepts_dry_run) and upgraded_ids.issuperset(finding.node_ids)

@@ -10,11 +10,11 @@ from kafkaproto.client import ClientError
 from mockcontroller.planner import waiting
 from mockcontroller.rollout.actions import SNAPSHOTS_PERMIT, list_edited_configs
 from mockcontroller.rollout.checks.gates import RoundCheck, pass_start_gate
-from mockcontroller.rollout.cluster.config_comparison import Change, Setting, compare_settings, list_hidden
+from mockcontroller.rollout.cluster.config_comparison import Change, compare_settings, list_hidden
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
 from mockcontroller.rollout.events import Event, EventKind
-from mockcontroller.rollout.state.records import PendingRestart
+from mockcontroller.rollout.state.records import PendingRestart, Setting
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.planning.restart_steps import SNAPSHOT_INTERVAL_CONFIG
 from mockcontroller.upgrade.text.document import Item, Section
@@ -26,6 +26,15 @@ class ConfigCheck:
     def __init__(self, context: RunContext) -> None:
         self._context = context
         self._reported: set[str] = set()
+        self._change_counts: dict[int, int] = {}
+
+    def summarize(self, pending: PendingRestart) -> str:
+        """Return a sentence on the last comparison of this node, if there was one."""
+        if pending.settings is None:
+            return ""
+        if count := self._change_counts[pending.node_id]:
+            return f"Changed configs: {count}."
+        return "No config that it shows has changed."
 
     async def read(self, facts: ClusterFacts, node_id: int) -> dict[str, Setting] | None:
         """Return a node's configs, or ``None`` if this access does not show them. Raises ``StepError``."""
@@ -73,12 +82,13 @@ class ConfigCheck:
 
         changes = compare_settings(pending.settings, settings, facts, node_id)
         self._reject_losses(changes, pending)
+        self._change_counts[node_id] = len(changes)
         self._report(node_id, [change.text for change in changes], list_hidden(pending.settings))
 
     def _reject_losses(self, changes: Iterable[Change], pending: PendingRestart) -> None:
         node_id = pending.node_id
         expected_names = self._context.acceptances.changed_configs.union(list_edited_configs(pending.planned))
-        if SNAPSHOTS_PERMIT in self._context.state.progress.used_permits:
+        if SNAPSHOTS_PERMIT in self._context.state.used_permits:
             # The operator was told to undo the edit that forces a snapshot, which takes effect at this restart.
             expected_names.add(SNAPSHOT_INTERVAL_CONFIG)
         losses = [change for change in changes if change.is_loss and change.name not in expected_names]
@@ -102,7 +112,7 @@ class ConfigCheck:
         if items:
             message = "Compared its configs. These lines are not repeated for later nodes:"
             fields = {"changes": changes, "notCompared": hidden_names}
-            self._context.on_event(Event(EventKind.COMPARED, message, node_id, fields, [Section("", items)]))
+            self._context.publish(Event(EventKind.COMPARED, message, node_id, fields, [Section("", items)]))
 
     def _select_new(self, lines: Iterable[str]) -> list[str]:
         new_lines = [line for line in lines if line not in self._reported]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from functools import partial
+from typing import NamedTuple
 
 from kafkaproto.client.errors import ClientError, ClusterIdError
 from mockcontroller.planner.waiting import describe_stable_time, list_failures, repeat_check
@@ -21,6 +22,15 @@ RoundCheck = Callable[[ClusterFacts], Awaitable[None]]
 """Receives the facts of each round, and raises ``StepError`` at a failure that a gate must not wait out."""
 
 
+class _Gate(NamedTuple):
+    """The name of a gate's command, and what a run says when the gate begins and when it fails."""
+
+    name: str
+    activity: str
+    failure: str
+    node_id: int | None = None
+
+
 async def pass_stop_gate(context: RunContext, node_id: int) -> ClusterFacts:
     """Wait until the node can be stopped and all others are healthy."""
     approval = context.approval
@@ -34,8 +44,8 @@ async def pass_stop_gate(context: RunContext, node_id: int) -> ClusterFacts:
         expected_ids=approval.expected_ids,
         tolerances=approval.tolerances,
     )
-    context.emit(EventKind.GATE, "Checking that it can be stopped.", node_id, gate="ok-to-stop")
-    return await _pass(context, check, f"Node {node_id} cannot be stopped.", node_id)
+    gate = _Gate("ok-to-stop", "Checking that it can be stopped.", f"Node {node_id} cannot be stopped.", node_id)
+    return await _pass(context, gate, check)
 
 
 async def pass_start_gate(
@@ -52,9 +62,8 @@ async def pass_start_gate(
         old_processes={} if pending.old_process is None else {node_id: pending.old_process},
     )
     message = _describe_stability(stable_for_s) if stable_for_s else "Checking that it is back and in sync."
-    context.emit(EventKind.GATE, message, node_id, gate="health")
-    failure = f"The check after the restart of node {node_id} failed."
-    facts = await _pass(context, check, failure, node_id, stable_for_s=stable_for_s, on_round=on_round)
+    gate = _Gate("health", message, f"The check after the restart of node {node_id} failed.", node_id)
+    facts = await _pass(context, gate, check, stable_for_s=stable_for_s, on_round=on_round)
     if not stable_for_s and node_id in context.approval.tolerances.unseen_nodes:
         _report_assumptions(context, check(facts), node_id)
     return facts
@@ -72,8 +81,8 @@ def _report_assumptions(context: RunContext, result: Assessment, node_id: int) -
 async def pass_health_gate(context: RunContext, *, stable_for_s: float = 0) -> None:
     """Wait until the cluster is healthy, apart from the nodes that a later step repairs."""
     check = partial(check_health, expected_ids=context.approval.expected_ids, tolerances=context.approval.tolerances)
-    context.emit(EventKind.GATE, "Checking that the cluster is healthy.", gate="health")
-    await _pass(context, check, "The cluster is not healthy.", stable_for_s=stable_for_s)
+    gate = _Gate("health", "Checking that the cluster is healthy.", "The cluster is not healthy.")
+    await _pass(context, gate, check, stable_for_s=stable_for_s)
 
 
 async def pass_irreversible_gate(context: RunContext, release: str | None) -> None:
@@ -82,8 +91,8 @@ async def pass_irreversible_gate(context: RunContext, release: str | None) -> No
     expected_ids = context.approval.expected_ids
     check = partial(check_health, release_version=release, expected_ids=expected_ids, tolerances=tolerances)
     stable_for_s = context.options.stable_for_s
-    context.emit(EventKind.GATE, _describe_stability(stable_for_s), gate="health")
-    await _pass(context, check, "The check before the irreversible step failed.", stable_for_s=stable_for_s)
+    gate = _Gate("health", _describe_stability(stable_for_s), "The check before the irreversible step failed.")
+    await _pass(context, gate, check, stable_for_s=stable_for_s)
 
 
 def _describe_stability(seconds: float) -> str:
@@ -92,13 +101,14 @@ def _describe_stability(seconds: float) -> str:
 
 async def _pass(
     context: RunContext,
+    gate: _Gate,
     check: Callable[[ClusterFacts], Assessment],
-    failure: str,
-    node_id: int | None = None,
     *,
     stable_for_s: float = 0,
     on_round: RoundCheck | None = None,
 ) -> ClusterFacts:
+    node_id = gate.node_id
+    context.emit(EventKind.GATE, gate.activity, node_id, gate=gate.name)
     # The gate's own event has said that it must keep passing.
     last_reason = describe_stable_time(stable_for_s)
 
@@ -115,17 +125,22 @@ async def _pass(
         return facts
 
     try:
-        result = await repeat_check(
-            inspect, check, wait_s=context.options.wait_s, stable_for_s=stable_for_s, on_wait=report
-        )
+        wait_s = context.options.wait_s
+        with context.clock.wait(gate.activity, node_id, limit_s=wait_s) as wait:
+            result = await repeat_check(inspect, check, wait, wait_s=wait_s, stable_for_s=stable_for_s, on_wait=report)
     except ClusterIdError:
         raise
     except ClientError as error:
-        raise StepError(failure, [str(error)], node_id=node_id) from None
+        raise StepError(gate.failure, [str(error)], node_id=node_id) from None
     if result.outcome is not Outcome.PASSED:
-        if node_id is None:
-            node_id = next((finding.node_ids[0] for finding in result.blockers if finding.node_ids), None)
-        raise StepError(failure, list_failures(result), node_id=node_id, remedy=_choose_remedy(context, result))
+        suspect_ids = dict.fromkeys(suspect_id for finding in result.blockers for suspect_id in finding.node_ids)
+        raise StepError(
+            gate.failure,
+            list_failures(result),
+            node_id=next(iter(suspect_ids), None) if node_id is None else node_id,
+            remedy=_choose_remedy(context, result),
+            suspect_ids=suspect_ids,
+        )
     return result.situation.facts
 
 
@@ -136,9 +151,9 @@ def _choose_remedy(context: RunContext, result: Assessment) -> str:
     controllers = [member for member in members.values() if member.broker is None]
     dead_voter_ids = {member.node_id for member in controllers if member.is_voter and member.is_down}
     # Such a voter may come from the static list of a node that was down.
-    unknown_ids = dead_voter_ids.difference(approval.voter_ids, approval.expected_ids, context.state.pending_ids)
+    unknown_ids = dead_voter_ids.difference(approval.voter_ids, approval.expected_ids, context.state.pending)
     blocking_ids = {node_id for finding in result.blockers for node_id in finding.node_ids}
-    missing_ids = (blocking_ids & approval.expected_ids).difference(members, context.state.pending_ids)
+    missing_ids = (blocking_ids & approval.expected_ids).difference(members, context.state.pending)
     if unknown_ids:
         return (
             f"The approved plan did not count {format_all_nodes(sorted(unknown_ids))} among the voters. "

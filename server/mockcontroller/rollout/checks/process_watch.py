@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
+from mockcontroller.rollout.checks.node_requests import format_roles
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
-from mockcontroller.rollout.state.records import RestartedNode
+from mockcontroller.rollout.state.records import ChangedNode, PendingRestart
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.processes import ProcessIdentity, identify_process
 from mockcontroller.upgrade.text.wording import format_all_nodes
 
@@ -18,21 +22,27 @@ class ProcessWatch:
         self._watched: dict[int, ProcessIdentity] = {}
         self._replaced: set[tuple[int, ProcessIdentity]] = set()
         """A new controller can pass its gate while its registration still names one of these."""
+        self._starting_ids: set[int] = set()
         self._returned_ids: set[int] = set()
         self._down_ids: set[int] = set()
 
-    def begin(self) -> None:
-        """Watch all running nodes but the pending ones, as the latest facts show them."""
+    def begin(self, restarts: Collection[PendingRestart]) -> None:
+        """Watch all running nodes but those of these restarts, as the latest facts show them."""
         context = self._context
         facts = context.last_facts
         self._watched.clear()
         self._returned_ids.clear()
-        for pending in context.state.progress.pending:
+        self._starting_ids = {pending.node_id for pending in restarts}
+        for pending in restarts:
             present = None if facts is None else context.identify_process(facts, pending.node_id)
             for process in filter(None, [pending.old_process, present]):
                 self._replaced.add((pending.node_id, process.narrow()))
         if facts is not None:
             self.check(facts)
+
+    def add_withdrawn(self, node_id: int) -> None:
+        """Watch a node for which COMMAND will not run after all."""
+        self._starting_ids.discard(node_id)
 
     def add_returned(self, facts: ClusterFacts, node_id: int) -> None:
         """Watch a pending node too, now that it has passed its gate."""
@@ -48,7 +58,7 @@ class ProcessWatch:
         if facts.quorum.has_leader is not True:
             return
         members = self._context.list_members(facts)
-        starting_ids = set(self._context.state.pending_ids) - self._returned_ids
+        starting_ids = self._starting_ids - self._returned_ids
         new_processes = {}
         for node_id in sorted(members.keys() - starting_ids):
             process = identify_process(facts, members[node_id])
@@ -66,17 +76,18 @@ class ProcessWatch:
                 reason = f"Node {node_id} was back, and has stopped or restarted since."
                 raise StepError(f"Node {node_id} is not stable.", [reason], node_id=node_id)
         if new_processes:
-            self._record_for_way_back(new_processes)
+            changes = [self._describe_change(members[node_id], process) for node_id, process in new_processes.items()]
+            self._context.journal.record_ungated_restarts(changes)
             raise StepError(
                 "Another node has restarted, without a gate.",
                 [f"A new process was seen: {format_all_nodes(list(new_processes))}."],
                 remedy="Find out whether COMMAND or a crash did that. Check the release and the configs of each such "
                 f"node, since no run compares them. Then {RESUME}.",
+                suspect_ids=new_processes,
             )
 
-    def _record_for_way_back(self, processes: dict[int, ProcessIdentity]) -> None:
-        for node_id, process in processes.items():
-            previous_release = self._watched[node_id].release
-            release = None if process.release == previous_release else process.release
-            node = RestartedNode(node_id=node_id, previous_release=previous_release, release=release)
-            self._context.state.progress.unverified.append(node)
+    def _describe_change(self, member: Member, process: ProcessIdentity) -> ChangedNode:
+        previous_release = self._watched[member.node_id].release
+        release = None if process.release == previous_release else process.release
+        roles = format_roles(member)
+        return ChangedNode(node_id=member.node_id, roles=roles, previous_release=previous_release, release=release)

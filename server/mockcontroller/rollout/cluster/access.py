@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
 from contextlib import aclosing
 from dataclasses import replace
 
@@ -11,13 +12,17 @@ from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.planner.command_options import tools_need_brokers
+from mockcontroller.planner.command_options import add_connection, tools_need_brokers
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.planner.live import ClusterInspector
-from mockcontroller.rollout.cluster.config_comparison import Setting, record_settings
-from mockcontroller.rollout.state.records import Approval
-from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.planner.partial_client import is_transient
+from mockcontroller.rollout.cluster.config_comparison import record_settings
+from mockcontroller.rollout.cluster.roll_call import call_roll
+from mockcontroller.rollout.state.records import Approval, Contact, Setting
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, Quorum
 from mockcontroller.upgrade.facts.members import Member
+from mockcontroller.upgrade.facts.unknown import Unknown
+from mockcontroller.upgrade.text.remedies import Connection
 
 _MAX_SPARE_ADDRESSES = 2
 
@@ -37,6 +42,16 @@ def list_spare_addresses(facts: ClusterFacts, inputs: Inputs) -> list[str]:
 def _list_addresses(facts: ClusterFacts, role: str) -> list[Address]:
     nodes = facts.brokers if role == BROKER else facts.controllers
     return [node.address for node in nodes.values() if node.address is not None]
+
+
+def list_contacts(members: Iterable[Member]) -> dict[int, Contact | None]:
+    """Return where each node has responded. A controller's listener opens before that of its broker."""
+    contacts: dict[int, Contact | None] = {}
+    for member in members:
+        roles = ((CONTROLLER, member.controller), (BROKER, member.broker))
+        responses = [Contact(name, role.address) for name, role in roles if role and role.address is not None]
+        contacts[member.node_id] = next(iter(responses), None)
+    return contacts
 
 
 class ClusterAccess:
@@ -61,7 +76,10 @@ class ClusterAccess:
         )
         self._gate_inspector = ClusterInspector(replace(self._inputs, for_gate=True))
         self._plan_inspector = ClusterInspector(self._inputs)
+        self._cluster_id = cluster_id
         self.last_facts: ClusterFacts | None = None
+        self.is_unreachable = False
+        """Whether the last inspection that ended has reached no node."""
 
     async def aclose(self) -> None:
         """Close all connections."""
@@ -70,13 +88,41 @@ class ClusterAccess:
 
     async def inspect_for_gate(self) -> ClusterFacts:
         """Return the facts for a gate. Raises ``ClientError``."""
-        self.last_facts = await self._gate_inspector.inspect()
-        return self.last_facts
+        return await self._inspect(self._gate_inspector)
 
     async def inspect_for_plan(self) -> ClusterFacts:
         """Return the facts for a plan. Raises ``ClientError``."""
-        self.last_facts = await self._plan_inspector.inspect()
+        return await self._inspect(self._plan_inspector)
+
+    async def _inspect(self, inspector: ClusterInspector) -> ClusterFacts:
+        try:
+            self.last_facts = await inspector.inspect()
+        except ClientError as error:
+            self.is_unreachable = is_transient(error)
+            raise
+        self.is_unreachable = False
         return self.last_facts
+
+    async def call_roll(self, contacts: Mapping[int, Contact]) -> dict[int, str]:
+        """Return the reason for each of these nodes that does not respond."""
+        return await call_roll(self._inputs, contacts)
+
+    def describe_connection(self) -> Connection:
+        """Return the options by which printed commands reach the cluster, even if no node has responded."""
+        if self.last_facts is not None:
+            return self.last_facts.connection
+        unknown = Unknown("no node has responded")
+        facts = ClusterFacts(
+            cluster_id=self._cluster_id,
+            levels=unknown,
+            quorum=Quorum(voters=unknown, is_dynamic=unknown, has_leader=unknown),
+            controllers={},
+            brokers={},
+            partitions=unknown,
+            dynamic_configs=unknown,
+            log=unknown,
+        )
+        return add_connection(facts, self._inputs, controllers=(), brokers=()).connection
 
     async def read_settings(self, facts: ClusterFacts, member: Member) -> dict[str, Setting] | None:
         """Return a node's effective configs, or ``None`` if this access does not show them. Raises ``ClientError``."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from kafkaproto.client import AdminClient, Resource
+from kafkaproto.client.errors import AdminError, ClientError, GuardError
 from kafkaproto.constants import ConfigResourceType
 from mockcontroller.rollout.cluster.access import ClusterAccess
 from mockcontroller.upgrade.facts.situation import Situation
@@ -38,6 +39,18 @@ async def take_step(access: ClusterAccess, situation: Situation, step: Step, not
                 await admin.alter_configs(Resource(ConfigResourceType(resource_type), name), step.config_change.values)
         if step.updates:
             await _update_features(admin, step, validate_only=False)
+
+
+def has_changed_nothing(step: Step, error: ClientError) -> bool:
+    """Return whether `take_step` is known to have failed without any effect."""
+    if isinstance(error, GuardError):
+        return True
+    # Kafka may apply some of the features of a request, and a decommissioning goes on reading after its write.
+    is_decommissioning = step.removal is not None and step.removal.kind is RemovalKind.DECOMMISSION_CONTROLLER
+    has_several_requests = step.config_change is not None and len(step.config_change.resources) > 1
+    if step.updates or is_decommissioning or has_several_requests:
+        return False
+    return isinstance(error, AdminError) and not error.outcome_unknown and not error.after_lost_connection
 
 
 async def _update_features(admin: AdminClient, step: Step, *, validate_only: bool) -> None:

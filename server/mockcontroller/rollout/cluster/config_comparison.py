@@ -8,8 +8,6 @@ from __future__ import annotations
 import hashlib
 import re
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
-from enum import StrEnum
 from typing import NamedTuple
 
 from kafkaproto.config import node_listeners
@@ -19,6 +17,7 @@ from kafkaproto.messages.describe_configs_response import DescribeConfigsResourc
 from kafkaproto.secrets import HIDDEN, shown
 from mockcontroller.decisions.release_changes import REMOVED_BROKER_CONFIGS
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
+from mockcontroller.rollout.state.records import Origin, Setting
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.unknown import Unknown
 
@@ -29,25 +28,6 @@ _NUMBER_OR_FLAG = re.compile(r"(-?[\d.]+(E-?\d+)?|true|false)?")
 _URL_CREDENTIALS = re.compile(r"(?<=://)[^/@\s]*@")
 _DIGEST_PREFIX = "sha256:"
 _DIGEST_LENGTH = 16
-
-
-class Origin(StrEnum):
-    """Where a node's value comes from."""
-
-    DYNAMIC = "dynamic"
-    STATIC = "static"
-    DEFAULT = "default"
-
-
-@dataclass(frozen=True)
-class Setting:
-    """One effective config of a node."""
-
-    origin: Origin
-    value: str
-    """`HIDDEN` if the node hides it. Text that is set is mostly a digest, since a URL or a rule may hold a secret."""
-    stored: str | None = None
-    """A digest of the dynamic values in the metadata log, if those were read."""
 
 
 class Change(NamedTuple):

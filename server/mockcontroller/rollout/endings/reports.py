@@ -1,29 +1,39 @@
-"""Builds the last event of a run: what happened, what is done, how to go on, and how to go back."""
+"""Builds the last event of a run: what happened, what is done, how to go back, and how to go on.
+
+An operator may see only the last screen. So what grows with the cluster comes first, and a failure ends with the next
+command, its cause and the host to look at.
+"""
 
 from __future__ import annotations
 
 import shlex
+import textwrap
 from collections.abc import Sequence
 from typing import Any
 
 from kafkaproto.protocol.releases import KRAFT_VERSION
 from mockcontroller.rollout.actions import Action
 from mockcontroller.rollout.context import RunContext
-from mockcontroller.rollout.endings.rollback import describe_way_back
-from mockcontroller.rollout.errors import RESUME, RefusalError, StepError
+from mockcontroller.rollout.endings import rollback_script
+from mockcontroller.rollout.endings.rollback import Rollback, plan_rollback
+from mockcontroller.rollout.errors import RESUME, CommandError, RefusalError, RolloutError, StepError
 from mockcontroller.rollout.events import Event, EventKind
 from mockcontroller.upgrade.assessment import Assessment
 from mockcontroller.upgrade.planning.restart_steps import NEEDS_SNAPSHOT
 from mockcontroller.upgrade.planning.steps import Step
 from mockcontroller.upgrade.rendering.step_items import build_step_item
-from mockcontroller.upgrade.text.document import Item, Section
-from mockcontroller.upgrade.text.wording import capitalize, format_all_nodes
+from mockcontroller.upgrade.text.document import Detail, Item, Section
+from mockcontroller.upgrade.text.wording import capitalize, format_all_nodes, format_count
 
 _MAX_PRINTED_REASONS = 20
+_MAX_CLOSING_REASONS = 3
+_MAX_CLOSING_CHARACTERS = 180
+"""Two lines. With the two limits around it, this keeps the end of a failure within a screen of 24."""
+_MAX_CLOSING_HOSTS = 3
 
 
-def report_completion(context: RunContext, plan: Assessment) -> Event:
-    """Report that no step remains of this plan, and which features of the goal it has left out."""
+def report_completion(context: RunContext, plan: Assessment, unfinished_goals: Sequence[str]) -> Event:
+    """Report that no step remains of this plan, and what it has left out. Those goals were replaced by it."""
     limit = "" if plan.is_complete else ", as far as it could be checked"
     message = f"No step remains, and the cluster is healthy{limit}."
     features = {update.feature for update in context.goal.updates}
@@ -32,6 +42,11 @@ def report_completion(context: RunContext, plan: Assessment) -> Event:
     omitted = sorted(filter(plan.situation.raises, features))
     if omitted:
         message += f" Not finalized: {', '.join(omitted)}. kafka-upgrade plan says why."
+    if unfinished_goals:
+        message += (
+            f" The upgrade with {unfinished_goals[-1]} is not finalized, so {context.options.state_file} "
+            "still has its hold and its rollback."
+        )
     return _build(context, EventKind.COMPLETED, message, omittedFeatures=omitted)
 
 
@@ -46,7 +61,8 @@ def report_hold(context: RunContext, action: Action) -> Event:
     if context.options.finalize:
         text = f"--finalize passes no step that follows a restart. {text}"
     step = action.step
-    message = f"The next step is irreversible ({action.hold})."
+    effect = "ends the chance to roll back the binaries" if step.has_way_back else "is irreversible"
+    message = f"The next step {effect} ({action.hold})."
     go_on = [Item(text), Item(f"That takes this step: {step.headline or step.about}", details=step.effects)]
     return _build(context, EventKind.HELD, message, go_on=go_on, hold=str(action.hold), step=step.as_json())
 
@@ -71,29 +87,93 @@ def report_missing_snapshots(context: RunContext, step: Step | None) -> Event:
     return _build(context, EventKind.MANUAL, message, go_on=go_on, step=step_json, waitForSnapshot=node_ids)
 
 
+def is_refusal(context: RunContext, error: StepError) -> bool:
+    """Return whether the run has not begun. What would make a run fail makes a dry run refuse."""
+    return isinstance(error, RefusalError) or context.options.dry_run
+
+
 def report_failure(context: RunContext, error: StepError) -> Event:
-    """Report a refusal or a failure. What would make a run fail makes a dry run refuse."""
-    is_refusal = isinstance(error, RefusalError) or context.options.dry_run
-    kind = EventKind.REFUSED if is_refusal else EventKind.FAILED
+    """Report a refusal or a failure."""
     accept = [argument for value in error.accept for argument in ("--accept", value)]
     go_on = [Item(error.remedy, [shlex.join(accept)] if accept else [])] if error.remedy else []
-    return _build(context, kind, str(error), error.node_id, seen=error.seen, go_on=go_on, accept=error.accept)
+    message = str(error)
+    if is_refusal(context, error):
+        kind = EventKind.REFUSED
+        return _build(context, kind, message, error.node_id, seen=error.seen, go_on=go_on, accept=error.accept)
+
+    unsaved = _describe_unsaved_state(context, error.seen)
+    details: list[str | Detail] = [*map(_shorten, error.seen[:_MAX_CLOSING_REASONS])]
+    is_whole = details == error.seen
+    if not is_whole:
+        details.append('"Seen" above has all reasons.')
+    if isinstance(error, CommandError) and error.last_lines:
+        details.append(Detail("The output of COMMAND ended with:", error.last_lines))
+    cause = [Item(message, details=details), *map(Item, unsaved), *map(Item, _point_to_hosts(context, error))]
+    return _build(
+        context,
+        EventKind.FAILED,
+        message,
+        error.node_id,
+        seen=[*error.seen, *unsaved],
+        go_on=[*go_on, *_show_command(context)],
+        closing=Section("Cause", cause),
+        shows_seen=not is_whole,
+        accept=error.accept,
+    )
 
 
 def report_interruption(context: RunContext) -> Event:
     """Report that the operator has ended the run."""
-    go_on = [Item(f"{capitalize(RESUME)}.")]
     seen = [] if context.awaited is None else [context.awaited]
-    return _build(context, EventKind.INTERRUPTED, "The run was ended early.", seen=seen, go_on=go_on)
+    seen += _describe_unsaved_state(context)
+    go_on = [Item(f"{capitalize(RESUME)}."), *_show_command(context)]
+    closing = Section("Seen", list(map(Item, seen)))
+    message = "The run was ended early."
+    return _build(context, EventKind.INTERRUPTED, message, seen=seen, go_on=go_on, closing=closing, shows_seen=False)
+
+
+def _describe_unsaved_state(context: RunContext, reported: Sequence[str] = ()) -> list[str]:
+    try:
+        context.journal.save_outcomes()
+    except RolloutError as error:
+        if str(error) not in reported:
+            return [f"{error}. The next run will verify again what the file lacks."]
+    return []
+
+
+def _shorten(reason: str) -> str:
+    return reason if len(reason) <= _MAX_CLOSING_CHARACTERS else textwrap.shorten(reason, _MAX_CLOSING_CHARACTERS)
+
+
+def _show_command(context: RunContext) -> list[Item]:
+    return [] if context.command_line is None else [Item("The same command is:", [context.command_line])]
+
+
+def _point_to_hosts(context: RunContext, error: StepError) -> list[str]:
+    node_ids = error.suspect_ids or ([] if error.node_id is None else [error.node_id])
+    if not node_ids or context.state.approval is None:
+        return []
+    names = []
+    for node_id in node_ids[:_MAX_CLOSING_HOSTS]:
+        host = context.find_host(node_id)
+        names.append(f"node {node_id}" if host is None else f"node {node_id} on {host}")
+    if len(node_ids) > len(names):
+        names.append(f"and {format_count(len(node_ids) - len(names), 'other node')}")
+    return [f"Look at the process and the Kafka log of {', '.join(names)}."]
 
 
 def describe_progress(context: RunContext) -> list[str]:
-    """Return sentences on the nodes that are done, and on those whose restart has begun."""
+    """Return sentences on the nodes that are done, on those whose restart has begun, and on any other changed one."""
     state = context.state
-    lines = [f"Done: {format_all_nodes(state.restarted_ids) if state.restarted_ids else 'no node'}."]
-    if state.pending_ids:
-        lines.append(f"Begun, but not verified: {format_all_nodes(state.pending_ids)}.")
-    return lines
+    other_ids = [node.node_id for node in state.other_changes]
+    node_ids_by_label = {
+        "Done": state.restarted_ids,
+        "Begun, but not verified": state.begun_ids,
+        "Restarted for another goal, or not verified": [
+            node_id for node_id in other_ids if node_id not in (*state.restarted_ids, *state.begun_ids)
+        ],
+    }
+    return [f"{label}: {format_all_nodes(node_ids)}." for label, node_ids in node_ids_by_label.items() if node_ids]
 
 
 def _build(
@@ -104,33 +184,71 @@ def _build(
     *,
     seen: Sequence[str] = (),
     go_on: Sequence[Item] = (),
+    closing: Section | None = None,
+    shows_seen: bool = True,
     **fields: Any,
 ) -> Event:
     state = context.state
     has_begun = state.approval is not None and kind is not EventKind.REFUSED and not context.options.dry_run
-    can_go_back = has_begun and kind is not EventKind.COMPLETED
-    go_back, restarts = describe_way_back(context) if can_go_back else ([], [])
+    rollback = Rollback()
+    script = None
+    go_back: list[Item] = []
+    if has_begun and kind is not EventKind.COMPLETED:
+        rollback = plan_rollback(context)
+        script = rollback_script.format_script(context, rollback) if rollback.nodes else None
+        go_back = _offer_rollback(context, rollback, script)
 
     reasons = list(map(Item, seen[:_MAX_PRINTED_REASONS]))
     if len(seen) > len(reasons):
         reasons.append(Item(f"There are {len(seen) - len(reasons)} more."))
     sections = [
-        Section("Reasons" if kind is EventKind.REFUSED else "Seen", reasons),
         Section("Restarts", list(map(Item, describe_progress(context))) if has_begun else []),
-        Section("To go on", go_on),
         Section("To go back", go_back),
+        Section("Reasons" if kind is EventKind.REFUSED else "Seen", reasons if shows_seen else []),
+        Section("To go on", go_on),
+        *([] if closing is None else [closing]),
     ]
     fields |= {
         "seen": list(seen),
         "doneNodeIds": state.restarted_ids,
-        "pendingNodeIds": state.pending_ids,
+        "pendingNodeIds": state.begun_ids,
         "goOn": _join(go_on),
         "goBack": _join(go_back),
-        "goBackRestarts": [restart.as_json() for restart in restarts],
+        "goBackRestarts": [node.restart.as_json() for node in rollback.nodes],
+        "goBackScript": script,
     }
-    if node_id is None and state.pending_ids:
-        node_id = state.pending_ids[0]
+    if node_id is None and state.begun_ids:
+        node_id = state.begun_ids[0]
     return Event(kind, message, node_id, fields, [section for section in sections if section.items])
+
+
+def _offer_rollback(context: RunContext, rollback: Rollback, script: str | None) -> list[Item]:
+    """Save the script, or delete one that no longer applies, and return the instructions."""
+    if script is None:
+        rollback_script.delete_script(context)
+        if rollback.obstacle is not None:
+            return [Item(f"{rollback.obstacle} Repair the nodes instead.")]
+        return [
+            Item("No restart is on record. Roll back any node that you upgraded earlier, one at a time."),
+            *rollback.cautions,
+            Item(f"Afterwards, delete {context.options.state_file}."),
+        ]
+
+    items = []
+    try:
+        rollback_script.save_script(context, script)
+    except OSError as error:
+        text = f"{rollback_script.name_script(context)} cannot be written: {error.strerror}. Save this as that file:"
+        items.append(Item(text, script.splitlines()))
+    if work := rollback_script.list_manual_work(rollback):
+        items.append(Item("No run stores the old configs, so first do this yourself:", details=work))
+
+    node_ids = [node.change.node_id for node in rollback.nodes]
+    text = f"This script rolls back {format_all_nodes(node_ids)}, and stops at the first failure."
+    if rollback_script.list_old_releases(rollback):
+        text += " Give it the exact old version, which Kafka does not show."
+    text += " Repair a failed disk or host first. For a node whose process has ended, set DOWN=ID."
+    return [*items, *rollback.cautions, Item(text, [rollback_script.format_usage(context, rollback)])]
 
 
 def _join(items: Sequence[Item]) -> str | None:

@@ -1,118 +1,117 @@
-"""Says how to undo a rollout so far. A run never rolls back by itself."""
+"""Decides what a rollback must undo, and in which order. A run never rolls back by itself."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
+from typing import NamedTuple
 
-from kafkaproto.protocol.releases import METADATA_VERSION
+from kafkaproto.protocol.releases import METADATA_VERSION, is_since
 from mockcontroller.decisions.features.validation import Update
 from mockcontroller.rollout.actions import Hold
 from mockcontroller.rollout.context import RunContext
-from mockcontroller.rollout.state.records import RestartedNode, merge_restarts
+from mockcontroller.rollout.state.records import ChangedNode, StepStage, merge_changes
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.members import find_release_ranges, supports
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.planning.plan_gates import PlanGates
 from mockcontroller.upgrade.planning.steps import Restart
 from mockcontroller.upgrade.text.document import Item
-from mockcontroller.upgrade.text.wording import format_all_nodes
 
 
-def describe_way_back(context: RunContext) -> tuple[list[Item], list[Restart]]:
-    """Return the instructions, and their restarts as entries of a plan."""
-    progress = context.state.progress
+class NodeRollback(NamedTuple):
+    """What to undo on one node, and its restart as the entry of a plan."""
+
+    change: ChangedNode
+    restart: Restart
+
+
+class Rollback(NamedTuple):
+    """The nodes in order, and what else the operator must know. ``obstacle`` says why there is no rollback."""
+
+    nodes: Sequence[NodeRollback] = ()
+    cautions: Sequence[Item] = ()
+    obstacle: str | None = None
+
+
+def plan_rollback(context: RunContext) -> Rollback:
+    """Return how to undo the rollout so far."""
     nodes = _order_nodes(context)
-    has_begun_finalization = Hold.FINALIZATION in progress.passed_holds
-    if _has_target_level(context) and (has_begun_finalization or any(node.release for node in nodes)):
-        return [Item("The target is finalized, so older binaries no longer start. Repair the nodes instead.")], []
+    if _is_finalized(context, nodes):
+        return Rollback(obstacle="The target is finalized, so older binaries no longer start.")
+    for node in nodes:
+        if feature := _find_unsupported(context, node):
+            return Rollback(obstacle=f"Kafka {node.previous_release} cannot run the present {feature}.")
+    return Rollback(_plan_restarts(context, nodes), _list_cautions(context))
 
-    previous_releases = [node.previous_release for node in nodes if node.release and node.previous_release]
-    for release in previous_releases:
-        if feature := _find_unsupported(context, release):
-            return [Item(f"Kafka {release} cannot run the present {feature}. Repair the nodes instead.")], []
 
+def _list_cautions(context: RunContext) -> list[Item]:
+    state = context.state
+    taken = dict.fromkeys(step.headline for step in state.steps if step.stage is StepStage.TAKEN)
+    begun = dict.fromkeys(step.headline for step in state.steps if step.headline not in taken)
     items = []
-    if has_begun_finalization:
+    if Hold.FINALIZATION in state.passed_holds:
         items.append(Item("The target may be finalized. Go back only if kafka-features describe shows the old levels."))
-    restarts = _plan_restarts(context, nodes)
-    if nodes:
-        items.append(Item(_introduce_restarts(nodes), list(_iter_commands(nodes, restarts))))
-    else:
-        items.append(Item("No restart is on record. Roll back any node that you upgraded earlier, one at a time."))
-    if progress.taken_steps:
-        items.append(Item("These steps stay in effect:", details=progress.taken_steps))
-    if Hold.MIGRATION in progress.passed_holds:
+    if taken:
+        items.append(Item("These steps stay in effect:", details=list(taken)))
+    if begun:
+        items.append(Item("These steps were begun, and may be in effect:", details=list(begun)))
+    if Hold.MIGRATION in state.passed_holds:
         items.append(Item("Do not restore the configs of the ZooKeeper migration, which may have ended."))
-    items.append(Item(f"Afterwards, delete {context.options.state_file}."))
-    return items, restarts
+    return items
 
 
-def _introduce_restarts(nodes: Sequence[RestartedNode]) -> str:
-    names = format_all_nodes([node.node_id for node in nodes])
-    order = ", one at a time in this order" if len(nodes) > 1 else ""
-    return (
-        f"Restore the previous binaries and configs of {names}{order}. If a disk or a host has failed, repair it "
-        "first. A node whose process has ended needs no ok-to-stop, and one that COMMAND has left untouched "
-        "needs no restart. Run health only once the new process has started, since the old one would pass it."
-    )
-
-
-def _has_target_level(context: RunContext) -> bool:
+def _is_finalized(context: RunContext, nodes: Sequence[ChangedNode]) -> bool:
+    """Return whether the cluster has the goal's level, and that level needs the binaries that were installed."""
     facts = context.last_facts
-    if facts is None or isinstance(facts.levels, Unknown) or context.goal.level is None:
+    goal = context.goal
+    if facts is None or isinstance(facts.levels, Unknown) or goal.level is None or goal.release is None:
         return False
-    return facts.levels.get(METADATA_VERSION, 0) >= context.goal.level
+    if facts.levels.get(METADATA_VERSION, 0) < goal.level:
+        return False
+    is_installed = any(node.release is not None and is_since(goal.release, node.release) for node in nodes)
+    return is_installed or Hold.FINALIZATION in context.state.passed_holds
 
 
-def _find_unsupported(context: RunContext, release: str) -> str | None:
-    """Return a feature that someone has finalized beyond this release."""
+def _find_unsupported(context: RunContext, node: ChangedNode) -> str | None:
+    """Return a feature that someone has finalized beyond the release to which this node would go back."""
     facts = context.last_facts
-    if facts is None or isinstance(facts.levels, Unknown):
+    if facts is None or isinstance(facts.levels, Unknown) or node.release is None or node.previous_release is None:
         return None
-    ranges = find_release_ranges(release)
+    ranges = find_release_ranges(node.previous_release)
     updates = (Update(feature, level) for feature, level in facts.levels.items())
     return next((update.feature for update in updates if not supports(ranges, update)), None)
 
 
-def _order_nodes(context: RunContext) -> list[RestartedNode]:
+def _order_nodes(context: RunContext) -> list[ChangedNode]:
     """Return the touched nodes, latest first. A node that is down precedes all, since no gate passes without it."""
-    progress = context.state.progress
-    begun = [pending.summarize() for pending in progress.pending]
-    nodes = merge_restarts([*progress.unverified, *progress.restarted, *begun])
+    changes = context.state.changes
+    # If a replaced goal has been finalized since, the restarts that followed it can still be undone.
+    final = [node for node in context.state.other_changes if _find_unsupported(context, node)]
+    nodes = merge_changes([node for node in changes if node not in final] or changes)
     latest_first = [node for node in reversed(nodes) if node.node_id not in context.approval.tolerances.gone]
-    return sorted(latest_first, key=lambda node: not _is_down(context, context.last_facts, node.node_id))
+    down_ids = _find_down_ids(context, context.last_facts, latest_first)
+    return sorted(latest_first, key=lambda node: node.node_id not in down_ids)
 
 
-def _is_down(context: RunContext, facts: ClusterFacts | None, node_id: int) -> bool:
+def _find_down_ids(context: RunContext, facts: ClusterFacts | None, nodes: Sequence[ChangedNode]) -> set[int]:
     if facts is None:
-        return False
-    member = context.find_member(facts, node_id)
-    return facts.quorum.has_leader is True if member is None else member.is_down
+        return set()
+    members = context.list_members(facts)
+    is_unlisted_down = facts.quorum.has_leader is True
+    node_ids = [node.node_id for node in nodes]
+    return {node_id for node_id in node_ids if (members[node_id].is_down if node_id in members else is_unlisted_down)}
 
 
-def _plan_restarts(context: RunContext, nodes: Sequence[RestartedNode]) -> list[Restart]:
-    facts = context.last_facts
-    if facts is None:
-        return [Restart(node.node_id, node.previous_release) for node in nodes]
+def _plan_restarts(context: RunContext, nodes: Sequence[ChangedNode]) -> list[NodeRollback]:
     approval = context.approval
-    gates = PlanGates(facts.connection, approval.expected_ids, approval.tolerances)
-    down_ids = {node.node_id for node in nodes if _is_down(context, facts, node.node_id)}
-    awaiting_repair = down_ids.union(approval.tolerances.awaiting_repair)
-    restarts = []
+    gates = PlanGates(context.access.describe_connection(), approval.expected_ids, approval.tolerances)
+    awaiting_repair = _find_down_ids(context, context.last_facts, nodes).union(approval.tolerances.awaiting_repair)
+    rollbacks = []
     for node in nodes:
         awaiting_repair.discard(node.node_id)
         announced = approval.announced.get(node.node_id, [])
         ok_to_stop = gates.format_before_stop(node.node_id, announced, awaiting_repair)
         health = gates.format_after_start(node.node_id, None, awaiting_repair)
-        restarts.append(Restart(node.node_id, node.previous_release, ok_to_stop=ok_to_stop, health=health))
-    return restarts
-
-
-def _iter_commands(nodes: Sequence[RestartedNode], restarts: Sequence[Restart]) -> Iterator[str]:
-    for node, restart in zip(nodes, restarts, strict=True):
-        comment = f"# restart node {node.node_id}"
-        if node.release is not None:
-            comment += f" with Kafka {node.previous_release}" if node.previous_release else " with its old binaries"
-        if node.edited_configs:
-            comment += f", and restore {', '.join(sorted(node.edited_configs))}"
-        yield from filter(None, [restart.ok_to_stop, comment, restart.health])
+        restart = Restart(node.node_id, node.previous_release, ok_to_stop=ok_to_stop, health=health)
+        rollbacks.append(NodeRollback(node, restart))
+    return rollbacks

@@ -14,13 +14,13 @@ import trio
 from kafkaproto.client import ClientError
 from mockcontroller.planner import waiting
 from mockcontroller.planner.partial_client import is_worth_waiting
-from mockcontroller.rollout.actions import Action, Hold, list_actions, name_start_permit
+from mockcontroller.rollout.actions import Action, Hold, list_actions
 from mockcontroller.rollout.approval.approvals import iter_deviations, iter_obstacles, list_additions
 from mockcontroller.rollout.checks.gates import pass_health_gate
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import REPAIR, StepError
 from mockcontroller.rollout.events import EventKind
-from mockcontroller.rollout.state.records import State
+from mockcontroller.rollout.state.records import ChangedNode, State
 from mockcontroller.upgrade.assessment import Assessment, plan_upgrade
 from mockcontroller.upgrade.checks.rule_sets import may_exist
 from mockcontroller.upgrade.facts.cluster import ClusterFacts, StaticConfig
@@ -53,16 +53,20 @@ def plan_remainder(facts: ClusterFacts, goal: Goal, state: State) -> Observation
     )
     restarted_ids = frozenset(state.restarted_ids) - _find_replaced_nodes(facts, goal, state)
     plan = plan_upgrade(facts, replace(goal, restarted=restarted_ids))
-    return Observation(plan, list_actions(plan, state.progress.used_permits))
+    return Observation(plan, list_actions(plan, state.used_permits))
 
 
 def _find_replaced_nodes(facts: ClusterFacts, goal: Goal, state: State) -> set[int]:
     """Return the done nodes of ``--restart-all`` with a further process. Nothing else shows a rollback of theirs."""
-    if not goal.restart_all or Hold.FINALIZATION in state.progress.passed_holds:
+    if not goal.restart_all or Hold.FINALIZATION in state.passed_holds:
         return set()
     members = Situation(facts, goal).members
-    nodes = [node for node in state.progress.restarted if node.release is None and node.node_id in members]
-    return {node.node_id for node in nodes if node.process.differs_from(identify_process(facts, members[node.node_id]))}
+    processes = {node.node_id: node.process for node in state.restarted if node.process and node.release is None}
+    return {
+        node_id
+        for node_id, process in processes.items()
+        if node_id in members and process.differs_from(identify_process(facts, members[node_id]))
+    }
 
 
 def _supersede_file(config: StaticConfig) -> StaticConfig:
@@ -84,16 +88,16 @@ async def observe(context: RunContext) -> Observation:
 
     # A node that is down or behind changes a plan in many ways, and the gate names the cause.
     await pass_health_gate(context)
-    deadline = trio.current_time() + min(context.options.wait_s, _SETTLING_S)
     reported_reason = None
-    while not isinstance(result := await try_observation(context), Observation):
-        if trio.current_time() >= deadline:
-            remedy = f"{REPAIR} To approve a new plan instead, add --replan."
-            raise StepError("The approved plan no longer fits the cluster.", result, remedy=remedy)
-        if result[0] != reported_reason:
-            reported_reason = result[0]
-            context.emit(EventKind.WAITING, reported_reason)
-        await trio.sleep(waiting.ROUND_PAUSE_S)
+    with context.clock.wait(result[0], limit_s=min(context.options.wait_s, _SETTLING_S)) as wait:
+        while not isinstance(result := await try_observation(context), Observation):
+            if trio.current_time() >= wait.deadline:
+                remedy = f"{REPAIR} To approve a new plan instead, add --replan."
+                raise StepError("The approved plan no longer fits the cluster.", result, remedy=remedy)
+            if result[0] != reported_reason:
+                wait.reason = reported_reason = result[0]
+                context.emit(EventKind.WAITING, reported_reason)
+            await trio.sleep(waiting.ROUND_PAUSE_S)
     return result
 
 
@@ -121,23 +125,22 @@ def _plan_review(additions: Sequence[Action]) -> Action:
     if additions[0].step.needs_decision:
         return additions[0]
     about = "Review the new plan. The approved one could not read the nodes that were down, so these steps differ:"
-    step = Step(command="", about=" ".join([about, *(action.describe() for action in additions)]), needs_decision=True)
+    step = Step(command="", about=" ".join([about, *(action.explain() for action in additions)]), needs_decision=True)
     return Action(step, permits=frozenset())
 
 
 def _record_manual_changes(context: RunContext, situation: Situation) -> None:
     """Take note of the nodes that the operator has repaired or rolled back."""
-    for node_id in context.approval.tolerances.awaiting_repair - list_awaiting_repair(situation):
-        end_tolerance(context, node_id)
-    progress = context.state.progress
-    for node in list(progress.restarted):
-        member = situation.members.get(node.node_id)
-        if node.release and member is not None and isinstance(member.release, str) and member.predates(node.release):
-            progress.restarted.remove(node)
+    state = context.state
+    repaired_ids = context.approval.tolerances.awaiting_repair - list_awaiting_repair(situation)
+    undone = [node for node in (*state.other_changes, *state.restarted) if _is_rolled_back(situation, node)]
+    if repaired_ids or undone:
+        context.journal.record_manual_changes(repaired_ids=repaired_ids, undone=undone)
 
 
-def end_tolerance(context: RunContext, node_id: int) -> None:
-    """Stop excusing a node that was down at the approval. If it is down again, that is a failure."""
-    approval = context.approval
-    approval.permits.discard(name_start_permit(node_id))
-    approval.tolerances = replace(approval.tolerances, awaiting_repair=approval.tolerances.awaiting_repair - {node_id})
+def _is_rolled_back(situation: Situation, node: ChangedNode) -> bool:
+    # A node that never ran the new release may still have it installed.
+    if node.process is None or node.release is None:
+        return False
+    member = situation.members.get(node.node_id)
+    return member is not None and isinstance(member.release, str) and member.predates(node.release)

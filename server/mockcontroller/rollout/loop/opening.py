@@ -24,7 +24,8 @@ from mockcontroller.rollout.errors import RefusalError, RolloutError
 from mockcontroller.rollout.events import Event, EventKind
 from mockcontroller.rollout.loop.observation import Observation, plan_remainder
 from mockcontroller.rollout.processes.restarters import NodeRestart
-from mockcontroller.rollout.state.records import Progress, State
+from mockcontroller.rollout.state.records import State
+from mockcontroller.rollout.state.transitions import Proposal
 from mockcontroller.upgrade.rendering.headlines import describe_readiness
 
 Confirmation = Callable[[str], bool]
@@ -39,10 +40,11 @@ def validate_resumption(context: RunContext) -> None:
         return
     prefix = f"--state-file {context.options.state_file}: the approved plan"
     if format_goal(context.goal) != approval.goal_options:
-        if context.state.pending_ids:
+        if context.state.begun_ids:
             raise RolloutError(f"{prefix} is for {approval.goal_options}, and a restart is unfinished; resume that")
         if not context.options.replan:
-            raise RolloutError(f"{prefix} is for {approval.goal_options}; to replace it, pass --replan")
+            remedy = "to keep it for later, pass another --state-file; to replace it, pass --replan"
+            raise RolloutError(f"{prefix} is for {approval.goal_options}; {remedy}")
     added_ids = context.goal.gone - approval.tolerances.gone
     if added_ids and not context.options.replan:
         raise RolloutError(f"{prefix} lacks --gone {min(added_ids)}; to replace it, pass --replan")
@@ -55,17 +57,11 @@ def validate_cluster_id(context: RunContext, cluster_id: object) -> None:
         raise RolloutError(f"--state-file {context.options.state_file} is for cluster {stored_id}, not {cluster_id}")
 
 
-async def propose_plan(context: RunContext) -> tuple[Observation, State]:
-    """Make and show a new plan. Returns it with the state that its approval would give."""
+async def propose_plan(context: RunContext) -> tuple[Observation, Proposal]:
+    """Make and show a new plan. Returns it with what its approval would store."""
     facts = await inspect_cluster_async(**vars(context.inputs))
     validate_cluster_id(context, facts.cluster_id)
-    state = replace(context.state)
-    if state.approval is not None and state.approval.goal_options != format_goal(context.goal):
-        state.progress = Progress()
-    if not context.goal.gone.isdisjoint(state.pending_ids):
-        # Any other pending node was down, so the new plan starts it if that is still needed.
-        abandoned = [pending.summarize() for pending in state.progress.pending]
-        state.progress = replace(state.progress, pending=[], unverified=[*state.progress.unverified, *abandoned])
+    state = context.journal.preview_goal(format_goal(context.goal), context.goal.gone)
     plan, actions = observation = plan_remainder(facts, context.goal, state)
     validate_mapped_nodes(context, plan.situation)
     show_plan(context, observation)
@@ -73,19 +69,19 @@ async def propose_plan(context: RunContext) -> tuple[Observation, State]:
     obstacles = list(iter_obstacles(plan))
     if obstacles:
         raise RefusalError(obstacles)
-    state.cluster_id = str(facts.cluster_id)
-    state.approval = build_approval(plan, actions, context.inputs)
-    carry_over(context.state, state.approval, facts)
-    for action in actions:
-        if SNAPSHOTS_PERMIT in action.permits:
-            # Once the active controller has its snapshot, no plan shows that the other nodes need theirs.
-            state.snapshot_node_ids = state.snapshot_node_ids | {restart.node_id for restart in action.step.restarts}
-    return observation, state
+    approval = carry_over(context.state, build_approval(plan, actions, context.inputs), facts)
+    # The plan omits a gone node that has been removed, but the same command will name it again.
+    approval = replace(approval, tolerances=replace(approval.tolerances, gone=frozenset(context.goal.gone)))
+    # Once the active controller has its snapshot, no plan shows that the other nodes need theirs.
+    snapshot_steps = [action.step for action in actions if SNAPSHOTS_PERMIT in action.permits]
+    snapshot_node_ids = frozenset(restart.node_id for step in snapshot_steps for restart in step.restarts)
+    has_work = bool(actions or state.pending)
+    return observation, Proposal(str(facts.cluster_id), approval, snapshot_node_ids, has_work)
 
 
 def show_plan(context: RunContext, observation: Observation) -> None:
     """Report the plan."""
-    context.on_event(Event(EventKind.PLAN, describe_readiness(observation.plan), plan=observation.plan))
+    context.publish(Event(EventKind.PLAN, describe_readiness(observation.plan), plan=observation.plan))
 
 
 def review_plan(context: RunContext, observation: Observation, *, is_approved: bool) -> None:
@@ -104,7 +100,7 @@ def review_plan(context: RunContext, observation: Observation, *, is_approved: b
 
 def review_pending(context: RunContext) -> None:
     """Show the unfinished restarts, and raise ``RefusalError`` if they could not be repeated."""
-    requests = [build_request(context, pending.planned, pending.roles) for pending in context.state.progress.pending]
+    requests = [build_request(context, pending.planned, pending.roles) for pending in context.state.pending.values()]
     _show_restarts(context, requests)
     reasons = list(iter_missing_options(context, requests, situation=None))
     if reasons:
@@ -121,23 +117,25 @@ def _show_restarts(context: RunContext, requests: Sequence[NodeRestart]) -> None
 
 def find_hold(state: State, action: Action) -> Hold | None:
     """Return the hold before this action. The restarts of an irreversible step have only one, before the first."""
-    return None if action.restart is not None and action.hold in state.progress.passed_holds else action.hold
+    return None if action.restart is not None and action.hold in state.passed_holds else action.hold
 
 
 def describe_outlook(context: RunContext, actions: Sequence[Action]) -> str:
     """Return sentences on the irreversible steps that the run takes, and on where it ends."""
     sentences: list[str] = []
-    may_pass = context.options.finalize and not context.state.progress.must_hold
+    may_pass = context.options.finalize and not context.state.owes_hold
     passed_holds = set()
     for action in actions:
         hold = find_hold(context.state, action)
         if action.is_manual:
             return " ".join([*sentences, "The run stops at the first manual step."])
         if hold is not None and hold not in passed_holds:
+            # A plan marks only the levels that cannot be lowered again.
+            step = "a step that ends the chance to roll back" if action.step.has_way_back else "an IRREVERSIBLE step"
             if not may_pass:
-                return " ".join([*sentences, f"The run holds before the irreversible step ({hold})."])
+                return " ".join([*sentences, f"The run holds before {step} ({hold})."])
             passed_holds.add(hold)
-            sentences.append(f"The run takes an IRREVERSIBLE step ({hold}).")
+            sentences.append(f"The run takes {step} ({hold}).")
         may_pass = may_pass and action.restart is None
     return " ".join(sentences) or "The plan has no irreversible step."
 
@@ -148,5 +146,7 @@ async def ask(context: RunContext, confirm: Confirmation | None, outlook: str) -
         return
     caution = "The lock covers only the state file, not the cluster: let nobody else restart a node."
     context.emit(EventKind.NOTICE, f"{outlook} {caution}")
-    if confirm is not None and not await trio.to_thread.run_sync(confirm, outlook, abandon_on_cancel=True):
+    with context.clock.pause():
+        is_approved = confirm is None or await trio.to_thread.run_sync(confirm, outlook, abandon_on_cancel=True)
+    if not is_approved:
         raise RefusalError(["The plan was not approved. A script approves it with --yes, before -- and COMMAND."])

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
-from dataclasses import replace
+from collections.abc import Sequence
 from functools import partial
 
 import trio
 
 from kafkaproto.client import ClientError
 from mockcontroller.planner.liveness import DETECTION_S
-from mockcontroller.rollout.actions import Action, describe_restart, name_start_permit
+from mockcontroller.rollout.actions import Action, Hold, describe_restart, name_start_permit
 from mockcontroller.rollout.checks.change_check import find_deviation
 from mockcontroller.rollout.checks.config_check import ConfigCheck
 from mockcontroller.rollout.checks.gates import pass_start_gate, pass_stop_gate
@@ -23,16 +21,16 @@ from mockcontroller.rollout.checks.node_requests import (
 )
 from mockcontroller.rollout.checks.process_watch import ProcessWatch
 from mockcontroller.rollout.context import RunContext
-from mockcontroller.rollout.errors import StepError
+from mockcontroller.rollout.endings.rollback_script import delete_script
+from mockcontroller.rollout.errors import LaunchError, StepError
 from mockcontroller.rollout.events import EventKind
-from mockcontroller.rollout.loop.observation import Observation, end_tolerance
-from mockcontroller.rollout.state.records import PendingRestart, Stage, merge_restarts
+from mockcontroller.rollout.loop.observation import Observation
+from mockcontroller.rollout.loop.order import RestartOrder
+from mockcontroller.rollout.state.records import PendingRestart, RestartStage
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.processes import ProcessIdentity
 from mockcontroller.upgrade.planning.steps import Restart
-
-_LAST_INSPECTION_S = 10
 
 
 class Restarts:
@@ -42,9 +40,14 @@ class Restarts:
         self._context = context
         self._config_check = ConfigCheck(context)
         self.watch = ProcessWatch(context)
+        self.order = RestartOrder(context)
 
-    async def take_next(self, observation: Observation) -> None:
-        """Restart the first node of the plan. Nodes that are down start together, since one may need another."""
+    async def take_next(self, observation: Observation, hold: Hold | None) -> None:
+        """Restart the first node of the plan. Nodes that are down start together, since one may need another.
+
+        ``hold`` is the one that this restart passes.
+        """
+        self.order.follow(observation)
         first = observation.actions[0]
         of_step = [action for action in observation.actions if action.step is first.step]
         starts = [action for action in of_step if action.restart and action.restart.ok_to_stop is None]
@@ -53,22 +56,15 @@ class Restarts:
         ]
 
         await trio.lowlevel.checkpoint()
-        progress = self._context.state.progress
-        progress.pending += records
-        progress.must_hold = True
-        if first.hold is not None:
-            progress.passed_holds.add(first.hold)
-        done_count = len(progress.restarted)
-        total = done_count + sum(action.restart is not None for action in observation.actions)
-        self.watch.begin()
-        for number, pending in enumerate(records, start=done_count + 1):
-            if pending is records[0] or await self._is_still_down(observation.plan.situation.members[pending.node_id]):
-                await self.launch(pending, position=f"({number} of {total})")
+        context = self._context
+        self.watch.begin(records)
+        leading, *queue = records
+        await self.launch(leading, hold=hold, queue=queue)
+        for node_id in [queued.node_id for queued in queue]:
+            if await self._is_still_down(observation.plan.situation.members[node_id]):
+                await self.launch(context.state.pending[node_id])
             else:
-                # The next plan decides whether it needs a gate.
-                progress.pending.remove(pending)
-                progress.pending[-1].pause_s += pending.pause_s
-                self._context.save()
+                self.withdraw(node_id)
         await self.verify_pending()
 
     async def _is_still_down(self, before: Member) -> bool:
@@ -98,7 +94,7 @@ class Restarts:
         return PendingRestart(
             planned=planned,
             roles=format_roles(member),
-            permits=set(action.permits) - {name_start_permit(planned.node_id)},
+            permits=action.permits - {name_start_permit(planned.node_id)},
             pause_s=action.step.pause_s if is_last else 0,
             previous_release=member.release if isinstance(member.release, str) else None,
             settings=settings,
@@ -115,65 +111,75 @@ class Restarts:
             raise StepError(f"Node {planned.node_id} cannot be restarted.", [reason], node_id=planned.node_id)
         return None
 
-    async def launch(self, pending: PendingRestart, position: str = "") -> None:
+    async def launch(
+        self, pending: PendingRestart, *, hold: Hold | None = None, queue: Sequence[PendingRestart] = ()
+    ) -> None:
         """Run COMMAND for a node, after storing that it may be down from now on."""
         context = self._context
-        assert context.restarter is not None
+        restarter = context.restarter
+        assert restarter is not None
+        node_id = pending.node_id
         request = build_request(context, pending.planned, pending.roles)
-        arguments = context.restarter.list_arguments(request)
-        message = f"{describe_restart(pending.planned)} {position}".rstrip()
-        notice = "Stopping once COMMAND has ended. Interrupt again to terminate it, which may leave the node down."
+        arguments = restarter.list_arguments(request)
+        message = f"{describe_restart(pending.planned)} {self.order.format_position(node_id)}".rstrip()
+        is_first_attempt = node_id not in context.state.begun_ids
 
         await trio.lowlevel.checkpoint_if_cancelled()
-        with context.interruption.defer(partial(context.emit, EventKind.NOTICE, notice, pending.node_id)):
-            pending.stage = Stage.LAUNCHED
-            pending.failed_process = None
-            context.save()
-            context.emit(EventKind.RESTARTING, message, pending.node_id, command=arguments, restart=request.as_json())
-            with self._record_failure(pending):
-                try:
-                    await context.restarter.restart(request)
-                except StepError as error:
-                    error.seen += await self._list_side_effects()
-                    raise
-            pending.stage = Stage.RETURNED
-            context.save()
+        with context.interruption.defer(partial(context.emit, EventKind.NOTICE, restarter.stop_notice, node_id)):
+            delete_script(context)
+            context.journal.launch(pending, hold=hold, queue=queue)
+            context.emit(EventKind.RESTARTING, message, node_id, command=arguments, restart=request.as_json())
+            try:
+                with context.clock.wait("COMMAND is running.", node_id):
+                    await restarter.restart(request)
+            except trio.Cancelled:
+                context.awaited = restarter.cancellation
+                raise
+            except StepError as error:
+                if isinstance(error, LaunchError) and is_first_attempt:
+                    context.journal.cancel_launch(node_id)
+                else:
+                    context.journal.record_failure(node_id)
+                raise
+            context.journal.record_return(node_id)
 
-    async def _list_side_effects(self) -> list[str]:
-        """Return what a failed COMMAND has done to other nodes, as far as the cluster shows it now."""
-        try:
-            with trio.move_on_after(_LAST_INSPECTION_S), suppress(ClientError):
-                facts = await self._context.access.inspect_for_gate()
-                self.watch.check(facts)
-                if facts.quorum.has_leader is True:
-                    return []
-        except StepError as error:
-            return error.seen
-        return ["The other nodes could not be checked, since no leader responded."]
+    def withdraw(self, node_id: int) -> None:
+        """Leave a queued node to the next plan, since it may be running by now."""
+        self._context.journal.withdraw(node_id)
+        self.watch.add_withdrawn(node_id)
 
     async def postpone(self, facts: ClusterFacts, pending: PendingRestart) -> None:
         """Leave a node that serves to the order of the plan, unless its failed restart has lost configs."""
         await self._config_check.compare_once(facts, pending)
-        progress = self._context.state.progress
-        progress.pending.remove(pending)
-        progress.unverified.append(pending.summarize())
-        self._context.save()
+        self._context.journal.set_aside(pending.node_id)
+        self.watch.add_withdrawn(pending.node_id)
 
     async def verify_pending(self) -> None:
         """Verify each node whose COMMAND has run, and record it as done."""
         context = self._context
-        for pending in list(context.state.progress.pending):
+        for pending in list(context.state.pending.values()):
+            assert pending.stage is RestartStage.RETURNED
+            node_id = pending.node_id
             if pending.old_process is None:
                 # Nothing tells the old process from the new one, and it may still seem to fetch.
                 await trio.sleep(DETECTION_S)
             await trio.lowlevel.checkpoint()
-            pending.stage = Stage.RETURNED
-            with self._record_failure(pending):
+            try:
                 await self.verify(pending, context.options.stable_for_s)
+            except StepError:
+                facts = context.last_facts
+                process = None if facts is None else context.identify_process(facts, node_id)
+                context.journal.record_failure(node_id, process)
+                raise
             if pending.pause_s:
-                context.emit(EventKind.WAITING, f"The plan pauses for {pending.pause_s} s.")
-                await trio.sleep(pending.pause_s)
-            self._complete(pending)
+                message = f"The plan pauses for {pending.pause_s} s."
+                with context.clock.wait(message, limit_s=pending.pause_s):
+                    context.emit(EventKind.WAITING, message)
+                    await trio.sleep(pending.pause_s)
+
+            context.journal.record_verification(node_id, self.watch.get_process(node_id))
+            context.spent_permits |= pending.permits
+            context.emit(EventKind.RESTARTED, f"Done. {self._config_check.summarize(pending)}".rstrip(), node_id)
 
     async def verify(self, pending: PendingRestart, stable_for_s: float = 0) -> None:
         """Verify one node, without recording the result."""
@@ -191,28 +197,3 @@ class Restarts:
         if stable_for_s:
             facts = await pass_start_gate(context, pending, stable_for_s=stable_for_s, on_round=check_round)
             await self._config_check.compare(facts, pending, check_round)
-
-    @contextmanager
-    def _record_failure(self, pending: PendingRestart) -> Iterator[None]:
-        try:
-            yield
-        except StepError:
-            facts = self._context.last_facts
-            if pending.stage is Stage.RETURNED and facts is not None:
-                pending.failed_process = self._context.identify_process(facts, pending.node_id)
-            pending.stage = Stage.FAILED
-            self._context.save()
-            raise
-
-    def _complete(self, pending: PendingRestart) -> None:
-        context = self._context
-        progress = context.state.progress
-        progress.pending.remove(pending)
-        node = replace(pending.summarize(), process=self.watch.get_process(pending.node_id))
-        progress.restarted = merge_restarts([*progress.restarted, node])
-        progress.used_permits |= pending.permits
-        context.spent_permits |= pending.permits
-        end_tolerance(context, pending.node_id)
-        context.save()
-        comparison = "" if pending.settings is None else "Its configs were compared."
-        context.emit(EventKind.RESTARTED, f"Done. {comparison}".rstrip(), pending.node_id)

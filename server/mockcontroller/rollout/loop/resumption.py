@@ -3,12 +3,15 @@
 * After a failure, COMMAND runs again, unless the node shows that it has restarted as planned.
 * After a crash during COMMAND, the run waits for the node, and then does the same.
 * If the run ended while it verified the node, the node is verified again.
+* A node that was to start together with it starts now, if it is still down.
 
 If the node still serves on its old release, any step that the plan now puts before its restart comes first.
 ``--restart-all`` also repeats a finished node that has restarted since, as in a rollback.
 """
 
 from __future__ import annotations
+
+from dataclasses import replace
 
 import trio
 
@@ -22,7 +25,7 @@ from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.events import EventKind
 from mockcontroller.rollout.loop.observation import Observation, observe
 from mockcontroller.rollout.loop.restarts import Restarts
-from mockcontroller.rollout.state.records import PendingRestart, Stage
+from mockcontroller.rollout.state.records import PendingRestart, RestartStage
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 
 _START_S = 60
@@ -31,54 +34,63 @@ _START_S = 60
 
 async def finish_pending(context: RunContext, restarts: Restarts) -> None:
     """Run COMMAND again where it has not had its effect, and verify the nodes. Raises ``StepError``."""
-    restarts.watch.begin()
-    for pending in list(context.state.progress.pending):
-        if await _prepare_repetition(context, restarts, pending):
-            restarts.watch.begin()
+    restarts.watch.begin(context.state.pending.values())
+    for node_id in list(context.state.pending):
+        if pending := await _prepare_repetition(context, restarts, context.state.pending[node_id]):
+            restarts.watch.begin({**context.state.pending, node_id: pending}.values())
             await restarts.launch(pending)
     await restarts.verify_pending()
 
 
 async def check_pending(context: RunContext, restarts: Restarts) -> bool:
     """Raise ``StepError`` unless `finish_pending` could begin now. Returns whether all its nodes serve."""
-    records = context.state.progress.pending
-    repetitions = [await _prepare_repetition(context, restarts, pending) for pending in list(records)]
+    records = list(context.state.pending.values())
+    repetitions = [await _prepare_repetition(context, restarts, pending) for pending in records]
     if not any(repetitions):
-        for pending in records:
+        for pending in context.state.pending.values():
             await restarts.verify(pending)
-    return all(is_serving(context, context.last_facts, pending.node_id) for pending in records)
+    return all(is_serving(context, context.last_facts, node_id) for node_id in context.state.pending)
 
 
 async def can_replan_first(context: RunContext) -> bool:
     """Return whether a new approval may precede the pending restart. It must not excuse a second node that is down."""
     gone_ids = context.goal.gone
-    if not gone_ids.isdisjoint(context.state.pending_ids):
+    if not gone_ids.isdisjoint(context.state.pending):
         return True
     facts = await try_inspection(context)
     if facts is None or facts.quorum.has_leader is not True:
         return False
-    node_ids = {*context.list_members(facts), *context.state.pending_ids, *context.approval.expected_ids}
+    node_ids = {*context.list_members(facts), *context.state.pending, *context.approval.expected_ids}
     return all(is_serving(context, facts, node_id) for node_id in node_ids - gone_ids)
 
 
-async def _prepare_repetition(context: RunContext, restarts: Restarts, pending: PendingRestart) -> bool:
-    """Return whether COMMAND must run again, after passing the gate for that."""
-    if pending.stage is Stage.RETURNED:
-        return False
+async def _prepare_repetition(
+    context: RunContext, restarts: Restarts, pending: PendingRestart
+) -> PendingRestart | None:
+    """Return the restart to launch, after passing the gate for that, or ``None`` if COMMAND must not run."""
+    if pending.stage is RestartStage.RETURNED:
+        return None
     facts = await _wait_for_effect(context, pending)
+    if pending.stage is RestartStage.QUEUED:
+        if is_down(context, facts, pending):
+            return pending
+        restarts.withdraw(pending.node_id)
+        return None
     if _has_taken_effect(context, facts, pending):
+        context.journal.record_return(pending.node_id)
         context.emit(EventKind.NOTICE, "It has restarted, so COMMAND is not run again.", pending.node_id)
-        return False
-    if not is_down(context, facts, pending):
-        if is_serving(context, facts, pending.node_id):
-            # Days may have passed since the plan.
-            observation = await observe(context)
-            if _is_superseded(context, pending, observation):
-                await restarts.postpone(observation.plan.situation.facts, pending)
-                return False
-        facts = await pass_stop_gate(context, pending.node_id)
-        pending.old_process = restarts.identify_old_process(facts, pending.planned)
-    return True
+        return None
+    if is_down(context, facts, pending):
+        return pending
+
+    if is_serving(context, facts, pending.node_id):
+        # Days may have passed since the plan.
+        observation = await observe(context)
+        if _is_superseded(context, pending, observation):
+            await restarts.postpone(observation.plan.situation.facts, pending)
+            return None
+    facts = await pass_stop_gate(context, pending.node_id)
+    return replace(pending, old_process=restarts.identify_old_process(facts, pending.planned))
 
 
 def _is_superseded(context: RunContext, pending: PendingRestart, observation: Observation) -> bool:
@@ -103,15 +115,16 @@ def _includes_restart(action: Action, pending: PendingRestart) -> bool:
 
 async def _wait_for_effect(context: RunContext, pending: PendingRestart) -> ClusterFacts | None:
     facts = await try_inspection(context)
-    if pending.stage is not Stage.LAUNCHED or _has_taken_effect(context, facts, pending):
+    if pending.stage is not RestartStage.LAUNCHED or _has_taken_effect(context, facts, pending):
         return facts
     wait_s = min(context.options.wait_s, _START_S)
     message = f"The earlier COMMAND has up to {wait_s:g} s to take effect, and is then run again."
-    context.emit(EventKind.WAITING, message, pending.node_id)
-    deadline = trio.current_time() + wait_s
-    while trio.current_time() < deadline and not _has_taken_effect(context, facts, pending):
-        await trio.sleep(waiting.ROUND_PAUSE_S)
-        facts = await try_inspection(context)
+    with context.clock.wait(message, pending.node_id, limit_s=wait_s) as wait:
+        context.emit(EventKind.WAITING, message, pending.node_id)
+        # The last inspection is never cut short, since it decides whether COMMAND needs a gate.
+        while trio.current_time() < wait.deadline and not _has_taken_effect(context, facts, pending):
+            await trio.sleep(waiting.ROUND_PAUSE_S)
+            facts = await try_inspection(context)
     return facts
 
 
@@ -119,7 +132,7 @@ def _has_taken_effect(context: RunContext, facts: ClusterFacts | None, pending: 
     """Return whether the node runs as the process that the restart was to start."""
     if facts is None or is_unseen(context, facts, pending.node_id) or is_down(context, facts, pending):
         return False
-    if pending.stage is Stage.FAILED and find_deviation(context, facts, pending):
+    if pending.stage is RestartStage.FAILED and find_deviation(context, facts, pending):
         return False
     process = context.identify_process(facts, pending.node_id)
     if pending.planned.release is not None and process.release is not None:
@@ -127,5 +140,5 @@ def _has_taken_effect(context: RunContext, facts: ClusterFacts | None, pending: 
     if pending.old_process is None:
         return pending.planned.ok_to_stop is None and not pending.planned.changes_node
     # After a failure, a further process may come from the operator's rollback, which no release reveals here.
-    is_from_command = pending.stage is Stage.LAUNCHED or process == pending.failed_process
+    is_from_command = pending.stage is RestartStage.LAUNCHED or process == pending.failed_process
     return is_from_command and process.differs_from(pending.old_process)

@@ -1,7 +1,13 @@
 """The locks beside a state file: one for the run, and one that the operator's COMMAND inherits.
 
 COMMAND may outlive a run that crashes, and must then still exclude the next. But it may also start a node on this
-machine, which inherits its lock for good. So each COMMAND gets a new lock file, which names its process.
+machine, which inherits its lock for good. So each COMMAND gets a new lock file, whose last line says what it guards:
+
+* ``PID HOST``: COMMAND itself. What it leaves running when it ends is its intended result, and excludes nobody.
+* ``PID HOST group``: the whole process group of a COMMAND that a run has begun to terminate. Any of its processes may
+  still stop the node, even one that has closed the descriptor, as sudo does.
+
+The file is deleted only once that has ended.
 """
 
 from __future__ import annotations
@@ -15,6 +21,36 @@ from pathlib import Path
 
 from kafkaproto.records.files import open_private
 from mockcontroller.rollout.errors import UNSUPPORTED_PLATFORM, RolloutError
+from mockcontroller.rollout.processes.process_groups import is_group_running, is_process_running
+
+_GROUP = "group"
+_MAX_LOCK_BYTES = 4096
+
+
+def name_command_lock(state_file: Path) -> Path:
+    """Return the file that exists while a COMMAND may be running."""
+    return Path(f"{state_file}.command.lock")
+
+
+class CommandLock:
+    """The lock of one COMMAND, which inherits ``descriptor``."""
+
+    def __init__(self, descriptor: int) -> None:
+        self.descriptor = descriptor
+        self.is_needed = False
+        """Whether the file must outlast this run's use of it."""
+
+    def guard(self, pid: int, *, whole_group: bool = False) -> None:
+        """Keep the lock while this process runs, or its group, until `release`."""
+        self.is_needed = True
+        words = [str(pid), platform.node(), *([_GROUP] if whole_group else [])]
+        # Without a readable owner the lock only excludes more, which is no reason to abandon COMMAND.
+        with suppress(OSError):
+            os.write(self.descriptor, f"{' '.join(words)}\n".encode())
+
+    def release(self) -> None:
+        """Note that what the lock guards has ended."""
+        self.is_needed = False
 
 
 class StateLocks:
@@ -23,20 +59,28 @@ class StateLocks:
     def __init__(self, state_file: Path) -> None:
         self._state_file = state_file
         self._run_lock = Path(f"{state_file}.lock")
-        self._command_lock = Path(f"{state_file}.command.lock")
+        self._command_lock = name_command_lock(state_file)
 
     @contextmanager
     def hold_for_run(self) -> Iterator[None]:
         """Exclude other runs during the block."""
         with self._hold(self._run_lock):
-            self._clear_command_lock()
-            yield
+            try:
+                self._clear_command_lock()
+                yield
+            finally:
+                _delete(self._run_lock)
 
     @contextmanager
-    def hold_for_command(self) -> Iterator[int]:
-        """Yield the descriptor for COMMAND to inherit, and for `record_owner`."""
+    def hold_for_command(self) -> Iterator[CommandLock]:
+        """Yield the lock of a new COMMAND."""
         with self._hold(self._command_lock) as descriptor:
-            yield descriptor
+            lock = CommandLock(descriptor)
+            try:
+                yield lock
+            finally:
+                if not lock.is_needed:
+                    _delete(self._command_lock)
 
     @contextmanager
     def _hold(self, path: Path) -> Iterator[int]:
@@ -45,11 +89,7 @@ class StateLocks:
             # A run that ends deletes its file, possibly after this one has opened it.
             if not _try_lock(descriptor) or os.fstat(descriptor).st_nlink == 0:
                 raise RolloutError(f"--state-file {self._state_file}: another run holds the lock {path}")
-            try:
-                yield descriptor
-            finally:
-                with suppress(OSError):
-                    path.unlink()
+            yield descriptor
         finally:
             os.close(descriptor)
 
@@ -62,40 +102,28 @@ class StateLocks:
     def _clear_command_lock(self) -> None:
         """Delete the lock of an earlier COMMAND, if that has ended."""
         with os.fdopen(self._open(self._command_lock), encoding="utf-8", errors="replace") as file:
-            pid, _, host = file.read().strip().partition(" ")
-            if not _try_lock(file.fileno()) and _may_be_running(pid, host):
-                raise RolloutError(
-                    f"--state-file {self._state_file}: COMMAND of an earlier run (process {pid or 'unknown'}) still "
-                    f"holds the lock {self._command_lock}; wait until it ends"
-                )
+            last_line = file.read(_MAX_LOCK_BYTES).strip().rpartition("\n")[2]
+            is_held = not _try_lock(file.fileno())
+        pid, _, rest = last_line.partition(" ")
+        host, _, scope = rest.partition(" ")
+        is_local = pid.isdecimal() and host == platform.node()
+
+        prefix = f"--state-file {self._state_file}: COMMAND of an earlier run"
+        if scope == _GROUP and (not is_local or is_group_running(int(pid))):
+            raise RolloutError(
+                f"{prefix} was terminated, but its process group {pid} on {host} may still run; end that, or delete "
+                f"the lock {self._command_lock} if the group is no longer that of COMMAND"
+            )
+        if is_held and (not is_local or is_process_running(int(pid))):
+            raise RolloutError(
+                f"{prefix} (process {pid or 'unknown'}) still holds the lock {self._command_lock}; wait until it ends"
+            )
         self._command_lock.unlink()
 
 
-def record_owner(descriptor: int, pid: int) -> None:
-    """Write the process of COMMAND into its lock file."""
-    # Without a readable owner the lock only excludes more, which is no reason to abandon COMMAND.
+def _delete(path: Path) -> None:
     with suppress(OSError):
-        os.write(descriptor, f"{pid} {platform.node()}\n".encode())
-
-
-def _may_be_running(pid: str, host: str) -> bool:
-    if not pid.isdecimal() or host != platform.node():
-        return True
-    try:
-        os.kill(int(pid), 0)
-    except PermissionError:
-        return True
-    except ProcessLookupError:
-        return False
-    return not _is_zombie(pid)
-
-
-def _is_zombie(pid: str) -> bool:
-    """Return whether the process has ended without being reaped, as orphans do in a container without an init."""
-    try:
-        return b"State:\tZ" in Path("/proc", pid, "status").read_bytes()
-    except OSError:
-        return False
+        path.unlink()
 
 
 def _try_lock(descriptor: int) -> bool:

@@ -1,101 +1,167 @@
-"""What a rollout must remember because the cluster cannot show it. These classes define the state file's format.
+"""What a rollout must remember because the cluster cannot show it.
 
+These records are immutable. ``transitions`` replaces them, and explains their stages.
 ``mockcontroller.rollout`` defines the terms *rollout*, *permit*, *approval* and *hold*.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from enum import StrEnum
+from enum import Enum, StrEnum, auto
+from typing import NamedTuple
 
+from kafkaproto.protocol.addresses import Address
 from mockcontroller.rollout.actions import list_edited_configs
-from mockcontroller.rollout.cluster.config_comparison import Setting
 from mockcontroller.upgrade.facts.gate_terms import Tolerances
 from mockcontroller.upgrade.facts.processes import ProcessIdentity
 from mockcontroller.upgrade.planning.steps import Restart
 
 
-@dataclass(kw_only=True)
+class RolloutStage(Enum):
+    """Whether a plan is approved, and whether an irreversible step must wait for a hold."""
+
+    UNAPPROVED = auto()
+    APPROVED = auto()
+    OWES_HOLD = auto()
+    """A node has restarted since the last hold."""
+    SUSPENDED = auto()
+    """The approved plan is complete, but it had replaced an upgrade that is still not finalized."""
+
+
+class RestartStage(Enum):
+    """How far the restart of one node has come."""
+
+    IDLE = auto()
+    """The node has no pending restart."""
+    QUEUED = auto()
+    """COMMAND has not run for this node, which starts together with others."""
+    LAUNCHED = auto()
+    """COMMAND may or may not have done its work."""
+    RETURNED = auto()
+    """COMMAND has succeeded, or the node shows its effect."""
+    FAILED = auto()
+    """A run has reported its failure, so the operator may have changed the node since."""
+
+
+class StepStage(Enum):
+    """How far one attempt at a step without restarts has come."""
+
+    UNSENT = auto()
+    BEGUN = auto()
+    """Kafka may have made all of its changes, some or none."""
+    TAKEN = auto()
+
+
+class SnapshotStage(Enum):
+    """Whether the operator must confirm that the nodes have written new metadata snapshots."""
+
+    UNNEEDED = auto()
+    NEEDED = auto()
+    REQUESTED = auto()
+
+
+class Origin(StrEnum):
+    """Where a node's value comes from."""
+
+    DYNAMIC = "dynamic"
+    STATIC = "static"
+    DEFAULT = "default"
+
+
+@dataclass(frozen=True)
+class Setting:
+    """One effective config of a node."""
+
+    origin: Origin
+    value: str
+    """`HIDDEN` if the node hides it. Text that is set is mostly a digest, since a URL or a rule may hold a secret."""
+    stored: str | None = None
+    """A digest of the dynamic values in the metadata log, if those were read."""
+
+
+class Contact(NamedTuple):
+    """The address at which a node has responded, and the role of that listener."""
+
+    role: str
+    address: Address
+
+
+@dataclass(frozen=True, kw_only=True)
 class Approval:
     """The limits that the approved plan sets for the rest of its rollout."""
 
     goal_options: str
     """The options that state the goal, except for ``--gone``."""
-    permits: set[str]
-    announced: dict[int, list[str]]
+    permits: frozenset[str]
+    announced: Mapping[int, Sequence[str]]
     """The values of ``ok-to-stop --announced``, by node id."""
-    expected_ids: set[int]
-    voter_ids: set[int]
+    expected_ids: frozenset[int]
+    voter_ids: frozenset[int]
     tolerances: Tolerances
-    hosts: dict[int, str]
+    hosts: Mapping[int, str]
     bootstrap: str
     """The operator's addresses."""
-    spare_addresses: list[str]
+    spare_addresses: Sequence[str]
     """Other nodes to ask while those of ``bootstrap`` restart."""
-    down_ids: set[int] = field(default_factory=set)
+    down_ids: frozenset[int]
     """The nodes that were down, so that the plan could not read their configs."""
+    contacts: Mapping[int, Contact | None]
+    """All nodes, for a run that finds the whole cluster down."""
 
 
-class Stage(StrEnum):
-    """How far a restart has come."""
-
-    LAUNCHED = "launched"
-    """COMMAND may or may not have done its work."""
-    RETURNED = "returned"
-    FAILED = "failed"
-    """A run has reported its failure, so the operator may have changed the node since."""
-
-
-@dataclass(kw_only=True)
+@dataclass(frozen=True, kw_only=True)
 class PendingRestart:
-    """A restart that has begun and is not verified. It is complete in itself, since no plan may be possible."""
+    """A restart that is not verified. It is complete in itself, since no plan may be possible."""
 
     planned: Restart
     roles: str
-    permits: set[str]
+    permits: frozenset[str]
     pause_s: int
     previous_release: str | None
-    settings: dict[str, Setting] | None
+    settings: Mapping[str, Setting] | None
     """The node's configs before its first attempt, if it described them."""
     old_process: ProcessIdentity | None
     """The process that must be replaced, or ``None`` if the node was down or Kafka cannot show a new one."""
     failed_process: ProcessIdentity | None = None
     """The process that ran when the verification failed."""
-    stage: Stage = Stage.LAUNCHED
+    stage: RestartStage = RestartStage.IDLE
 
     @property
     def node_id(self) -> int:
         """The id of the node."""
         return self.planned.node_id
 
-    def summarize(self) -> RestartedNode:
+    def summarize(self) -> ChangedNode:
         """Return what this restart changes on its node."""
-        return RestartedNode(
+        return ChangedNode(
             node_id=self.node_id,
+            roles=self.roles,
             previous_release=self.previous_release,
             release=self.planned.release,
-            edited_configs=set(list_edited_configs(self.planned)),
+            edited_configs=frozenset(list_edited_configs(self.planned)),
         )
 
 
-@dataclass(kw_only=True)
-class RestartedNode:
-    """What the restarts of a rollout have changed on one node."""
+@dataclass(frozen=True, kw_only=True)
+class ChangedNode:
+    """What restarts have changed on one node, or may have."""
 
     node_id: int
+    roles: str | None
+    """``None`` in a state file of version 1."""
     previous_release: str | None
     release: str | None = None
     """The release that was installed, if any."""
-    edited_configs: set[str] = field(default_factory=set)
-    process: ProcessIdentity = field(default_factory=ProcessIdentity)
-    """The process that was verified."""
+    edited_configs: frozenset[str] = frozenset()
+    process: ProcessIdentity | None = None
+    """The process that was verified, if any was."""
 
 
-def merge_restarts(restarts: Iterable[RestartedNode]) -> list[RestartedNode]:
+def merge_changes(changes: Iterable[ChangedNode]) -> tuple[ChangedNode, ...]:
     """Return each node once, at the place of its last restart, with the changes of all."""
-    nodes_by_id: dict[int, RestartedNode] = {}
-    for node in restarts:
+    nodes_by_id: dict[int, ChangedNode] = {}
+    for node in changes:
         earlier = nodes_by_id.pop(node.node_id, node)
         nodes_by_id[node.node_id] = replace(
             node,
@@ -103,44 +169,61 @@ def merge_restarts(restarts: Iterable[RestartedNode]) -> list[RestartedNode]:
             release=node.release or earlier.release,
             edited_configs=earlier.edited_configs | node.edited_configs,
         )
-    return list(nodes_by_id.values())
+    return tuple(nodes_by_id.values())
 
 
-@dataclass(kw_only=True)
-class Progress:
-    """The work of one rollout so far."""
+class StepAttempt(NamedTuple):
+    """One attempt at a step that reinstalling a node does not undo."""
 
-    used_permits: set[str] = field(default_factory=set)
-    pending: list[PendingRestart] = field(default_factory=list)
-    """At most one node, except that all nodes that were down start together."""
-    restarted: list[RestartedNode] = field(default_factory=list)
-    unverified: list[RestartedNode] = field(default_factory=list)
-    """Further nodes that COMMAND may have changed, for the way back."""
-    taken_steps: list[str] = field(default_factory=list)
-    """The headlines of the steps that reinstalling a node does not undo."""
-    must_hold: bool = False
-    """Whether a node has restarted since the last hold, so that a resumed ``--finalize`` must not pass the next."""
-    passed_holds: set[str] = field(default_factory=set)
-    """The irreversible steps that have begun."""
+    headline: str
+    stage: StepStage
 
 
-@dataclass(kw_only=True)
+@dataclass(frozen=True, kw_only=True)
 class State:
-    """The content of a state file."""
+    """All that one run passes to the next."""
 
     cluster_id: str | None = None
+    stage: RolloutStage = RolloutStage.UNAPPROVED
     approval: Approval | None = None
-    progress: Progress = field(default_factory=Progress)
-    snapshot_node_ids: set[int] = field(default_factory=set)
+    used_permits: frozenset[str] = frozenset()
+    passed_holds: frozenset[str] = frozenset()
+    """The irreversible steps that have begun."""
+    pending: Mapping[int, PendingRestart] = field(default_factory=dict)
+    """At most one node, except that all nodes that were down start together."""
+    restarted: tuple[ChangedNode, ...] = ()
+    """The nodes that are done for the present goal."""
+    other_changes: tuple[ChangedNode, ...] = ()
+    """What else a rollback must undo: the restarts for replaced goals, and those that no run has verified."""
+    replaced_goals: frozenset[str] = frozenset()
+    """The `Approval.goal_options` of the unfinished plans that had restarted nodes."""
+    steps: tuple[StepAttempt, ...] = ()
+    snapshot_stage: SnapshotStage = SnapshotStage.UNNEEDED
+    snapshot_node_ids: frozenset[int] = frozenset()
     """The nodes whose new snapshots the operator has yet to confirm. This outlasts an approval."""
-    has_requested_snapshots: bool = False
+
+    @property
+    def owes_hold(self) -> bool:
+        """Whether even ``--finalize`` must not pass the next irreversible step."""
+        return self.stage in (RolloutStage.OWES_HOLD, RolloutStage.SUSPENDED)
+
+    @property
+    def begun(self) -> list[PendingRestart]:
+        """The pending restarts for which COMMAND may have run."""
+        return [pending for pending in self.pending.values() if pending.stage is not RestartStage.QUEUED]
+
+    @property
+    def begun_ids(self) -> list[int]:
+        """The nodes of `begun`."""
+        return [pending.node_id for pending in self.begun]
 
     @property
     def restarted_ids(self) -> list[int]:
         """The nodes whose restarts are verified, in order."""
-        return [node.node_id for node in self.progress.restarted if node.node_id not in self.pending_ids]
+        begun_ids = self.begun_ids
+        return [node.node_id for node in self.restarted if node.node_id not in begun_ids]
 
     @property
-    def pending_ids(self) -> list[int]:
-        """The nodes whose restarts have begun, and are not verified."""
-        return [pending.node_id for pending in self.progress.pending]
+    def changes(self) -> list[ChangedNode]:
+        """All that COMMAND may have changed. A node may occur several times, with its earliest change first."""
+        return [*self.other_changes, *self.restarted, *(pending.summarize() for pending in self.begun)]

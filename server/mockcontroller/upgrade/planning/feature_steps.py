@@ -91,6 +91,7 @@ def _build_step(situation: Situation, command: str, about: str, updates: Sequenc
         obstacles=find_obstacles(situation, updates),
         phase=Phase.FINALIZE,
         updates=tuple(updates),
+        reason=f"The plan can now set {', '.join(map(_format_update, updates))}.",
     )
 
 

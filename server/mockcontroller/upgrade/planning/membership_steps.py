@@ -17,6 +17,7 @@ from mockcontroller.upgrade.text import remedies
 from mockcontroller.upgrade.text.document import Detail
 from mockcontroller.upgrade.text.wording import format_names
 
+_IS_GONE = "--gone names it."
 _SMALLEST_REDUNDANT_QUORUM = 3
 """The lowest number of voters that keeps a majority while one voter restarts."""
 
@@ -27,7 +28,8 @@ def plan_voter_removal(situation: Situation, voter: Voter) -> Step:
     about = f"Remove voter {voter.voter_id} from the quorum."
     if len(situation.voting_members) < _SMALLEST_REDUNDANT_QUORUM:
         about += " Too few voters remain to survive a restart: to avoid that, add a controller before going on."
-    return Step(command, about, phase=Phase.STALE_NODES, removal=Removal(RemovalKind.REMOVE_VOTER, voter.voter_id))
+    removal = Removal(RemovalKind.REMOVE_VOTER, voter.voter_id)
+    return Step(command, about, phase=Phase.STALE_NODES, removal=removal, reason=_IS_GONE)
 
 
 def plan_voter_repair(situation: Situation, voter: Voter) -> Step:
@@ -46,6 +48,7 @@ def plan_voter_repair(situation: Situation, voter: Voter) -> Step:
         about=about,
         repair=VoterRepair(voter.voter_id, voter.directory_id, new_directory_id),
         instructions=(remove_command, add_command),
+        reason="It runs with another directory id than the voter set has.",
     )
 
 
@@ -64,7 +67,8 @@ def plan_reassignment(situation: Situation, layouts: Sequence[Layout], departed_
         about += " Where too few brokers remain, add one first. A lower replication factor may cause outages."
     elif situation.outdated:
         about += " The announced outages assume that any of those brokers may receive a replica."
-    return Step(command="", about=about, reassignment=Reassignment(source_ids, target_ids, topics))
+    reassignment = Reassignment(source_ids, target_ids, topics)
+    return Step(command="", about=about, reassignment=reassignment, reason="Those brokers are gone or unregistered.")
 
 
 def needs_decommissioning(situation: Situation, controller: Controller) -> bool:
@@ -96,19 +100,21 @@ def plan_decommissioning(situation: Situation, node_id: int) -> Step:
     removal = Removal(RemovalKind.DECOMMISSION_CONTROLLER, node_id)
     step = Step(remedies.decommission(node_id, situation.connection), about, phase=Phase.STALE_NODES, removal=removal)
     if node_id in situation.goal.gone:
-        return step
-    return replace(step, details=(Detail("Its registration looks stale. If it is to run again, upgrade it instead."),))
+        return replace(step, reason=_IS_GONE)
+    caution = Detail("Its registration looks stale. If it is to run again, upgrade it instead.")
+    return replace(step, details=(caution,), reason="It does not run, and its registration may block the target.")
 
 
 def plan_broker_unregistration(situation: Situation, node_id: int) -> Step:
     """Plan the command that deletes a gone broker's registration."""
     command = remedies.unregister_broker(node_id, situation.connection)
     removal = Removal(RemovalKind.UNREGISTER_BROKER, node_id)
-    return Step(command, f"Unregister broker {node_id}.", phase=Phase.STALE_NODES, removal=removal)
+    return Step(command, f"Unregister broker {node_id}.", phase=Phase.STALE_NODES, removal=removal, reason=_IS_GONE)
 
 
 def plan_controller_unregistration(situation: Situation, node_id: int) -> Step:
     """Plan the command that deletes a decommissioned registration."""
     command = remedies.unregister_controller(node_id, situation.connection)
     removal = Removal(RemovalKind.UNREGISTER_CONTROLLER, node_id)
-    return Step(command, f"Delete the registration of controller {node_id}.", phase=Phase.CLEANUP, removal=removal)
+    about = f"Delete the registration of controller {node_id}."
+    return Step(command, about, phase=Phase.CLEANUP, removal=removal, reason="It is decommissioned.")

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from kafkaproto.constants import QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
@@ -39,6 +39,7 @@ SNAPSHOT_INTERVAL_CONFIG = "metadata.log.max.record.bytes.between.snapshots"
 _FORCED_SNAPSHOT_INTERVAL_BYTES = "1024"
 """An interval that is small enough to make a node write a snapshot soon after it starts."""
 _MIGRATION_CONFIGS = ("zookeeper.metadata.migration.enable", "zookeeper.connect")
+_IS_DOWN = "It is down."
 _VOTER_REPORT_S = 10
 """The time that the voters get to report their kraft.version ranges, without which a leader rejects the conversion."""
 
@@ -107,7 +108,7 @@ def plan_starts(situation: Situation) -> Step | None:
     The nodes keep their present binaries, which the preparation for the upgrade needs.
     """
     members = [member for member in situation.members.values() if member.has_down_role]
-    restarts = [_plan_early_restart(situation, member) for member in members]
+    restarts = [replace(_plan_early_restart(situation, member), reason=_IS_DOWN) for member in members]
     return _build_step(situation, restarts, Phase.PREPARE)
 
 
@@ -131,12 +132,35 @@ def plan_rolling_restart(situation: Situation, edits: Edits, *, only_down: bool 
     restarts = []
     for member in situation.members.values():
         restart = _plan_restart(situation, member, edits.get(member.node_id, {}))
-        is_outdated = situation.is_outdated(member) and not _awaits_second_restart(situation, member)
-        is_needed = restart.changes_node or is_outdated or member.node_id in edits
-        is_needed = is_needed or lacks_registration(situation, member) or situation.goal.demands_restart(member.node_id)
-        if member.has_down_role or (is_needed and not only_down):
-            restarts.append(restart)
+        reasons = list(_iter_reasons(situation, member, restart, has_edits=member.node_id in edits))
+        if member.has_down_role or (reasons and not only_down):
+            restarts.append(replace(restart, reason=" ".join(reasons)))
     return _build_step(situation, restarts, Phase.RESTART)
+
+
+def _iter_reasons(situation: Situation, member: Member, restart: Restart, *, has_edits: bool) -> Iterator[str]:
+    """Yield a sentence on each reason why the rolling restart includes the node."""
+    if member.has_down_role:
+        yield _IS_DOWN
+    if restart.release is not None:
+        runs = "Its release is unknown" if isinstance(member.release, Unknown) else f"It runs Kafka {member.release}"
+        yield f"{runs}, and the target needs {restart.release}."
+    elif situation.is_outdated(member) and not _awaits_second_restart(situation, member):
+        yield "Its registration does not support the target, or marks it as decommissioned."
+    if has_edits:
+        yield "The setting that forced its snapshot must be restored."
+    for hazard in find_static_hazards(situation, member):
+        if hazard.fix:
+            yield f"Its file has {hazard.finding.violation}."
+    if restart.drop_voters:
+        yield f"It lists {format_names('voter', restart.drop_voters)}, which will not run."
+    if lacks_registration(situation, member):
+        yield (
+            "It runs without a controller registration for its release, "
+            "as when it cannot reach the leader at the address that it has for it."
+        )
+    if situation.goal.demands_restart(member.node_id):
+        yield "--restart-all includes it, and it is not known to run as the process that a run has verified."
 
 
 def _awaits_second_restart(situation: Situation, member: Member) -> bool:
@@ -230,6 +254,6 @@ def _build_step(situation: Situation, restarts: Sequence[Restart], phase: Phase,
 
 
 def _order_and_describe(situation: Situation, restarts: Sequence[Restart], reason: str) -> Step:
-    restarts = order_restarts(situation, restarts)
+    restarts = [replace(restart, reason=restart.reason or reason) for restart in order_restarts(situation, restarts)]
     about = f"{reason} {describe_restarts(situation, restarts)}".lstrip()
     return Step(command="", about=about, restarts=tuple(restarts), details=list_details(situation, restarts))

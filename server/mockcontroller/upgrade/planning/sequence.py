@@ -46,6 +46,7 @@ from mockcontroller.upgrade.planning.gate_access import describe_missing_access
 from mockcontroller.upgrade.planning.simulation import Simulation
 from mockcontroller.upgrade.planning.steps import ConfigChange, Phase, Step
 from mockcontroller.upgrade.text import remedies
+from mockcontroller.upgrade.text.wording import capitalize
 
 _CHOSEN_BY_OPERATOR = "VALUE"
 """The placeholder that the simulation uses for a config value that the operator has yet to choose."""
@@ -178,15 +179,21 @@ class _Planner:
         """Apply the fixes of all hazards among the dynamic configs."""
         # Kafka validates all of a topic's configs together, so one command must fix them all.
         fixes: dict[Resource, dict[str, str | None]] = {}
+        reasons: dict[Resource, str] = {}
         for hazard in find_all_hazards(self._situation):
             if hazard.fix and not hazard.finding.static:
+                reasons.setdefault(hazard.finding.resource, f"{capitalize(hazard.finding.reason)}.")
                 fixes.setdefault(hazard.finding.resource, {}).update(hazard.fix)
         if not self._includes_manual_steps:
             fixes = {resource: fix for resource, fix in fixes.items() if remedies.fits_command_line(fix)}
         if not fixes:
             return
 
-        steps = config_steps.plan_config_fixes(fixes, self._connection)
+        steps = [
+            replace(step, reason=reasons[step.config_change.resources[0]])
+            for step in config_steps.plan_config_fixes(fixes, self._connection)
+            if step.config_change is not None
+        ]
         yield from self._simulation.apply_steps(steps, transitions.alter_configs(self._situation.facts, fixes))
 
     def _choose_static_configs(self) -> Iterator[Step]:
@@ -198,6 +205,7 @@ class _Planner:
                 continue
             name = hazard.finding.violation.config
             step = config_steps.plan_choice(self._situation, node_id, name)
+            step = replace(step, reason=f"{capitalize(hazard.finding.reason)}.")
             outcome = transitions.edit_file(self._situation.facts, node_id, {name: _CHOSEN_BY_OPERATOR})
             yield self._simulation.apply_step(step, outcome)
 
@@ -354,7 +362,9 @@ class _Planner:
             command = remedies.alter_configs(ALL_BROKERS, changes, self._connection)
             about = f"Keep {MIN_INSYNC_REPLICAS} at {min_isr} by setting it cluster-wide."
             outcome = transitions.alter_configs(self._situation.facts, {ALL_BROKERS: changes})
-            step = Step(command, about, phase=Phase.FINALIZE, config_change=ConfigChange((ALL_BROKERS,), changes))
+            change = ConfigChange((ALL_BROKERS,), changes)
+            reason = "The new feature levels would otherwise change it."
+            step = Step(command, about, phase=Phase.FINALIZE, config_change=change, reason=reason)
             yield self._simulation.apply_step(step, outcome)
 
         # Even after a level that can be lowered again, older binaries do not start until there is a new snapshot.

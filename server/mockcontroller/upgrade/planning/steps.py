@@ -50,6 +50,8 @@ class Restart:
     """The command that must pass after the node has started."""
     recommended_version: str | None = None
     """The last patch release of ``release`` that this project has run."""
+    reason: str = field(default="", compare=False)
+    """Sentences on why the plan has this restart."""
 
     @property
     def changes_node(self) -> bool:
@@ -173,6 +175,8 @@ class Step:
     """The first paragraph, if ``about`` has more than that."""
     removal: Removal | None = None
     """The node that the command removes."""
+    reason: str = field(default="", compare=False)
+    """A sentence on why the plan has this step, unless ``about`` or its restarts say that."""
 
     def __post_init__(self) -> None:
         # Programs show only ``about``, so it must also have the edits and cautions that a report lays out separately.

@@ -1,0 +1,231 @@
+"""Writes a rollback as one POSIX shell script, which restarts each node with the operator's COMMAND between its gates.
+
+Kafka shows no patch versions, so the script takes them as arguments. Every other value is quoted, since hosts and
+configs come from the cluster.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+import sys
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+
+from kafkaproto.records.files import write_atomically
+from kafkaproto.tools.runner import visible
+from mockcontroller.planner.liveness import WATCH_S
+from mockcontroller.rollout.checks.node_requests import build_request, format_roles
+from mockcontroller.rollout.context import RunContext
+from mockcontroller.rollout.endings.rollback import NodeRollback, Rollback
+from mockcontroller.rollout.processes.locks import name_command_lock
+from mockcontroller.rollout.processes.restarters import CommandRestarter, NodeRestart
+from mockcontroller.rollout.state.records import ChangedNode
+from mockcontroller.upgrade.planning.steps import Restart
+from mockcontroller.upgrade.text.wording import format_all_nodes
+
+_VERSION_MARK = "\N{OBJECT REPLACEMENT CHARACTER}"
+"""Stands for the old version until the values are quoted."""
+_RELEASE_PATTERN = re.compile(r"\d+\.\d+")
+
+_HEADER = """\
+#!/bin/sh
+# Rolls back {nodes}, one at a time. It stops at the first failure.
+#
+# Usage: {usage}
+#
+# DOWN=ID,...  These nodes' processes have ended. They start first, without ok-to-stop.
+# SKIP=ID,...  These nodes need no restart: they are rolled back, or COMMAND has left them untouched.
+set -eu
+fail() {{ printf '%s\\n' "$*" >&2; exit 1; }}
+is_listed() {{ case ",$1," in *",$2,"*) return 0 ;; *) return 1 ;; esac; }}
+"""
+
+_MAIN = """\
+down=${{DOWN:-}}
+finished=${{SKIP:-}}
+for node in $(printf '%s' "$down,$finished" | tr , ' '); do
+    is_listed {id_list} "$node" || fail "DOWN and SKIP take ids among {id_list}, and $node is none."
+done
+case "$down$finished" in *[!0-9,]*) fail "DOWN and SKIP take node ids, separated by commas." ;; esac
+
+report_stop() {{
+    echo "The rollback has stopped at node $node." >&2
+    echo "Repair the cause, and run this again${{finished:+ with SKIP=$finished}}." >&2
+}}
+trap report_stop EXIT
+for node in {ids}; do
+    if is_listed "$down" "$node" && ! is_listed "$finished" "$node"; then
+        echo "Starting node $node."
+        "restart_$node"
+    fi
+done
+for node in {ids}; do
+    if is_listed "$finished" "$node"; then
+        continue
+    fi
+    if ! is_listed "$down" "$node"; then
+        echo "Rolling back node $node."
+        "ok_to_stop_$node"
+        "restart_$node"
+    fi
+    "verify_$node"
+    finished=${{finished:+$finished,}}$node
+done
+trap - EXIT
+
+rm -f -- {files}
+echo "The rollback is complete, and its state file is deleted."
+"""
+
+
+def name_script(context: RunContext) -> Path:
+    """Return the path of the script, which is beside the state file."""
+    return Path(f"{context.state_file}.rollback.sh")
+
+
+def delete_script(context: RunContext) -> None:
+    """Delete the script of an earlier ending, since it is about to miss a change, or to be harmful."""
+    with suppress(OSError):
+        name_script(context).unlink()
+
+
+def save_script(context: RunContext, script: str) -> None:
+    """Write the script, unless an earlier one has the COMMAND that this run lacks. Raises ``OSError``."""
+    path = name_script(context)
+    if context.restarter is not None or not path.exists():
+        write_atomically(path, script.encode(errors="surrogateescape"))
+
+
+def format_usage(context: RunContext, rollback: Rollback) -> str:
+    """Return the command line that runs the script, with a placeholder for each version."""
+    # Unlike the real path, this is as short as the operator has made it.
+    path = Path(f"{context.options.state_file}.rollback.sh")
+    if path.resolve() != name_script(context) or str(path).startswith("-"):
+        path = name_script(context)
+    versions = [f"{release}.PATCH" if release else "OLD_VERSION" for release in list_old_releases(rollback)]
+    confirmation = "RESTORED=yes " if list_manual_work(rollback) else ""
+    return confirmation + shlex.join(["sh", str(path), *versions])
+
+
+def list_old_releases(rollback: Rollback) -> list[str | None]:
+    """Return the releases whose patch versions the script needs. ``None`` stands for one that no run could see."""
+    upgraded = [node.change for node in rollback.nodes if node.change.release is not None]
+    return sorted(set(map(_get_old_release, upgraded)), key=str)
+
+
+def _get_old_release(node: ChangedNode) -> str | None:
+    # The release becomes a pattern of the shell, which cannot be quoted.
+    return node.previous_release if _RELEASE_PATTERN.fullmatch(node.previous_release or "") else None
+
+
+def list_manual_work(rollback: Rollback) -> list[str]:
+    """Return what the operator must undo before the script restarts the nodes. No run stores the old values."""
+    ids_by_work: dict[str, list[int]] = {}
+    for node, _ in rollback.nodes:
+        if node.edited_configs:
+            work = f"restore {', '.join(sorted(node.edited_configs))}"
+        elif node.release is None:
+            work = "undo what COMMAND has changed, and keep it from doing that again"
+        else:
+            continue
+        ids_by_work.setdefault(work, []).append(node.node_id)
+    return [f"On {format_all_nodes(node_ids)}, {work}." for work, node_ids in ids_by_work.items()]
+
+
+def format_script(context: RunContext, rollback: Rollback) -> str:
+    """Return the script for a rollback that has nodes."""
+    node_ids = [node.change.node_id for node in rollback.nodes]
+    releases = list_old_releases(rollback)
+    usage = format_usage(context, rollback)
+    lines = [_HEADER.format(nodes=format_all_nodes(node_ids), usage=visible(usage))]
+    lines += _iter_preconditions(context, rollback, usage)
+    for node in rollback.nodes:
+        number = 0 if node.change.release is None else releases.index(_get_old_release(node.change)) + 1
+        lines += ["", *_iter_functions(context, node, version_variable=f"version_{number}")]
+    files = shlex.join([str(context.state_file), str(name_script(context))])
+    lines += ["", _MAIN.format(ids=" ".join(map(str, node_ids)), id_list=",".join(map(str, node_ids)), files=files)]
+    return "\n".join(lines)
+
+
+def _iter_preconditions(context: RunContext, rollback: Rollback, usage: str) -> Iterator[str]:
+    """Yield the checks that precede any change."""
+    releases = list_old_releases(rollback)
+    yield f"[ $# -eq {len(releases)} ] || {_format_failure(f'Usage: {usage}')}"
+    for number, release in enumerate(releases, start=1):
+        pattern = r"[0-9]+\.[0-9]+" if release is None else re.escape(release)
+        problem = f"Argument {number} must be the full version that the nodes ran, as in {release or '3.9'}.1."
+        yield f"version_{number}=${number}"
+        yield f"case ${number} in *[!A-Za-z0-9._+-]*) {_format_failure(problem)} ;; esac"
+        yield f"echo \"${number}\" | grep -Eq '^{pattern}\\.[0-9]' || {_format_failure(problem)}"
+
+    if work := list_manual_work(rollback):
+        cautions = [item.text for item in rollback.cautions if not item.details]
+        message = " ".join([*work, *cautions, "Then run this again with RESTORED=yes."])
+        yield f'[ "${{RESTORED:-}}" = yes ] || {_format_failure(message)}'
+
+    lock = name_command_lock(context.state_file)
+    message = f"A COMMAND of kafka-upgrade apply may still be running. Once it has ended, delete {lock}."
+    yield f"[ ! -e {shlex.quote(str(lock))} ] || {_format_failure(message)}"
+    # COMMAND and the gates may name files by relative paths.
+    with suppress(OSError):
+        yield f"cd {shlex.quote(str(Path.cwd()))}"
+    yield f"PATH=$PATH:{shlex.quote(str(Path(sys.executable).parent))}"
+
+
+def _iter_functions(context: RunContext, node: NodeRollback, version_variable: str) -> Iterator[str]:
+    change, restart = node
+    node_id = change.node_id
+    yield from _format_function(f"ok_to_stop_{node_id}", [str(restart.ok_to_stop)])
+    request = _build_request(context, change, restart)
+    yield from _format_function(f"restart_{node_id}", _list_restart_lines(context, request, version_variable))
+
+    # COMMAND may return before the old process has ended, and that would pass a single check.
+    checks = [f"{restart.health} --stable-for {max(context.options.stable_for_s, WATCH_S):g}"]
+    shows_release = change.previous_release is not None and node_id not in context.approval.tolerances.unseen_nodes
+    if change.release is not None and change.release != change.previous_release and shows_release:
+        has_new_release = f"{restart.health} --wait 0 --release-version {shlex.quote(change.release)} >/dev/null 2>&1"
+        failure = _format_failure(f"Node {node_id} still runs Kafka {change.release}.")
+        checks.append(f"if {has_new_release}; then {failure}; fi")
+    elif change.release is not None:
+        checks.append(f"echo 'Not verified: the release of node {node_id}.'")
+    yield from _format_function(f"verify_{node_id}", checks)
+
+
+def _build_request(context: RunContext, change: ChangedNode, restart: Restart) -> NodeRestart:
+    member = None if context.last_facts is None else context.find_member(context.last_facts, change.node_id)
+    roles = change.roles or ("" if member is None else format_roles(member))
+    if change.release is None:
+        planned = replace(restart, release=None)
+    else:
+        release = change.previous_release or _VERSION_MARK
+        planned = replace(restart, release=release, minimum_version=_VERSION_MARK, recommended_version=_VERSION_MARK)
+    return build_request(context, planned, roles)
+
+
+def _list_restart_lines(context: RunContext, request: NodeRestart, version_variable: str) -> list[str]:
+    def quote(text: str) -> str:
+        parts = [shlex.quote(part) if part else "" for part in text.split(_VERSION_MARK)]
+        return f'"${version_variable}"'.join(parts) or "''"
+
+    restarter = context.restarter
+    if isinstance(restarter, CommandRestarter) and restarter.can_expand(request):
+        stdin = json.dumps(request.as_json()).replace(json.dumps(_VERSION_MARK), f'"{_VERSION_MARK}"')
+        # Through env, the first word is a program, as it is for a run, and never an assignment or a builtin.
+        command = " ".join(map(quote, restarter.expand(request)))
+        return [f"printf '%s\\n' {quote(stdin)} |", f"    env -- {command}"]
+
+    binaries = "" if request.planned.release is None else f" with Kafka {_VERSION_MARK}"
+    request_text = f"Restart node {request.node_id}{binaries}. Press Enter once its new process has started."
+    return [f"echo {quote(request_text)}", "read -r _"]
+
+
+def _format_function(name: str, lines: Sequence[str]) -> list[str]:
+    return [f"{name}() {{", *(f"    {line}" for line in lines), "}"]
+
+
+def _format_failure(message: str) -> str:
+    return f"fail {shlex.quote(visible(message))}"

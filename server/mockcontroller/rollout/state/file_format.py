@@ -1,0 +1,193 @@
+"""The JSON of the state file, and the migration of its earlier versions.
+
+These types describe only the file, so that no change of the planner or of ``records`` can make a stored file invalid.
+To change them, raise `VERSION` and add a migration. Every key is required, since a default in place of a lost one
+could forget a node that is down.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from types import NoneType, UnionType
+from typing import Any, Literal, NewType, TypedDict, Union, cast, get_args, get_origin, get_type_hints, is_typeddict
+
+VERSION = 2
+
+NodeKey = NewType("NodeKey", str)
+"""A node id as the key of an object."""
+
+
+class StoredTolerances(TypedDict):
+    gone: list[int]
+    awaiting_repair: list[int]
+    unseen_nodes: list[int]
+    unseen_topics: bool
+    unseen_directories: bool
+
+
+class StoredContact(TypedDict):
+    role: Literal["broker", "controller"]
+    host: str
+    port: int
+
+
+class StoredApproval(TypedDict):
+    goal_options: str
+    permits: list[str]
+    announced: dict[NodeKey, list[str]]
+    expected_ids: list[int]
+    voter_ids: list[int]
+    tolerances: StoredTolerances
+    hosts: dict[NodeKey, str]
+    bootstrap: str
+    spare_addresses: list[str]
+    down_ids: list[int]
+    contacts: dict[NodeKey, StoredContact | None]
+
+
+class StoredPlannedRestart(TypedDict):
+    node_id: int
+    release: str | None
+    properties: dict[str, str | None]
+    drop_voters: list[int]
+    minimum_version: str | None
+    ok_to_stop: str | None
+    awaits_snapshot: bool
+    health: str | None
+    recommended_version: str | None
+
+
+class StoredSetting(TypedDict):
+    origin: Literal["dynamic", "static", "default"]
+    value: str
+    stored: str | None
+
+
+class StoredProcess(TypedDict):
+    broker_epoch: int | None
+    incarnation_id: str | None
+    release: str | None
+
+
+StoredRestartStage = Literal["queued", "launched", "returned", "failed"]
+
+
+class StoredPendingRestart(TypedDict):
+    planned: StoredPlannedRestart
+    roles: str
+    permits: list[str]
+    pause_s: int
+    previous_release: str | None
+    settings: dict[str, StoredSetting] | None
+    old_process: StoredProcess | None
+    failed_process: StoredProcess | None
+    stage: StoredRestartStage
+
+
+class StoredChangedNode(TypedDict):
+    node_id: int
+    roles: str | None
+    previous_release: str | None
+    release: str | None
+    edited_configs: list[str]
+    process: StoredProcess | None
+
+
+class StoredStep(TypedDict):
+    headline: str
+    is_taken: bool
+
+
+class StoredProgress(TypedDict):
+    used_permits: list[str]
+    pending: list[StoredPendingRestart]
+    restarted: list[StoredChangedNode]
+    other_changes: list[StoredChangedNode]
+    replaced_goals: list[str]
+    steps: list[StoredStep]
+    must_hold: bool
+    passed_holds: list[str]
+
+
+class StoredState(TypedDict):
+    version: int
+    cluster_id: str
+    approval: StoredApproval | None
+    progress: StoredProgress
+    snapshot_node_ids: list[int]
+    has_requested_snapshots: bool
+
+
+def parse_document(document: object) -> StoredState:
+    """Migrate and validate the JSON of any version. Raises ``ValueError``, with the path of the first invalid field."""
+    if not isinstance(document, dict) or "version" not in document:
+        raise ValueError("it is not a state file of kafka-upgrade")
+    version = document["version"]
+    if version == 1:
+        _migrate_version_1(document)
+    elif version != VERSION:
+        raise ValueError(f"it has version {version!r:.20}, and this release reads versions 1 to {VERSION}")
+    _validate(document, StoredState, "")
+    stored = cast("StoredState", document)
+    _validate_pending(stored)
+    return stored
+
+
+def _migrate_version_1(document: dict[str, Any]) -> None:
+    """Bring a document to version 2. Any other invalid part is left for the validation to name.
+
+    Version 1 stored a node as launched from the moment that it was queued, so it must count as launched.
+    """
+    if isinstance(document.get("approval"), dict):
+        document["approval"]["contacts"] = {}
+    progress = document.get("progress")
+    if not isinstance(progress, dict):
+        return
+    for name, item_type in (("restarted", dict), ("unverified", dict), ("taken_steps", str)):
+        items = progress.get(name)
+        if not isinstance(items, list) or not all(isinstance(item, item_type) for item in items):
+            raise ValueError(f".progress.{name} {'has an invalid value' if name in progress else 'is missing'}")
+    progress["restarted"] = [{**node, "roles": None} for node in progress["restarted"]]
+    progress["other_changes"] = [{**node, "roles": None, "process": None} for node in progress.pop("unverified")]
+    progress["steps"] = [{"headline": headline, "is_taken": True} for headline in progress.pop("taken_steps")]
+    progress["replaced_goals"] = []
+
+
+def _validate_pending(stored: StoredState) -> None:
+    node_ids = [pending["planned"]["node_id"] for pending in stored["progress"]["pending"]]
+    if node_ids and stored["approval"] is None:
+        raise ValueError(".approval is null")
+    if node_ids and not stored["progress"]["must_hold"]:
+        raise ValueError(".progress.must_hold is false, although a restart is pending")
+    if len(set(node_ids)) < len(node_ids):
+        raise ValueError(".progress.pending has a node twice")
+
+
+def _validate(value: object, expected: Any, path: str) -> None:
+    container = get_origin(expected)
+    parameters = get_args(expected)
+    if container in (UnionType, Union):
+        assert parameters[1] is NoneType
+        if value is not None:
+            _validate(value, parameters[0], path)
+    elif is_typeddict(expected) and isinstance(value, dict):
+        types = _get_field_types(expected)
+        for name in sorted(types.keys() ^ value.keys()):
+            raise ValueError(f"{path}.{name:.100} is {'unknown' if name in value else 'missing'}")
+        for name, item in value.items():
+            _validate(item, types[name], f"{path}.{name}")
+    elif container is dict and isinstance(value, dict):
+        for key, item in value.items():
+            if parameters[0] is NodeKey and not key.isdecimal():
+                raise ValueError(f"{path} has a key that is not a node id")
+            _validate(item, parameters[1], f"{path}.{key:.100}")
+    elif container is list and isinstance(value, list):
+        for index, item in enumerate(value):
+            _validate(item, parameters[0], f"{path}[{index}]")
+    elif not (value in parameters if container is Literal else type(value) is expected):
+        raise ValueError(f"{path} has an invalid value")
+
+
+@cache
+def _get_field_types(record_type: type) -> dict[str, Any]:
+    return get_type_hints(record_type)
