@@ -198,7 +198,7 @@ gate-test: setup ## apply plans to mock clusters that are damaged, or in which a
 
 resume-test: setup ## kill apply at each of its steps on mock clusters, and resume it (CLUSTERS=5, FIRST=0, KAFKAPROTO_SEED=n)
 	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),5) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -rfEP \
-		--numprocesses auto --maxprocesses 4 tests/property/upgrades/test_resumption.py
+		--numprocesses auto --maxprocesses 4 tests/property/upgrades/test_resumption.py tests/property/upgrades/test_transitions.py
 
 tools-test: setup ## our tools under every fault, and on real clusters of each release (RELEASES="x.y.z ...")
 	$(LONG) KAFKAPROTO_RELEASES="$(RELEASES)" $(BIN)/pytest -q tests/soak/test_tool_faults.py \

@@ -14,6 +14,7 @@ EXTENDED = (
     "tests/interop/",
     "tests/property/upgrades/test_repairs.py",
     "tests/property/upgrades/test_resumption.py",
+    "tests/property/upgrades/test_transitions.py",
     "tests/soak/",
     "tests/unit/docs/test_pages.py",
     "tests/unit/client/test_item_calls_under_every_fault.py",

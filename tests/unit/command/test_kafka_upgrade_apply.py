@@ -21,11 +21,18 @@ from mockcontroller.rollout import Event, EventKind
 PROGRAM = Path(sys.executable).with_name("kafka-upgrade")
 TIMEOUT_S = 60
 COMMAND = """
-import json, os, socket, sys
+import json, os, signal, socket, sys
 with socket.create_connection(("127.0.0.1", int(sys.argv[1]))) as test:
     test.sendall(json.dumps(dict(json.load(sys.stdin), arguments=sys.argv[2:])).encode() + b"\\n")
     order = test.recv(1)
     print("output of COMMAND", flush=True)
+    if order == b"i" and os.fork() == 0:
+        signal.signal(signal.SIGTERM, signal.SIG_IGN)
+        test.sendall(b"ignoring\\n")
+        test.recv(1)
+        os._exit(0)
+    if order == b"i":
+        os.wait()
     if order == b"d":
         parent_end, child_end = os.pipe()
         if os.fork() == 0:
@@ -37,7 +44,10 @@ with socket.create_connection(("127.0.0.1", int(sys.argv[1]))) as test:
     test.sendall(b"finished\\n")
 sys.exit(int(order or 1))
 """
-"""With the order ``d``, it leaves a daemon behind that has all its descriptors."""
+"""With the order ``d``, it leaves a daemon behind that has all its descriptors.
+
+With ``i``, it waits for a child that ignores SIGTERM.
+"""
 
 
 class Operator:
@@ -50,12 +60,12 @@ class Operator:
         self._server = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
         self._server.settimeout(TIMEOUT_S)
 
-    def start(self, options="--yes --format json", *, bootstrap=None):
+    def start(self, options="--yes --format json", *, bootstrap=None, **streams):
         # The only bootstrap address is that of the first node to restart.
         bootstrap = bootstrap or self.cluster.bootstrap.split(",")[1]
         line = f"apply --bootstrap-controller {bootstrap} --restart-all --stable-for 0 {options} --"
         command = [sys.executable, "-c", COMMAND, str(self._server.getsockname()[1]), "--", "{node_id}", "a b;"]
-        pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
+        pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE) | streams
         process = subprocess.Popen(
             [PROGRAM, *line.split(), *command], cwd=self.directory, text=True, start_new_session=True, **pipes
         )
@@ -199,6 +209,29 @@ def test_a_repeated_ctrl_c_terminates_command(operator):
         assert command.read() == b""
 
     assert read_last_event(process)["event"] == "interrupted"
+
+
+def test_a_repeated_ctrl_c_keeps_the_lock_until_the_children_of_command_have_ended(operator):
+    process = operator.start()
+    with operator.accept_command() as (_, command):
+        command.write(b"i")
+        assert command.readline() == b"ignoring\n"
+        interrupt(process)
+        os.killpg(process.pid, signal.SIGINT)
+
+        assert read_last_event(process)["seen"] == ["COMMAND was terminated, so node 2 may be down."]
+        assert command.read() == b""
+    assert not list(operator.directory.glob("*.lock"))
+
+
+def test_a_terminal_shows_the_times_of_a_wait(operator):
+    controller, terminal = os.openpty()
+    with os.fdopen(controller, "rb", buffering=0) as screen, os.fdopen(terminal, "wb") as stderr:
+        operator.start(stderr=stderr)
+        with operator.accept_command():
+            output = b""
+            while b"elapsed) [node 2] COMMAND is running." not in output:
+                output += screen.read(4096)
 
 
 def test_command_holds_the_lock_after_a_crash_but_its_daemon_does_not(operator):
