@@ -10,7 +10,7 @@ from kafkaproto.client import ClientError
 from kafkaproto.protocol.addresses import Address
 from mockcontroller import running_cluster
 from mockcontroller.command.apply_output import EventPrinter
-from mockcontroller.planner import Goal, inspect_cluster
+from mockcontroller.planner import Goal, Unknown, inspect_cluster
 from mockcontroller.planner.live import ClusterInspector
 from mockcontroller.rollout import RunOptions, apply_plan
 from mockcontroller.rollout.cluster.access import ClusterAccess
@@ -83,7 +83,7 @@ def test_a_total_outage_names_each_node_and_those_that_were_never_touched(tmp_pa
     for ending in (first, resumed):
         assert ending.fields["seen"][:2] == [
             "No node responds: nodes 1, 2, 3.",
-            "That includes nodes 1, 3, for which COMMAND never ran.",
+            "Not responding, although COMMAND never ran there: nodes 1, 3.",
         ]
         assert "--expect-cluster-id" in ending.fields["goBackRestarts"][0]["okToStop"]
     assert "start every node" in first.fields["goOn"]
@@ -120,6 +120,19 @@ def test_a_hung_follower_is_not_reported_as_a_lost_leader(cluster, silent_nodes,
     cluster.restart = restart
 
     assert cluster.apply().fields["seen"][1:] == ["Node 2 did not respond at c2:9093: no response within 5 s."]
+
+
+def test_another_node_that_hangs_comes_first_in_the_cause_and_among_the_hosts(cluster, silent_nodes):
+    def restart(request):
+        cluster.start(request.planned)
+        cluster.facts = change_controller(cluster.facts, 3, responds=Unknown("no response"))
+        silent_nodes[3] = "no response within 5 s"
+
+    cluster.restart = restart
+    ending = cluster.apply()
+
+    assert ending.fields["seen"][0].startswith("Node 3 did not respond")
+    assert "log of node 3 on c3" in ending.sections[-1].items[-1].text
 
 
 @pytest.mark.parametrize("responds", [False, True])

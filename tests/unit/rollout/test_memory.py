@@ -47,7 +47,9 @@ def test_a_goal_that_completes_in_between_keeps_them_too(cluster, detour, restar
     cluster.show_processes()
     interrupt_before_hold(cluster)
 
-    assert "is not finalized" in cluster.apply(detour, replan=True).message
+    completion = cluster.apply(detour, replan=True)
+    assert (completion.kind, len(list_rollback(completion))) == ("completed", 3)
+    assert Path(f"{cluster.state_file}.rollback.sh").exists()
     ending = cluster.apply(finalize=True)
 
     assert (ending.kind, len(cluster.requests)) == ("held", restart_count)

@@ -9,6 +9,8 @@ import pytest
 import trio
 
 from mockcontroller.planner import Goal
+from mockcontroller.rollout import RolloutError
+from mockcontroller.rollout.processes.locks import StateLocks
 from mockcontroller.rollout.processes.restarters import CommandRestarter
 from tests.unit.upgrade.clusters import build_cluster, configure
 
@@ -38,14 +40,21 @@ def roll_back(cluster, tmp_path, monkeypatch):
 
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(CommandRestarter, "restart", restart)
-    for name, text in (("kafka-upgrade", GATE), ("restart", COMMAND), ("log", "")):
+    for name, text in (("kafka-upgrade", GATE), ("env=prod", COMMAND), ("log", "")):
         Path(name).write_text(text)
         Path(name).chmod(0o700)
 
     def run(*versions, accept=(), **variables):
-        cluster.apply(command=["./restart", "{node_id}", "{host}", "kafka-{release}", ODD_TEXT], accept=accept)
+        if not cluster.state_file.exists():
+            prepare(accept)
+        return execute(versions, variables)
+
+    def prepare(accept):
+        cluster.apply(command=["./env=prod", "{node_id}", "{host}", "kafka-{release}", ODD_TEXT], accept=accept)
         # The run that finalizes has no COMMAND, and must not replace the script.
         cluster.apply(command=[])
+
+    def execute(versions, variables):
         environment = {"PATH": f"{tmp_path}:{os.environ['PATH']}", **variables}
         command = ["sh", f"{cluster.state_file}.rollback.sh", *versions]
         result = subprocess.run(command, env=environment, cwd="/", capture_output=True, text=True, check=False)
@@ -93,6 +102,48 @@ def test_a_node_that_is_down_starts_first_and_a_skipped_one_not_at_all(roll_back
     assert steps == ["restart 2", "ok-to-stop 3", "restart 3", "health 3", "health 2"]
 
 
+def test_it_stops_if_the_release_cannot_be_checked(roll_back):
+    assert "could not be checked" in roll_back("4.1.1", HAS_OLD_RELEASE="2")[0].stderr
+
+
+def test_a_second_attempt_does_not_take_a_started_node_for_down(roll_back):
+    _, first_steps = roll_back("4.1.1", DOWN="1", FAILING="health 1")
+    result, steps = roll_back("4.1.1", DOWN="1")
+
+    assert ("Remove it from DOWN" in result.stderr, steps) == (True, first_steps)
+    assert roll_back("4.1.1")[1] == first_steps + STEPS
+
+
+def test_the_script_and_a_run_exclude_each_other(cluster, roll_back):
+    roll_back()
+    with StateLocks(cluster.state_file).hold_for_run():
+        result, steps = roll_back("4.1.1")
+    assert ("apply may be running" in result.stderr, steps) == (True, [])
+
+    Path("env=prod").write_text("#!/bin/sh\necho running\nread -r _ <pipe\nexit 1\n")
+    os.mkfifo("pipe")
+    environment = {"PATH": f"{Path.cwd()}:{os.environ['PATH']}"}
+    command = ["sh", f"{cluster.state_file}.rollback.sh", "4.1.1"]
+    with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True) as script:
+        assert "running\n" in script.stdout
+        try:
+            with pytest.raises(RolloutError, match="rollback script may be running"):
+                cluster.apply()
+        finally:
+            Path("pipe").write_text("\n")
+    assert cluster.apply().kind == "held"
+
+
+def test_the_script_has_a_node_before_its_command_runs(cluster):
+    scripts = []
+    path = Path(f"{cluster.state_file}.rollback.sh")
+    cluster.on_event = lambda event: event.kind == "restarting" and scripts.append(path.read_text())
+
+    cluster.apply()
+
+    assert "Rolls back nodes 3, 2," in scripts[1]
+
+
 @pytest.mark.parametrize(("variables", "expected"), [({}, []), ({"RESTORED": "yes"}, STEPS)])
 def test_edited_configs_must_be_restored_first(cluster, roll_back, variables, expected):
     cluster.facts = configure(build_cluster("3.9", brokers=(1, 2, 3)), 2, {"log.segment.bytes": "100"})
@@ -106,5 +157,5 @@ def test_a_rolling_restart_needs_no_version_but_a_command_that_undoes_its_change
 
     instructions = cluster.apply(Goal(restart_all=True)).fields["goBack"].splitlines()
 
-    assert "On node 2, undo what COMMAND has changed" in instructions[1]
+    assert "On node 2, undo any change" in instructions[1]
     assert instructions[-1] == f"RESTORED=yes sh {cluster.state_file}.rollback.sh"

@@ -83,7 +83,7 @@ def _report_outage(
     elif silent:
         lines.append(f"Not responding: {format_all_nodes(silent)}. Responding: {format_names('node', responding_ids)}.")
     if untouched_ids:
-        lines.append(f"That includes {format_all_nodes(untouched_ids)}, for which COMMAND never ran.")
+        lines.append(f"Not responding, although COMMAND never ran there: {format_all_nodes(untouched_ids)}.")
     failure.seen[:0] = lines
     failure.seen += _describe_silence(contacts, silent)
     if responding_ids and not silent:
@@ -110,6 +110,8 @@ async def _examine_suspects(
     suspect_ids = down_ids | doubtful_ids | set(context.state.begun_ids)
     suspects = {node_id: contact for node_id, contact in contacts.items() if contact and node_id in suspect_ids}
     silent = await _call_roll(context, suspects)
+    tolerances = context.approval.tolerances
+    excused_ids = {*tolerances.unseen_nodes, *tolerances.awaiting_repair}.difference(context.state.begun_ids)
 
     cut_off_ids = [
         node_id
@@ -119,7 +121,20 @@ async def _examine_suspects(
     if cut_off_ids:
         nodes = format_all_nodes(cut_off_ids)
         failure.seen.insert(0, f"Running, but not following the leader, as if cut off or still starting: {nodes}.")
-    failure.seen += _describe_silence(suspects, silent)
+    # A node that was out of reach all along explains nothing.
+    unexpected = {node_id: reason for node_id, reason in silent.items() if node_id not in excused_ids}
+    lines = _describe_silence(suspects, unexpected)
+    if unexpected.keys() <= down_ids.union(context.state.begun_ids):
+        failure.seen += lines
+    else:
+        # Another node hangs, which distorts what the gate has seen of the restarted one.
+        failure.seen[:0] = lines
+    if cut_off_ids or unexpected:
+        named_ids = [*unexpected, *cut_off_ids, *failure.suspect_ids]
+        # The node of a failed COMMAND or config check stays a suspect, whatever else is wrong.
+        if not failure.suspect_ids and failure.node_id is not None:
+            named_ids.append(failure.node_id)
+        failure.suspect_ids = list(dict.fromkeys(named_ids))
 
 
 def _is_starting(context: RunContext, facts: ClusterFacts, node_id: int) -> bool:

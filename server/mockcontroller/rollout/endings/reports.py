@@ -45,9 +45,9 @@ def report_completion(context: RunContext, plan: Assessment, unfinished_goals: S
     if unfinished_goals:
         message += (
             f" The upgrade with {unfinished_goals[-1]} is not finalized, so {context.options.state_file} "
-            "still has its hold and its rollback."
+            "remains, with its hold."
         )
-    return _build(context, EventKind.COMPLETED, message, omittedFeatures=omitted)
+    return _build(context, EventKind.COMPLETED, message, can_go_back=bool(unfinished_goals), omittedFeatures=omitted)
 
 
 def report_readiness(context: RunContext, outlook: str) -> Event:
@@ -186,6 +186,7 @@ def _build(
     go_on: Sequence[Item] = (),
     closing: Section | None = None,
     shows_seen: bool = True,
+    can_go_back: bool = True,
     **fields: Any,
 ) -> Event:
     state = context.state
@@ -193,7 +194,7 @@ def _build(
     rollback = Rollback()
     script = None
     go_back: list[Item] = []
-    if has_begun and kind is not EventKind.COMPLETED:
+    if has_begun and can_go_back:
         rollback = plan_rollback(context)
         script = rollback_script.format_script(context, rollback) if rollback.nodes else None
         go_back = _offer_rollback(context, rollback, script)

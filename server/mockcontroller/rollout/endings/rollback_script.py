@@ -20,8 +20,8 @@ from kafkaproto.tools.runner import visible
 from mockcontroller.planner.liveness import WATCH_S
 from mockcontroller.rollout.checks.node_requests import build_request, format_roles
 from mockcontroller.rollout.context import RunContext
-from mockcontroller.rollout.endings.rollback import NodeRollback, Rollback
-from mockcontroller.rollout.processes.locks import name_command_lock
+from mockcontroller.rollout.endings.rollback import NodeRollback, Rollback, plan_rollback
+from mockcontroller.rollout.processes.locks import SCRIPT_SCOPE, name_command_lock, name_run_lock
 from mockcontroller.rollout.processes.restarters import CommandRestarter, NodeRestart
 from mockcontroller.rollout.state.records import ChangedNode
 from mockcontroller.upgrade.planning.steps import Restart
@@ -36,6 +36,7 @@ _HEADER = """\
 # Rolls back {nodes}, one at a time. It stops at the first failure.
 #
 # Usage: {usage}
+# Do not run it once anyone has finalized the upgrade, since the old binaries would not start.
 #
 # DOWN=ID,...  These nodes' processes have ended. They start first, without ok-to-stop.
 # SKIP=ID,...  These nodes need no restart: they are rolled back, or COMMAND has left them untouched.
@@ -48,18 +49,35 @@ _MAIN = """\
 down=${{DOWN:-}}
 finished=${{SKIP:-}}
 for node in $(printf '%s' "$down,$finished" | tr , ' '); do
-    is_listed {id_list} "$node" || fail "DOWN and SKIP take ids among {id_list}, and $node is none."
+    is_listed {id_list} "$node" || fail "DOWN and SKIP take ids among {id_list}, and $node is not one of them."
 done
 case "$down$finished" in *[!0-9,]*) fail "DOWN and SKIP take node ids, separated by commas." ;; esac
 
+# The same command line must not restart a node without its gate once that node runs again.
+for node in {ids}; do
+    if is_listed "$down" "$node" && ! is_listed "$finished" "$node" && grep -qsx "$node" "$started"; then
+        fail "An earlier attempt has started node $node. Remove it from DOWN. If it has ended again, delete $started."
+    fi
+done
+
+# This keeps kafka-upgrade apply from beginning, and is taken first so that neither can miss the other.
+(set -C; echo "$$ $(uname -n) {scope}" >"$command_lock") 2>/dev/null ||
+    fail "A COMMAND or another rollback may still be running. If none is, delete $command_lock."
+trap 'rm -f -- "$command_lock"' EXIT
+trap 'exit 130' HUP INT TERM
+[ ! -e "$run_lock" ] || fail "kafka-upgrade apply may be running. If it is not, delete $run_lock."
+
 report_stop() {{
+    rm -f -- "$command_lock"
     echo "The rollback has stopped at node $node." >&2
     echo "Repair the cause, and run this again${{finished:+ with SKIP=$finished}}." >&2
+    [ -z "$down" ] || echo "Remove each node that runs by then from DOWN." >&2
 }}
 trap report_stop EXIT
 for node in {ids}; do
     if is_listed "$down" "$node" && ! is_listed "$finished" "$node"; then
         echo "Starting node $node."
+        echo "$node" >>"$started"
         "restart_$node"
     fi
 done
@@ -77,8 +95,8 @@ for node in {ids}; do
 done
 trap - EXIT
 
-rm -f -- {files}
-echo "The rollback is complete, and its state file is deleted."
+rm -f -- {files} "$started" "$command_lock"
+echo "The rollback has ended with a healthy cluster, and its state file is deleted."
 """
 
 
@@ -89,8 +107,23 @@ def name_script(context: RunContext) -> Path:
 
 def delete_script(context: RunContext) -> None:
     """Delete the script of an earlier ending, since it is about to miss a change, or to be harmful."""
-    with suppress(OSError):
-        name_script(context).unlink()
+    for path in (name_script(context), _name_started_list(context)):
+        with suppress(OSError):
+            path.unlink()
+
+
+def _name_started_list(context: RunContext) -> Path:
+    """Return the file in which the script notes the nodes that it has started without a gate."""
+    return Path(f"{context.state_file}.rollback.started")
+
+
+def update_script(context: RunContext) -> None:
+    """Write the script for the present state, since a run that is killed has no ending to do that."""
+    rollback = plan_rollback(context)
+    if rollback.nodes:
+        # The ending reports a file that cannot be written.
+        with suppress(OSError):
+            save_script(context, format_script(context, rollback))
 
 
 def save_script(context: RunContext, script: str) -> None:
@@ -129,7 +162,7 @@ def list_manual_work(rollback: Rollback) -> list[str]:
         if node.edited_configs:
             work = f"restore {', '.join(sorted(node.edited_configs))}"
         elif node.release is None:
-            work = "undo what COMMAND has changed, and keep it from doing that again"
+            work = "undo any change that the restart has made, such as a new certificate, also in COMMAND"
         else:
             continue
         ids_by_work.setdefault(work, []).append(node.node_id)
@@ -147,7 +180,8 @@ def format_script(context: RunContext, rollback: Rollback) -> str:
         number = 0 if node.change.release is None else releases.index(_get_old_release(node.change)) + 1
         lines += ["", *_iter_functions(context, node, version_variable=f"version_{number}")]
     files = shlex.join([str(context.state_file), str(name_script(context))])
-    lines += ["", _MAIN.format(ids=" ".join(map(str, node_ids)), id_list=",".join(map(str, node_ids)), files=files)]
+    ids = list(map(str, node_ids))
+    lines += ["", _MAIN.format(ids=" ".join(ids), id_list=",".join(ids), files=files, scope=SCRIPT_SCOPE)]
     return "\n".join(lines)
 
 
@@ -167,9 +201,9 @@ def _iter_preconditions(context: RunContext, rollback: Rollback, usage: str) -> 
         message = " ".join([*work, *cautions, "Then run this again with RESTORED=yes."])
         yield f'[ "${{RESTORED:-}}" = yes ] || {_format_failure(message)}'
 
-    lock = name_command_lock(context.state_file)
-    message = f"A COMMAND of kafka-upgrade apply may still be running. Once it has ended, delete {lock}."
-    yield f"[ ! -e {shlex.quote(str(lock))} ] || {_format_failure(message)}"
+    yield f"command_lock={shlex.quote(str(name_command_lock(context.state_file)))}"
+    yield f"run_lock={shlex.quote(str(name_run_lock(context.state_file)))}"
+    yield f"started={shlex.quote(str(_name_started_list(context)))}"
     # COMMAND and the gates may name files by relative paths.
     with suppress(OSError):
         yield f"cd {shlex.quote(str(Path.cwd()))}"
@@ -187,17 +221,24 @@ def _iter_functions(context: RunContext, node: NodeRollback, version_variable: s
     checks = [f"{restart.health} --stable-for {max(context.options.stable_for_s, WATCH_S):g}"]
     shows_release = change.previous_release is not None and node_id not in context.approval.tolerances.unseen_nodes
     if change.release is not None and change.release != change.previous_release and shows_release:
-        has_new_release = f"{restart.health} --wait 0 --release-version {shlex.quote(change.release)} >/dev/null 2>&1"
-        failure = _format_failure(f"Node {node_id} still runs Kafka {change.release}.")
-        checks.append(f"if {has_new_release}; then {failure}; fi")
-    elif change.release is not None:
-        checks.append(f"echo 'Not verified: the release of node {node_id}.'")
+        # A gate can only demand a release, so it must be blocked when it demands the new one.
+        demand = f"{restart.health} --wait 0 --release-version {shlex.quote(change.release)} >/dev/null 2>&1"
+        checks += [
+            f"{demand} && status=0 || status=$?",
+            f'[ "$status" -ne 0 ] || {_format_failure(f"Node {node_id} still runs Kafka {change.release}.")}',
+            f'[ "$status" -eq 1 ] || {_format_failure(f"The release of node {node_id} could not be checked.")}',
+        ]
+    else:
+        subject = "has restarted" if change.release is None else "runs its old release"
+        checks.append(f"echo 'Not verified: that node {node_id} {subject}.'")
     yield from _format_function(f"verify_{node_id}", checks)
 
 
 def _build_request(context: RunContext, change: ChangedNode, restart: Restart) -> NodeRestart:
-    member = None if context.last_facts is None else context.find_member(context.last_facts, change.node_id)
-    roles = change.roles or ("" if member is None else format_roles(member))
+    roles = change.roles or ""
+    if not roles and context.last_facts is not None:
+        member = context.find_member(context.last_facts, change.node_id)
+        roles = "" if member is None else format_roles(member)
     if change.release is None:
         planned = replace(restart, release=None)
     else:
@@ -214,9 +255,9 @@ def _list_restart_lines(context: RunContext, request: NodeRestart, version_varia
     restarter = context.restarter
     if isinstance(restarter, CommandRestarter) and restarter.can_expand(request):
         stdin = json.dumps(request.as_json()).replace(json.dumps(_VERSION_MARK), f'"{_VERSION_MARK}"')
-        # Through env, the first word is a program, as it is for a run, and never an assignment or a builtin.
+        # Through exec, the first word is a program, as it is for a run, and never an assignment or a builtin.
         command = " ".join(map(quote, restarter.expand(request)))
-        return [f"printf '%s\\n' {quote(stdin)} |", f"    env -- {command}"]
+        return [f"printf '%s\\n' {quote(stdin)} |", f"    sh -c 'exec \"$@\"' sh {command}"]
 
     binaries = "" if request.planned.release is None else f" with Kafka {_VERSION_MARK}"
     request_text = f"Restart node {request.node_id}{binaries}. Press Enter once its new process has started."

@@ -21,7 +21,7 @@ from mockcontroller.rollout.checks.node_requests import (
 )
 from mockcontroller.rollout.checks.process_watch import ProcessWatch
 from mockcontroller.rollout.context import RunContext
-from mockcontroller.rollout.endings.rollback_script import delete_script
+from mockcontroller.rollout.endings.rollback_script import delete_script, update_script
 from mockcontroller.rollout.errors import LaunchError, StepError
 from mockcontroller.rollout.events import EventKind
 from mockcontroller.rollout.loop.observation import Observation
@@ -128,6 +128,7 @@ class Restarts:
         with context.interruption.defer(partial(context.emit, EventKind.NOTICE, restarter.stop_notice, node_id)):
             delete_script(context)
             context.journal.launch(pending, hold=hold, queue=queue)
+            update_script(context)
             context.emit(EventKind.RESTARTING, message, node_id, command=arguments, restart=request.as_json())
             try:
                 with context.clock.wait("COMMAND is running.", node_id):

@@ -64,12 +64,11 @@ class Run:
         context.publish(ending)
         if ending.kind is EventKind.HELD:
             context.journal.record_hold()
+        elif ending.kind is EventKind.COMPLETED and self._unfinished_goals:
+            context.journal.suspend()
         elif ending.kind is EventKind.COMPLETED:
             delete_script(context)
-            if self._unfinished_goals:
-                context.journal.suspend()
-            else:
-                context.journal.complete()
+            context.journal.complete()
         return ending
 
     async def _run_to_ending(self) -> Event:

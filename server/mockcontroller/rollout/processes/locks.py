@@ -6,6 +6,7 @@ machine, which inherits its lock for good. So each COMMAND gets a new lock file,
 * ``PID HOST``: COMMAND itself. What it leaves running when it ends is its intended result, and excludes nobody.
 * ``PID HOST group``: the whole process group of a COMMAND that a run has begun to terminate. Any of its processes may
   still stop the node, even one that has closed the descriptor, as sudo does.
+* ``PID HOST script``: the rollback script, for which the file alone is the lock, since a shell has no ``flock``.
 
 The file is deleted only once that has ended.
 """
@@ -23,8 +24,14 @@ from kafkaproto.records.files import open_private
 from mockcontroller.rollout.errors import UNSUPPORTED_PLATFORM, RolloutError
 from mockcontroller.rollout.processes.process_groups import is_group_running, is_process_running
 
+SCRIPT_SCOPE = "script"
 _GROUP = "group"
 _MAX_LOCK_BYTES = 4096
+
+
+def name_run_lock(state_file: Path) -> Path:
+    """Return the file that exists while a run may be active."""
+    return Path(f"{state_file}.lock")
 
 
 def name_command_lock(state_file: Path) -> Path:
@@ -58,7 +65,7 @@ class StateLocks:
 
     def __init__(self, state_file: Path) -> None:
         self._state_file = state_file
-        self._run_lock = Path(f"{state_file}.lock")
+        self._run_lock = name_run_lock(state_file)
         self._command_lock = name_command_lock(state_file)
 
     @contextmanager
@@ -108,6 +115,11 @@ class StateLocks:
         host, _, scope = rest.partition(" ")
         is_local = pid.isdecimal() and host == platform.node()
 
+        if scope == SCRIPT_SCOPE and (not is_local or is_process_running(int(pid))):
+            raise RolloutError(
+                f"--state-file {self._state_file}: its rollback script may be running (process {pid} on {host}); "
+                f"if it is not, delete the lock {self._command_lock}"
+            )
         prefix = f"--state-file {self._state_file}: COMMAND of an earlier run"
         if scope == _GROUP and (not is_local or is_group_running(int(pid))):
             raise RolloutError(
