@@ -107,11 +107,15 @@ def test_it_stops_if_the_release_cannot_be_checked(roll_back):
 
 
 def test_a_second_attempt_does_not_take_a_started_node_for_down(roll_back):
-    _, first_steps = roll_back("4.1.1", DOWN="1", FAILING="health 1")
-    result, steps = roll_back("4.1.1", DOWN="1")
+    _, first_steps = roll_back("4.1.1", DOWN="1,3", FAILING="health 1")
+    for node_id in (1, 3):
+        result, steps = roll_back("4.1.1", DOWN="1,3")
+        assert (f"COMMAND for node {node_id}. If" in result.stderr, steps) == (True, first_steps)
+        if node_id == 1:
+            Path("state.json.rollback.started.1").unlink()
 
-    assert ("Remove it from DOWN" in result.stderr, steps) == (True, first_steps)
     assert roll_back("4.1.1")[1] == first_steps + STEPS
+    assert not list(Path().glob("state.json*"))
 
 
 def test_the_script_and_a_run_exclude_each_other(cluster, roll_back):

@@ -6,6 +6,7 @@ configs come from the cluster.
 
 from __future__ import annotations
 
+import glob
 import json
 import re
 import shlex
@@ -55,14 +56,15 @@ case "$down$finished" in *[!0-9,]*) fail "DOWN and SKIP take node ids, separated
 
 # The same command line must not restart a node without its gate once that node runs again.
 for node in {ids}; do
-    if is_listed "$down" "$node" && ! is_listed "$finished" "$node" && grep -qsx "$node" "$started"; then
-        fail "An earlier attempt has started node $node. Remove it from DOWN. If it has ended again, delete $started."
+    if is_listed "$down" "$node" && ! is_listed "$finished" "$node" && [ -e "$started.$node" ]; then
+        fail "An earlier attempt ran COMMAND for node $node." \\
+            "If the node is running, remove it from DOWN. If it is not, delete $started.$node."
     fi
 done
 
 # This keeps kafka-upgrade apply from beginning, and is taken first so that neither can miss the other.
-(set -C; echo "$$ $(uname -n) {scope}" >"$command_lock") 2>/dev/null ||
-    fail "A COMMAND or another rollback may still be running. If none is, delete $command_lock."
+[ ! -e "$command_lock" ] || fail "A COMMAND or another rollback may still be running. If none is, delete $command_lock."
+(set -C; echo "$$ $(uname -n) {scope}" >"$command_lock") || fail "Cannot create the lock $command_lock."
 trap 'rm -f -- "$command_lock"' EXIT
 trap 'exit 130' HUP INT TERM
 [ ! -e "$run_lock" ] || fail "kafka-upgrade apply may be running. If it is not, delete $run_lock."
@@ -77,7 +79,7 @@ trap report_stop EXIT
 for node in {ids}; do
     if is_listed "$down" "$node" && ! is_listed "$finished" "$node"; then
         echo "Starting node $node."
-        echo "$node" >>"$started"
+        : >"$started.$node"
         "restart_$node"
     fi
 done
@@ -95,7 +97,7 @@ for node in {ids}; do
 done
 trap - EXIT
 
-rm -f -- {files} "$started" "$command_lock"
+rm -f -- {files} "$started".* "$command_lock"
 echo "The rollback has ended with a healthy cluster, and its state file is deleted."
 """
 
@@ -107,13 +109,14 @@ def name_script(context: RunContext) -> Path:
 
 def delete_script(context: RunContext) -> None:
     """Delete the script of an earlier ending, since it is about to miss a change, or to be harmful."""
-    for path in (name_script(context), _name_started_list(context)):
+    prefix = _name_marker_prefix(context)
+    for path in (name_script(context), *prefix.parent.glob(f"{glob.escape(prefix.name)}.*")):
         with suppress(OSError):
             path.unlink()
 
 
-def _name_started_list(context: RunContext) -> Path:
-    """Return the file in which the script notes the nodes that it has started without a gate."""
+def _name_marker_prefix(context: RunContext) -> Path:
+    """Return the prefix of the files by which the script notes each node that it has started without a gate."""
     return Path(f"{context.state_file}.rollback.started")
 
 
@@ -203,7 +206,7 @@ def _iter_preconditions(context: RunContext, rollback: Rollback, usage: str) -> 
 
     yield f"command_lock={shlex.quote(str(name_command_lock(context.state_file)))}"
     yield f"run_lock={shlex.quote(str(name_run_lock(context.state_file)))}"
-    yield f"started={shlex.quote(str(_name_started_list(context)))}"
+    yield f"started={shlex.quote(str(_name_marker_prefix(context)))}"
     # COMMAND and the gates may name files by relative paths.
     with suppress(OSError):
         yield f"cd {shlex.quote(str(Path.cwd()))}"
