@@ -49,7 +49,7 @@ def test_the_last_screen_after_a_failure_at_node_30_of_40_has_the_node_the_cause
     output = capsys.readouterr().out
     assert "(30 of 40)" in output
     screen = output.splitlines()[-24:]
-    for text in ("Node 30 has lost configs", "config.0 has fallen back", "Act now", COMMAND_LINE):
+    for text in ("Node 30 has lost configs", "config.0 has fallen back", '"Seen" above', "Act now", COMMAND_LINE):
         assert text in "\n".join(screen)
     assert "node 30 on kafka30" in screen[-1]
 

@@ -9,9 +9,11 @@ from kafkaproto.client.errors import DeadlineError, NodeUnreachableError, NotRea
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.planner import Goal, Unknown
 from mockcontroller.rollout import Interruption, RolloutError
+from mockcontroller.rollout.endings.reports import report_manual_step
 from mockcontroller.rollout.state.records import Origin, Setting
+from mockcontroller.rollout.state.state_file import read_state
 from mockcontroller.upgrade.facts.cluster import Gap
-from mockcontroller.upgrade.planning.steps import Restart
+from mockcontroller.upgrade.planning.steps import Restart, Step
 from tests.unit.upgrade.clusters import (
     VOTERS,
     Topic,
@@ -341,3 +343,22 @@ def test_there_is_no_way_back_to_a_release_that_cannot_run_the_present_levels(cl
     cluster.facts = replace(cluster.facts, levels=build_cluster("4.2").levels)
 
     assert cluster.apply("4.4").fields["goBack"].startswith("Kafka 4.1 cannot run the present")
+
+
+def test_a_voter_that_was_added_and_runs_is_not_offered_as_gone(cluster):
+    def restart(request):
+        cluster.facts = stop(build_cluster("4.1", voters=(1, 2, 3, 9)), 2)
+
+    cluster.restart = restart
+
+    assert "--gone" not in cluster.apply().fields["goOn"]
+
+
+def test_an_open_question_needs_a_new_approval_afterwards(cluster):
+    cluster.apply()
+    context = Mock(state=read_state(cluster.state_file))
+    context.options.dry_run = True
+
+    ending = report_manual_step(context, Step(command="", about="Set a config.", open_question="Choose a value."))
+
+    assert ending.fields["goOn"].endswith("with --replan.")

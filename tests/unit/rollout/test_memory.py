@@ -39,6 +39,7 @@ def test_another_goal_keeps_the_hold_and_the_nodes_to_roll_back(cluster, finaliz
     ending = cluster.apply(DYNAMIC_QUORUM, replan=True, finalize=finalize)
 
     assert (ending.kind, cluster.steps) == ("held", [])
+    assert ending.sections[0].items[0].text == "Restarted for another goal, or not verified: nodes 2, 3, 1."
     assert list_rollback(ending) == [(1, "4.1"), (3, "4.1"), (2, "4.1")]
 
 
@@ -74,6 +75,14 @@ def test_a_rollback_ends_at_a_replaced_goal_that_was_finalized_by_hand(cluster):
     cluster.facts = replace(cluster.facts, levels=build_cluster("4.2").levels)
 
     assert list_rollback(cluster.apply("4.4", replan=True)) == [(1, "4.2"), (3, "4.2"), (2, "4.2")]
+
+
+def test_there_is_no_rollback_if_all_restarts_belong_to_a_goal_that_was_finalized_by_hand(cluster):
+    cluster.apply()
+    cluster.facts = replace(cluster.facts, levels=build_cluster("4.2").levels)
+    cluster.on_event = lambda event: event.kind == "gate" and setattr(cluster, "facts", stop(cluster.facts, 3))
+
+    assert cluster.apply("4.4", replan=True).fields["goBack"].startswith("Kafka 4.1 cannot run")
 
 
 def test_a_node_that_was_never_started_is_neither_rolled_back_nor_awaited(cluster):

@@ -75,6 +75,7 @@ def test_a_named_pipe_is_rejected_instead_of_awaited(cluster):
         (r'"must_hold": true,', "", ".progress.must_hold is missing"),
         (r'"must_hold": true', '"must_hold": 1', ".progress.must_hold has an invalid value"),
         (r'"stage": "failed"', '"stage": []', ".progress.pending[0].stage has an invalid value"),
+        (r'"1": "c1"', '"1": 1', ".approval.hosts.1 has an invalid value"),
         (r'"1": "c1"', '"one": "c1"', ".approval.hosts has a key"),
         (r'"version": 1', '"version": 1, "colour": 1', ".colour is unknown"),
     ],

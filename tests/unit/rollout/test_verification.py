@@ -7,10 +7,11 @@ import pytest
 
 from kafkaproto.client import ClientError
 from mockcontroller.planner import Goal, Unknown
+from mockcontroller.rollout.checks import change_check
 from mockcontroller.rollout.state.records import Origin, Setting
 from mockcontroller.upgrade.facts.cluster import StaticConfig
 from mockcontroller.upgrade.planning.steps import Restart
-from tests.unit.upgrade.clusters import build_cluster, change_controller, stop
+from tests.unit.upgrade.clusters import VOTERS, build_cluster, build_static_cluster, change_controller, configure, stop
 
 
 def begins_stable_time(event):
@@ -186,3 +187,34 @@ def test_a_completion_names_a_requested_conversion_that_the_plan_has_left_out(cl
 
     assert result.fields["omittedFeatures"] == omitted
     assert ("Not finalized" in result.message) == dynamic_quorum
+
+
+def test_a_command_that_keeps_a_gone_voter_in_the_list_stops_the_run(cluster):
+    cluster.facts = build_static_cluster({node_id: {1, 2, 3, 4, 9} for node_id in (1, 2, 3, 4)})
+    cluster.restart = lambda request: cluster.start(replace(request.planned, drop_voters=()))
+
+    result = cluster.apply(Goal(release_version="4.2", gone={9}), accept=[f"edit={VOTERS}"])
+
+    assert result.fields["accept"] == [f"change={VOTERS}"]
+
+
+@pytest.mark.parametrize(
+    ("described", "differs"), [("b:2, a:1", False), ("a:1", True), (None, True), (Unknown("hidden"), False)]
+)
+def test_an_edit_is_compared_with_what_the_node_describes_as_a_list(described, differs):
+    assert change_check._differs(described, "a:1,b:2") == differs
+
+
+def test_an_edit_that_only_an_outdated_copy_of_the_file_lacks_is_not_repeated(cluster):
+    facts = configure(build_cluster("3.9", brokers=(1, 2, 3)), 2, {"log.segment.bytes": "100"})
+    outdated_copy = {2: replace(facts.get_static_config(2), is_from_file=True)}
+    cluster.facts = facts.with_static_configs(outdated_copy)
+
+    def restart(request):
+        cluster.start(request.planned)
+        cluster.facts = cluster.facts.with_static_configs(outdated_copy)
+
+    cluster.restart = restart
+
+    assert cluster.apply(accept=["edit=log.segment.bytes", "incomplete"]).kind == "held"
+    assert cluster.restarted_ids == [2, 3, 1]
