@@ -36,7 +36,7 @@ def can_show_restart(process: ProcessIdentity, planned: Restart) -> bool:
 
 
 def describe_unseen_restarts(node_ids: Sequence[int]) -> str:
-    """Return the reason for refusing restarts that Kafka will not show."""
+    """Return the reason for rejecting restarts that Kafka will not show."""
     return (
         f"A restart of {format_all_nodes(node_ids)} cannot be seen: that needs the metadata log, and for a controller "
         "3.7-IV0. If COMMAND returns only after the new process has started, pass --command-waits."

@@ -79,7 +79,7 @@ class ClusterAccess:
         self._cluster_id = cluster_id
         self.last_facts: ClusterFacts | None = None
         self.is_unreachable = False
-        """Whether the last inspection that ended has reached no node."""
+        """Whether the last inspection that ended has failed for lack of a response."""
 
     async def aclose(self) -> None:
         """Close all connections."""

@@ -168,7 +168,7 @@ class CommandRestarter:
 
     async def _start(self, node: NodeRestart, lock: CommandLock, request: IO[bytes], output: IO[bytes]) -> trio.Process:
         if sys.platform == "win32":
-            # The lock of the run has refused Windows, which mypy cannot know.
+            # The lock of the run has rejected Windows, which mypy cannot know.
             raise RolloutError(UNSUPPORTED_PLATFORM)
         data = f"{json.dumps(node.as_json())}\n".encode()
         if request.write(data) < len(data):

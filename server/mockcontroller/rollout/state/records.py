@@ -75,7 +75,7 @@ class Setting:
 
     origin: Origin
     value: str
-    """`HIDDEN` if the node hides it. Text that is set is mostly a digest, since a URL or a rule may hold a secret."""
+    """``secrets.HIDDEN`` if the node hides it. Most text that is set is a digest, since it may hold a secret."""
     stored: str | None = None
     """A digest of the dynamic values in the metadata log, if those were read."""
 

@@ -206,7 +206,7 @@ class Journal:
     def preview_goal(self, goal_options: str, gone_ids: AbstractSet[int]) -> State:
         """Return the state from which a new plan for this goal proceeds."""
         draft = self.copy()
-        Journal._adopt_goal(draft, goal_options, gone_ids)
+        draft._adopt_goal(goal_options, gone_ids)  # noqa: SLF001, since it is a Journal too
         return draft.state
 
     def approve(self, proposal: Proposal) -> None:
