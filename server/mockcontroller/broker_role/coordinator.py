@@ -15,7 +15,7 @@ from mockcontroller.broker_role.replicas import is_broker, respond_paced
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.metadata.acls import AclPattern
-from mockcontroller.metadata.java_hash import hash_string
+from mockcontroller.metadata.java_hash import hash_coordinator_key
 from mockcontroller.state.node import NodeState
 
 GROUP, TRANSACTION, SHARE = range(3)
@@ -30,20 +30,13 @@ _RESOURCES = {
 """The ACL resource type of each key type, and the error code for a missing permission."""
 
 
-def _hash_key(key: str) -> int:
-    """Return the absolute value of the key's 32-bit Java hash code, or 0 for the lowest int, which has none."""
-    unsigned_hash = hash_string(key)
-    magnitude = min(unsigned_hash, 2**32 - unsigned_hash)
-    return magnitude % 2**31
-
-
 def find_coordinator_id(node: NodeState, key: str, key_type: int = GROUP) -> int | None:
     """Return the id of the broker that coordinates the key, or ``None`` if no broker is available.
 
     The coordinator is the leader of the key's partition of the internal topic. If that partition does not exist or has
     no reachable leader, the keys are distributed among the unfenced mock brokers.
     """
-    key_hash = _hash_key(key)
+    key_hash = hash_coordinator_key(key)
     brokers = node.committed.brokers
     topic = node.committed.topics.find(TOPICS[key_type])
     if topic and topic.partitions:

@@ -1,7 +1,7 @@
 """Registers mock nodes as brokers while no real broker is unfenced.
 
-A node with a broker listener registers under its own id, like a combined node, with one log directory. Its replicas
-are empty, so they join the ISR at once, which also completes reassignments.
+A node with a broker listener registers under its own id at each start, like a combined node, with one log directory.
+Its replicas are empty, so they join the ISR at once, which also completes reassignments.
 
 Once a real broker is unfenced, it takes over the replicas of the mock nodes, which are unregistered. Otherwise they
 would get new partitions, on which producers and consumers would wait forever. They register again when no real broker
@@ -32,6 +32,7 @@ from mockcontroller.decisions.partitions.events import (
     choose_directory,
     handle_broker_fenced,
     handle_broker_unfenced,
+    has_online_directory,
     iter_partitions,
 )
 from mockcontroller.metadata.brokers import BrokerRegistration, own_incarnation
@@ -111,7 +112,20 @@ def _register_or_unfence(node: NodeState, broker_id: int, endpoints: tuple[Endpo
                 yield from handle_broker_fenced(node, broker_id)
             yield _build_registration_record(node, broker_id, endpoints)
         elif broker.fenced:
-            yield from _assign_partitions_and_unfence(node, broker)
+            # The broker stays fenced until it has all its replicas, so that the next call continues here.
+            yield from list(_recreate_lost_replicas(node, broker)) or _assign_partitions_and_unfence(node, broker)
+
+
+def _recreate_lost_replicas(node: NodeState, broker: BrokerRegistration) -> Iterator[Message]:
+    """Yield one batch of the assignments that a real broker sends for the replicas of a replaced log directory."""
+    broker_id = broker.broker_id
+    if not broker.log_dirs:
+        return
+    lost = iter_partitions(node, lambda partition: not has_online_directory(partition, broker_id, broker.log_dirs))
+    changes = PartitionChanges(node)
+    for state in islice(lost, MOVES_PER_BATCH):
+        if record := changes.change(state, PartitionChange(directories={broker_id: broker.log_dirs[0]})):
+            yield record
 
 
 def _assign_partitions_and_unfence(node: NodeState, broker: BrokerRegistration) -> Iterator[Message]:
@@ -130,8 +144,11 @@ def _assign_partitions_and_unfence(node: NodeState, broker: BrokerRegistration) 
 
 
 def _is_outdated(node: NodeState, broker: BrokerRegistration, endpoints: tuple[Endpoint, ...]) -> bool:
-    """Return whether the node has restarted with other endpoints, rack or release since it registered."""
-    rack = node.raft.broker_state.racks.get(broker.broker_id)
+    """Return whether the node has restarted, or has other endpoints, rack or release, since it registered."""
+    broker_state = node.raft.broker_state
+    if broker.epoch < broker_state.start_offsets.get(broker.broker_id, 0):
+        return True
+    rack = broker_state.racks.get(broker.broker_id)
     features = _list_features(node, broker.broker_id)
     return broker.endpoints != endpoints or broker.rack != rack or broker.features != features
 
@@ -150,8 +167,9 @@ def _list_release_features(release: str) -> tuple[FeatureRange, ...]:
 
 
 def _build_registration_record(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> Message:
-    """Build a mock node's RegisterBrokerRecord. The incarnation id is also the id of its only log directory."""
+    """Build a mock node's RegisterBrokerRecord."""
     incarnation_id = own_incarnation(broker_id)
+    directory_id = node.raft.broker_state.get_directory(broker_id).directory_id or incarnation_id
     registration = BrokerRegistration(
         broker_id=broker_id,
         epoch=node.pending.end_offset,
@@ -159,7 +177,7 @@ def _build_registration_record(node: NodeState, broker_id: int, endpoints: tuple
         endpoints=endpoints,
         features=_list_features(node, broker_id),
         rack=node.raft.broker_state.racks.get(broker_id),
-        log_dirs=(incarnation_id,),
+        log_dirs=(directory_id,),
     )
     return registration.record(node.pending.features.metadata_version or 0)
 

@@ -10,7 +10,7 @@
 from __future__ import annotations
 
 import gc
-from collections.abc import Awaitable, Callable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from itertools import chain
 from typing import Any, NamedTuple, TypedDict, TypeVar, cast
 
@@ -127,11 +127,17 @@ class ForkBody(TypedDict, total=False):
     new_cluster_id: bool
 
 
+def _validate_names(body: Iterable[str], body_type: type) -> None:
+    """Raise `OptionError` for an option that the body's type lacks."""
+    for name in body:
+        if name not in body_type.__annotations__:
+            raise OptionError(f"{name}: unknown option; expected {', '.join(body_type.__annotations__)}")
+
+
 def _validate_fork_body(body: ForkBody) -> None:
     """Raise `OptionError` for an unknown option, or for a value such as "false", which would count as true."""
+    _validate_names(body, ForkBody)
     for name, value in body.items():
-        if name not in ForkBody.__annotations__:
-            raise OptionError(f"{name}: unknown option; expected {', '.join(ForkBody.__annotations__)}")
         # Earlier releases used the value's truthiness, which gave the intended result for these values too.
         is_true_text = str(value).lower() in ("true", "1", "yes", "on")
         if value not in (True, False, None, "") and not is_true_text:
@@ -180,11 +186,19 @@ async def stop_node(clusters: Clusters, number: int, node_id: int) -> ClusterSha
     return cluster_shape(number, mock.cluster)
 
 
+class StartBody(TypedDict, total=False):
+    """What has become of a mock broker's log directory: it was formatted again, or has this much free space."""
+
+    new_log_directory: bool
+    free_bytes: int
+
+
 @_route("POST", "/clusters/{number}/nodes/{node_id}/start")
-async def start_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
+async def start_node(clusters: Clusters, number: int, node_id: int, body: StartBody) -> ClusterShape:
     """Start a node or real broker that is down, at its address. A real broker is unfenced on return."""
     mock = _require_mock(clusters, number)
-    await mock.start(node_id)
+    _validate_names(body, StartBody)
+    await mock.start(node_id, **body)
     return cluster_shape(number, mock.cluster)
 
 

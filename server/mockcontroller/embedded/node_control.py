@@ -37,7 +37,7 @@ class _AsyncNodeControl(_AsyncHandle):
         """
         await self._cluster.shut_down(node_id)
 
-    async def start(self, node_id: int) -> None:
+    async def start(self, node_id: int, *, new_log_directory: bool = False, free_bytes: int | None = None) -> None:
         """Start a node or a real broker that is down, at its address. Raises OSError if that is taken.
 
         A node registers again, and leads if it restores the majority. A real broker keeps its data. This returns once
@@ -45,8 +45,11 @@ class _AsyncNodeControl(_AsyncHandle):
 
         As in Kafka, a broker's old session must expire first; from 4.0 on, also after `stop`. Its replicas may still be
         catching up when this returns. Raises ValueError if the broker is not down.
+
+        A mock broker gets a new epoch. With ``new_log_directory``, its log directory has a new id, as on a formatted
+        disk. ``free_bytes`` sets the free space of its volume of 1 TiB. Both last through later starts.
         """
-        await self._cluster.start(node_id)
+        await self._cluster.start(node_id, new_log_directory=new_log_directory, free_bytes=free_bytes)
 
 
 class _SyncNodeControl(_SyncHandle):
@@ -60,9 +63,9 @@ class _SyncNodeControl(_SyncHandle):
         """Take a real broker through a controlled shutdown. See `AsyncMockCluster.stop`."""
         self._run_task(lambda: self._cluster.shut_down(node_id))
 
-    def start(self, node_id: int) -> None:
+    def start(self, node_id: int, *, new_log_directory: bool = False, free_bytes: int | None = None) -> None:
         """Start a node or a real broker that is down. See `AsyncMockCluster.start`."""
-        self._run_task(lambda: self._cluster.start(node_id))
+        self._run_task(lambda: self._cluster.start(node_id, new_log_directory=new_log_directory, free_bytes=free_bytes))
 
     def _run_task(self, function: Callable[[], Awaitable[T]]) -> T:
         """Run an async function in the cluster's nursery, and block until it returns."""

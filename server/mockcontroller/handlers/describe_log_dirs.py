@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from functools import lru_cache
+from functools import lru_cache, partial
 
 from kafkaproto.constants import AclOperation
 from kafkaproto.messages import DescribeLogDirsRequest, DescribeLogDirsResponse
@@ -18,10 +18,8 @@ from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.metadata.topics import Topic
+from mockcontroller.state.broker_state import VOLUME_BYTES
 from mockcontroller.state.node import NodeState
-
-_VOLUME_BYTES = 2**40
-"""The size of the simulated volume, all of which is free."""
 
 
 @reads(
@@ -58,15 +56,16 @@ def describe_log_dirs(node: NodeState, context: RequestContext) -> ReadResult | 
         ]
         return DescribeLogDirsTopic(name=topic.name, partitions=local_replicas)
 
-    return respond_paced(map(describe_topic, topics), _build_response)
+    free_bytes = node.raft.broker_state.get_directory(node.node_id).free_bytes
+    return respond_paced(map(describe_topic, topics), partial(_build_response, free_bytes))
 
 
-def _build_response(topics: list[DescribeLogDirsTopic]) -> DescribeLogDirsResponse:
+def _build_response(free_bytes: int, topics: list[DescribeLogDirsTopic]) -> DescribeLogDirsResponse:
     result = DescribeLogDirsResult(
         log_dir=LOG_DIR,
         topics=[topic for topic in topics if topic.partitions],
-        total_bytes=_VOLUME_BYTES,
-        usable_bytes=_VOLUME_BYTES,
+        total_bytes=VOLUME_BYTES,
+        usable_bytes=free_bytes,
     )
     return DescribeLogDirsResponse(results=[result])
 

@@ -20,6 +20,13 @@ def hash_string(text: str) -> int:
     return hash_code
 
 
+def hash_coordinator_key(key: str) -> int:
+    """Return the absolute value of the key's 32-bit Java hash code, or 0 for the lowest int, which has none."""
+    unsigned_hash = hash_string(key)
+    magnitude = min(unsigned_hash, 2**32 - unsigned_hash)
+    return magnitude % 2**31
+
+
 def count_buckets(size: int, capacity: int = _DEFAULT_CAPACITY) -> int:
     """Return the number of buckets of a ``HashMap`` that was created with this capacity, and has ``size`` keys."""
     bucket_count = 1

@@ -89,7 +89,9 @@ class RunningNodes:
 
         endpoints = tuple(endpoint_of(listener.config) for listener in listeners if listener.config.kind == "broker")
         if endpoints:
-            raft.broker_state.add(config.node_id, endpoints, rack=config.values["broker_rack"], release=config.facts)
+            rack = config.values["broker_rack"]
+            offset = raft.log.end_offset
+            raft.broker_state.add(config.node_id, endpoints, rack=rack, release=config.facts, offset=offset)
 
         self._latest = self._build_node(config, raft)
         await self.nursery.start(self._run_node, self._latest, listeners)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import uuid
 from collections.abc import Callable, Container
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from kafkaproto.protocol.releases import ReleaseFacts
@@ -15,6 +15,16 @@ CommittedOffset = tuple[int, int, str]
 
 GroupOffsets = dict[uuid.UUID, dict[int, CommittedOffset]]
 """The committed offsets of one group, by topic id and partition."""
+
+VOLUME_BYTES = 2**40
+"""The size of each simulated volume."""
+
+
+class LogDirectory(NamedTuple):
+    """The only log directory of a simulated broker. By default, its id is the broker's incarnation id."""
+
+    directory_id: uuid.UUID | None = None
+    free_bytes: int = VOLUME_BYTES
 
 
 class BrokerState:
@@ -27,6 +37,10 @@ class BrokerState:
         """The ``broker.rack`` of each broker."""
         self.releases: dict[int, ReleaseFacts] = {}
         """The release of each broker. A broker without an entry has the leader's release."""
+        self.start_offsets: dict[int, int] = {}
+        """The end of the log at each broker's last start. A registration with a lower epoch is an earlier process's."""
+        self.directories: dict[int, LogDirectory] = {}
+        """The log directories that differ from the default."""
         self.lagging: set[int] = set()
         """The brokers whose replicas do not catch up, so that they join no ISR."""
         self.is_replaced = False
@@ -36,15 +50,23 @@ class BrokerState:
         self.on_missing_internal_topic: Callable[[int, str], None] = lambda key_type, key: None
         """Called when a client looks for a coordinator whose topic does not exist."""
 
-    def add(self, node_id: int, endpoints: tuple[Endpoint, ...], *, rack: str | None, release: ReleaseFacts) -> None:
-        """Record a node that starts with the broker role."""
+    def get_directory(self, node_id: int) -> LogDirectory:
+        """Return a broker's log directory."""
+        return self.directories.get(node_id, LogDirectory())
+
+    def add(
+        self, node_id: int, endpoints: tuple[Endpoint, ...], *, rack: str | None, release: ReleaseFacts, offset: int
+    ) -> None:
+        """Record a node that starts with the broker role while the log ends at this offset."""
+        self.start_offsets[node_id] = offset
         self.endpoints[node_id] = endpoints
         self.racks[node_id] = rack
         self.releases[node_id] = release
 
     def fork(self, topic_ids: Container[uuid.UUID]) -> BrokerState:
-        """Return the state for a forked cluster: a copy of the offsets in these topics, and no running broker."""
+        """Return the state for a forked cluster: its directories, the offsets in these topics, no running broker."""
         forked = BrokerState()
+        forked.directories = dict(self.directories)
         for group_id, offsets_by_topic in self.group_offsets.items():
             forked.group_offsets[group_id] = {
                 topic_id: offsets.copy() for topic_id, offsets in offsets_by_topic.items() if topic_id in topic_ids
