@@ -127,7 +127,7 @@ async def _dial(connect: Connector, address: Address, config: ClientConfig, dead
     except trio.TooSlowError:
         raise NodeUnreachableError(address, "no connection in time") from None
     except OSError as error:
-        raise NodeUnreachableError(address, _describe_os_error(error)) from error
+        raise NodeUnreachableError(address, describe_os_error(error)) from error
 
 
 async def _is_plaintext_listener(connect: Connector, address: Address, config: ClientConfig) -> bool:
@@ -166,7 +166,7 @@ async def raise_if_sasl_required(connect: Connector, address: Address, config: C
             )
 
 
-def _describe_os_error(error: OSError) -> str:
+def describe_os_error(error: OSError) -> str:
     """Return the operating system's message for a failure to connect."""
     # For a host name, trio collects one failure for each address. The first is reported.
     cause = error.__cause__

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import shlex
 from collections.abc import Iterable
 from dataclasses import fields
 
@@ -11,8 +12,9 @@ from kafkaproto.tools.runner import ToolError
 from mockcontroller.command import upgrade_options
 from mockcontroller.command.gate_commands import PROGRAM, parse_seconds
 from mockcontroller.upgrade.facts import gate_terms
-from mockcontroller.upgrade.facts.run_options import ACCEPT_FORMS, RunOptions
+from mockcontroller.upgrade.facts.run_options import ACCEPT_FORMS, LEADER_CHOICES, RunOptions
 
+_SHELL_OPERATORS = ("|", "||", "&&", ";", "&", ">", "<")
 _DESCRIPTION = """\
 Carry out the plan: restart one node at a time with your COMMAND, verify each, and hold before an irreversible step.
 
@@ -91,11 +93,37 @@ def _add_restart_options(group: argparse._ActionsContainer) -> None:
         "default: %(default)s",
     )
     group.add_argument(
+        "--leaders",
+        choices=LEADER_CHOICES,
+        help="whether a restarted broker gets back the partitions that it led, after proving with one that it can "
+        "lead; default: restore if Kafka rebalances by itself and no shorter --stable-for is given",
+    )
+    group.add_argument(
+        "--verify",
+        metavar="'COMMAND'",
+        type=_parse_command,
+        help="your own check, with the same placeholders and no shell; it must exit with 0 within --wait before the "
+        "first restart, after each node, and before an irreversible step",
+    )
+    group.add_argument(
         "--state-file",
         metavar="FILE",
         default=RunOptions.state_file,
         help="what the next run needs to resume; default: %(default)s",
     )
+
+
+def _parse_command(text: str) -> list[str]:
+    try:
+        arguments = shlex.split(text)
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(str(error).lower()) from None
+    if not arguments:
+        raise argparse.ArgumentTypeError("expected a command")
+    # As mere arguments, these would let the first program's success hide the failure of the second.
+    if operator := next((word for word in shlex.split(text, posix=False) if word in _SHELL_OPERATORS), None):
+        raise argparse.ArgumentTypeError(f"no shell interprets {operator}; use a script, or sh -c")
+    return arguments
 
 
 def _parse_hosts(text: str) -> list[tuple[int, str]]:
@@ -115,7 +143,7 @@ def _map_hosts(entries: Iterable[tuple[int, str]]) -> dict[int, str]:
 
 def run(options: argparse.Namespace, command: list[str], command_line: str) -> int:
     """Carry out the plan with this COMMAND, and return the exit code. A failure prints ``command_line``."""
-    from mockcontroller.command.apply_output import EventPrinter, ask_operator
+    from mockcontroller.command.apply_output import EventPrinter, ask_about_changes, ask_operator, has_terminal_input
     from mockcontroller.rollout import RolloutError, apply_plan
     from mockcontroller.rollout.entry_points import Console
 
@@ -126,7 +154,12 @@ def run(options: argparse.Namespace, command: list[str], command_line: str) -> i
         inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=gate_terms.LEADER_WAIT_S)
         with upgrade_options.show_inspection(None, inputs, PROGRAM) as callbacks:
             printer = EventPrinter(options.format, verbose=options.verbose)
-            console = Console(command_line, printer.show_wait if printer.has_terminal else None, printer.copy_output)
+            console = Console(
+                command_line,
+                on_tick=printer.show_wait if printer.has_terminal else None,
+                on_output=printer.copy_output,
+                confirm_changes=ask_about_changes if has_terminal_input() and not options.yes else None,
+            )
 
             def notify(text: str) -> None:
                 printer.erase_wait()
@@ -139,6 +172,7 @@ def run(options: argparse.Namespace, command: list[str], command_line: str) -> i
                     RunOptions(**values),
                     on_event=printer,
                     confirm=None if options.yes else ask_operator,
+                    verify=options.verify,
                     kafka_home=options.kafka_home,
                     on_notice=notify,
                     _console=console,

@@ -112,13 +112,29 @@ def _iter_progress_lines(event: Event, now: datetime) -> Iterator[str]:
     label = "(waiting) " if event.kind is EventKind.WAITING else ""
     yield from document.wrap_paragraph(label + event.message, document.WIDTH, prefix)
     for section in event.sections:
+        yield f"{_INDENT}{section.title}:"
         for item in section.items:
             yield from document.wrap_paragraph(item.text, document.WIDTH, f"{_INDENT}- ")
 
 
 def ask_operator(_outlook: str) -> bool:
-    """Ask on stderr whether to go on. The end of the input means no."""
-    print("Carry out this plan? [yes/no] ", end="", file=sys.stderr, flush=True)
+    """Ask whether to carry out the plan."""
+    return _ask("Carry out this plan?")
+
+
+def has_terminal_input() -> bool:
+    """Return whether someone can answer a further question. A script that pipes one answer could not."""
+    return os.isatty(_STDIN)
+
+
+def ask_about_changes() -> bool:
+    """Ask whether the changed configs of the first node are intended."""
+    return _ask("Values that are set have changed on this node. Go on with the other nodes?")
+
+
+def _ask(question: str) -> bool:
+    """Ask on stderr. The end of the input means no."""
+    print(f"{question} [yes/no] ", end="", file=sys.stderr, flush=True)
     try:
         # A thread that waits in sys.stdin would keep an interrupted process from exiting.
         answer = os.read(_STDIN, _MAX_ANSWER_BYTES)

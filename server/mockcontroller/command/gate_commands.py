@@ -8,6 +8,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
 
+from kafkaproto.config.node_listeners import split_list
 from kafkaproto.tools.arguments import int32
 from kafkaproto.tools.runner import ToolError
 from mockcontroller.command import upgrade_options
@@ -41,6 +42,14 @@ def add_stop_options(parser: argparse.ArgumentParser) -> None:
         help="limit --accept-unavoidable to these: quorum, offline=TOPIC,... or under-min-isr=TOPIC,...",
     )
     parser.add_argument(
+        "--accept-outage",
+        metavar="TOPIC,...",
+        type=split_list,
+        action="extend",
+        default=[],
+        help="pass any outage of these topics, as when followers cannot reach the leader that you must repair",
+    )
+    parser.add_argument(
         "--accept-recovering", action="store_true", help="pass although the node has a replica that is ending an outage"
     )
     _add_common_options(parser)
@@ -51,7 +60,8 @@ def add_health_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--release-version", metavar="VERSION", help="the minor release, such as 4.2, that nodes must run at least"
     )
-    _add_id_option(parser, "--node-id", "the nodes that must run, with that release; default: all")
+    summary = "the nodes that must run, with that release; default: all; those named must also have free space and "
+    _add_id_option(parser, "--node-id", f"{summary}working coordinators")
     parser.add_argument(
         "--stable-for",
         metavar="SECONDS",
@@ -122,6 +132,8 @@ async def run_gate(options: argparse.Namespace) -> Assessment:
 
     check = build_check(options)
     inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=gate_terms.LEADER_WAIT_S)
+    if options.command == "health":
+        inputs["coordinator_ids"] = options.node_id
     with upgrade_options.show_inspection(None, inputs, PROGRAM) as callbacks:
         if not options.wait and not options.stable_for:
             return await wait_until_passed_async(check, **inputs, **callbacks)
@@ -185,6 +197,7 @@ def _build_stop_check(options: argparse.Namespace) -> Callable[[ClusterFacts], A
         node_id=options.node_id,
         accept_unavoidable=options.accept_unavoidable,
         announced=options.announced,
+        accept_outage=options.accept_outage,
         accept_recovering=options.accept_recovering,
         require_healthy=options.require_healthy,
         expected_ids=options.expect_nodes,

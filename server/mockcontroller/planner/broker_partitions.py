@@ -43,7 +43,7 @@ from mockcontroller.planner.log_directories import (
     MAX_CONCURRENT_BROKERS,
     DirectoriesByBroker,
     LogDirectories,
-    add_failed_directories,
+    add_directories,
     read_directories,
     select_online_replicas,
 )
@@ -108,7 +108,7 @@ async def add_partitions(facts: ClusterFacts, discovery: Discovery, probes: Mapp
     """
     deadline = _make_deadline(discovery)
     bootstrap = await discovery.connect_to_any(deadline)
-    metadata = await _read_metadata(bootstrap, names=None, deadline=deadline)
+    metadata = await read_metadata(bootstrap, names=None, deadline=deadline)
     partitions = _index_partitions(metadata)
     topic_names = [topic.name for topic in metadata.topics if topic.name and not topic.error_code]
     topic_configs = await _read_topic_configs(bootstrap, topic_names, deadline)
@@ -138,7 +138,7 @@ async def add_partitions(facts: ClusterFacts, discovery: Discovery, probes: Mapp
         gaps.append(Gap(f"the dynamic configs of {names}", Unknown("no response at the advertised address")))
 
     return replace(
-        add_failed_directories(facts.with_brokers(*brokers), _list_directories(views)),
+        add_directories(facts.with_brokers(*brokers), _list_directories(views)),
         partitions=grouped_partitions,
         topic_names=tuple(topic_names),
         dynamic_configs=_merge_configs(topic_configs, views.values()),
@@ -150,7 +150,7 @@ def _make_deadline(discovery: Discovery) -> float:
     return trio.current_time() + discovery.pool.config.default_api_timeout_ms / 1000
 
 
-async def _read_metadata(connection: Connection, names: Iterable[str] | None, deadline: float) -> MetadataResponse:
+async def read_metadata(connection: Connection, names: Iterable[str] | None, deadline: float) -> MetadataResponse:
     """Request the metadata of the named topics, or of all topics if ``names`` is ``None``."""
     topics = None
     if names is not None:
@@ -245,7 +245,7 @@ async def _read_view(
     ``sample_topics`` has at most one topic, which does not set min.insync.replicas. If the client may not describe the
     broker's configs, that topic shows the broker's value.
     """
-    metadata = await _read_metadata(connection, led_topics, deadline)
+    metadata = await read_metadata(connection, led_topics, deadline)
     partitions = _index_partitions(metadata)
     led_partitions = {key: partition for key, partition in partitions.items() if partition.leader_id == node_id}
 

@@ -57,6 +57,8 @@ class Inputs:
 
     Those need no metadata.version, and the brokers can supply their facts if the log has unreadable records.
     """
+    coordinator_ids: Collection[int] = ()
+    """The brokers whose coordinators are asked, so that `check_health` judges those of its ``node_ids``."""
     leader_wait_s: float = math.inf
     """How long to wait for a leader before reporting without one, at most ``default.api.timeout.ms``."""
     connect: Connector = open_stream

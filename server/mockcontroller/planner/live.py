@@ -22,6 +22,7 @@ from mockcontroller.metadata.image import Image
 from mockcontroller.planner import liveness
 from mockcontroller.planner.binary_validation import BinaryValidation
 from mockcontroller.planner.command_options import choose_registered_addresses
+from mockcontroller.planner.coordinators import add_coordinators
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.planner.inspection_state import InspectionState
 from mockcontroller.planner.log_follower import UnreadableLogError
@@ -141,7 +142,11 @@ class ClusterInspector:
             # A node looks dead until it has found the new leader.
             await trio.sleep(liveness.WATCH_S)
             facts = await self._observe()
-        return facts
+        if not self._inputs.coordinator_ids:
+            return facts
+        cluster_id = facts.cluster_id if isinstance(facts.cluster_id, str) else None
+        discovery = self._state.get_broker_discovery(cluster_id)
+        return await add_coordinators(facts, discovery, self._inputs.coordinator_ids)
 
     async def _observe(self) -> ClusterFacts:
         await self._state.refresh_connections()

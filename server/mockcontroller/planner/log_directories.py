@@ -24,6 +24,7 @@ from mockcontroller.planner.probing import explain_failure
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.partitions import OnlineReplicas
 from mockcontroller.upgrade.facts.roles import DIRECTORIES_DENIED
+from mockcontroller.upgrade.facts.service import Volume
 from mockcontroller.upgrade.facts.unknown import Unknown
 
 MAX_CONCURRENT_BROKERS = 16
@@ -35,6 +36,7 @@ class LogDirectories:
     """One broker's description of its log directories."""
 
     failed_paths: tuple[str, ...]
+    volumes: tuple[Volume, ...]
     online_replicas: frozenset[tuple[str, int]]
     """The topic and partition index of each replica in the other directories, if the replicas were requested."""
 
@@ -58,18 +60,22 @@ async def read_directories(connection: Connection, deadline: float, *, with_repl
     check("DescribeLogDirs", response.error_code, message=None, connection=connection)
 
     failed_paths = []
+    volumes = []
     replicas: set[tuple[str, int]] = set()
     for directory in response.results:
         # Besides KAFKA_STORAGE_ERROR, a broker returns UNKNOWN_SERVER_ERROR for a directory that it cannot access.
         if directory.error_code:
             failed_paths.append(directory.log_dir)
             continue
+        # A broker returns -1 for a size that it cannot measure.
+        if directory.total_bytes > 0 and directory.usable_bytes >= 0:
+            volumes.append(Volume(directory.log_dir, directory.total_bytes, directory.usable_bytes))
         for topic in directory.topics:
             if topic.name != METADATA_TOPIC:
                 # A future replica is an unfinished copy from another directory.
                 current = [partition for partition in topic.partitions if not partition.is_future_key]
                 replicas.update((topic.name, partition.partition_index) for partition in current)
-    return LogDirectories(tuple(sorted(failed_paths)), frozenset(replicas))
+    return LogDirectories(tuple(sorted(failed_paths)), tuple(sorted(volumes)), frozenset(replicas))
 
 
 class DirectoryReader:
@@ -106,7 +112,7 @@ class DirectoryReader:
             return summary
         known = self._with_replicas.get(connection)
         if known is not None and known.failed_paths == summary.failed_paths:
-            return known
+            return replace(known, volumes=summary.volumes)
 
         # If the second request fails, the failure has still been seen, and no replica is known to be online.
         try:
@@ -128,11 +134,14 @@ def select_online_replicas(directories: DirectoriesByBroker) -> OnlineReplicas:
     }
 
 
-def add_failed_directories(facts: ClusterFacts, directories: DirectoriesByBroker) -> ClusterFacts:
-    """Return the facts with the failed directories of each broker that was asked."""
+def add_directories(facts: ClusterFacts, directories: DirectoriesByBroker) -> ClusterFacts:
+    """Return the facts with the failed directories and the volumes of each broker that was asked."""
     brokers = []
     for node_id in directories.keys() & facts.brokers.keys():
         described = directories[node_id]
-        paths = described if isinstance(described, Unknown) else described.failed_paths
-        brokers.append(replace(facts.brokers[node_id], failed_directories=paths))
+        broker = facts.brokers[node_id]
+        if isinstance(described, Unknown):
+            brokers.append(replace(broker, failed_directories=described))
+        else:
+            brokers.append(replace(broker, failed_directories=described.failed_paths, volumes=described.volumes))
     return facts.with_brokers(*brokers)

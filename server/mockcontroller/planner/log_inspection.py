@@ -18,7 +18,7 @@ from mockcontroller.planner import file_facts
 from mockcontroller.planner.command_options import add_connection, choose_registered_addresses, list_matching_addresses
 from mockcontroller.planner.inspection_state import InspectionState
 from mockcontroller.planner.liveness import LEADER_CHANGE, FetchActivity, watch_fetches
-from mockcontroller.planner.log_directories import add_failed_directories, select_online_replicas
+from mockcontroller.planner.log_directories import add_directories, select_online_replicas
 from mockcontroller.planner.log_facts import describe_log, supply_levels
 from mockcontroller.planner.node_files import NodeFile
 from mockcontroller.planner.observations import (
@@ -89,7 +89,7 @@ class LogInspection:
             inputs=inputs,
             online_replicas=select_online_replicas(directories),
         )
-        facts = add_failed_directories(facts, directories)
+        facts = add_directories(facts, directories)
         if has_leader_changed:
             facts = replace(facts, gaps=(*facts.gaps, LEADER_CHANGE))
         facts = replace(facts, quorum=replace(facts.quorum, has_leader=True))

@@ -16,8 +16,8 @@ The modules share these terms:
 from mockcontroller.rollout.entry_points import apply_plan, apply_plan_async
 from mockcontroller.rollout.errors import RolloutError
 from mockcontroller.rollout.events import Event, EventKind
+from mockcontroller.rollout.processes.command_template import NodeRestart
 from mockcontroller.rollout.processes.interruption import Interruption
-from mockcontroller.rollout.processes.restarters import NodeRestart
 from mockcontroller.upgrade.facts.run_options import RunOptions
 
 __all__ = [

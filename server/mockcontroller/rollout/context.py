@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -14,6 +14,7 @@ from mockcontroller.rollout.cluster.access import ClusterAccess, list_contacts
 from mockcontroller.rollout.events import Event, EventKind, Listener
 from mockcontroller.rollout.processes.interruption import Interruption
 from mockcontroller.rollout.processes.restarters import Restarter
+from mockcontroller.rollout.processes.verifiers import Verifier
 from mockcontroller.rollout.state.records import Approval, Contact, State
 from mockcontroller.rollout.state.transitions import Journal
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
@@ -33,6 +34,7 @@ class RunContext:
     acceptances: Acceptances
     inputs: Inputs
     restarter: Restarter | None
+    verifier: Verifier | None
     interruption: Interruption
     on_event: Listener
     state_file: Path
@@ -40,6 +42,8 @@ class RunContext:
     clock: WaitClock
     command_line: str | None = None
     """How the operator repeats this run."""
+    confirm_changes: Callable[[], bool] | None = None
+    """Asks the operator at a terminal whether the other nodes may get the changed configs of the first."""
     spent_permits: set[str] = field(default_factory=set)
     """The permits that this run has used. It stops instead of repeating an action that had no effect."""
     awaited: str | None = None

@@ -24,13 +24,15 @@ from mockcontroller.rollout.events import Event, Listener
 from mockcontroller.rollout.loop.opening import Confirmation
 from mockcontroller.rollout.loop.run import Run
 from mockcontroller.rollout.processes.command_output import write_to_stderr
+from mockcontroller.rollout.processes.command_template import NodeRestart
 from mockcontroller.rollout.processes.interruption import Interruption
 from mockcontroller.rollout.processes.locks import StateLocks
-from mockcontroller.rollout.processes.restarters import CommandRestarter, FunctionRestarter, NodeRestart, Restarter
+from mockcontroller.rollout.processes.restarters import CommandRestarter, FunctionRestarter, Restarter
+from mockcontroller.rollout.processes.verifiers import CommandVerifier, FunctionVerifier, Verifier
 from mockcontroller.rollout.state.transitions import Journal
 from mockcontroller.upgrade.facts.gate_terms import LEADER_WAIT_S
 from mockcontroller.upgrade.facts.goal import Goal
-from mockcontroller.upgrade.facts.run_options import RunOptions
+from mockcontroller.upgrade.facts.run_options import LEADER_CHOICES, RunOptions
 
 RestartMethod = Callable[[NodeRestart], object] | Sequence[str | Path] | None
 _DEFAULT_OPTIONS = RunOptions()
@@ -43,6 +45,7 @@ class Console(NamedTuple):
     on_tick: Callable[[WaitStatus], object] | None = None
     on_output: Callable[[str], object] = write_to_stderr
     """Receives the output of COMMAND."""
+    confirm_changes: Callable[[], bool] | None = None
 
 
 _NO_CONSOLE = Console()
@@ -81,6 +84,7 @@ async def apply_plan_async(
     *,
     on_event: Listener = lambda _: None,
     confirm: Confirmation | None = None,
+    verify: RestartMethod = None,
     interruption: Interruption | None = None,
     _console: Console = _NO_CONSOLE,
     **connection: Any,
@@ -88,8 +92,9 @@ async def apply_plan_async(
     """Carry out the plan for the goal, and return the last event. A failed step is such an event, not an exception.
 
     ``restart`` stops, installs and starts one node. It is a function, which may be async, or the arguments of COMMAND.
-    ``confirm`` is asked in a thread before the first change; without it, the plan counts as approved. ``connection``
-    has the options of `inspect_cluster`.
+    ``confirm`` is asked in a thread before the first change; without it, the plan counts as approved. ``verify`` is
+    the check of ``--verify``, in the forms of ``restart``; a function fails by raising or by returning ``False``.
+    ``connection`` has the options of `inspect_cluster`.
 
     Before any change, this may raise ``RolloutError``, ``GoalError`` and the errors of `inspect_cluster`.
     """
@@ -99,6 +104,7 @@ async def apply_plan_async(
     state_file = Path(os.path.realpath(options.state_file))  # noqa: ASYNC240, like all access to this small file
     locks = StateLocks(state_file)
     restarter = _make_restarter(restart, locks, _console)
+    verifier = _make_verifier(verify)
     inputs = Inputs(**{"leader_wait_s": LEADER_WAIT_S, **connection, "release_version": goal.release_version})
     with locks.hold_for_run():
         context = RunContext(
@@ -107,12 +113,14 @@ async def apply_plan_async(
             acceptances=acceptances,
             inputs=inputs,
             restarter=restarter,
+            verifier=verifier,
             interruption=interruption or Interruption(),
             on_event=on_event,
             state_file=state_file,
             journal=Journal.open(state_file, is_dry_run=options.dry_run),
             clock=WaitClock("Reading the cluster.", lambda status: on_event(build_reminder(status)), _console.on_tick),
             command_line=_console.command_line,
+            confirm_changes=_console.confirm_changes,
         )
         async with aclosing(context):
             return await Run(context, confirm).execute()
@@ -126,6 +134,8 @@ def _validate(goal: Goal, options: RunOptions) -> None:
     for name, seconds in (("wait_s", options.wait_s), ("stable_for_s", options.stable_for_s)):
         if not 0 <= seconds < math.inf:
             raise RolloutError(f"{name}: expected a number of seconds, not {seconds!r}")
+    if options.leaders not in (None, *LEADER_CHOICES):
+        raise RolloutError(f"leaders: expected {' or '.join(LEADER_CHOICES)}, not {options.leaders!r}")
     for node_id, host in options.hosts.items():
         if not host or host.startswith("-") or not host.isprintable():
             raise RolloutError(f"--host {node_id}: {host!r} is not a host")
@@ -134,6 +144,16 @@ def _validate(goal: Goal, options: RunOptions) -> None:
 def _make_restarter(restart: RestartMethod, locks: StateLocks, console: Console) -> Restarter | None:
     if callable(restart):
         return FunctionRestarter(restart)
-    if isinstance(restart, str):
-        raise RolloutError("restart: expected a function or a list of arguments, since no shell splits a string")
-    return CommandRestarter(list(map(str, restart)), locks, console.on_output) if restart else None
+    return CommandRestarter(_list_arguments("restart", restart), locks, console.on_output) if restart else None
+
+
+def _make_verifier(verify: RestartMethod) -> Verifier | None:
+    if callable(verify):
+        return FunctionVerifier(verify)
+    return CommandVerifier(_list_arguments("verify", verify)) if verify else None
+
+
+def _list_arguments(name: str, command: Sequence[str | Path]) -> list[str]:
+    if isinstance(command, str):
+        raise RolloutError(f"{name}: expected a function or a list of arguments, since no shell splits a string")
+    return list(map(str, command))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 
 from kafkaproto.errors import KafkaProtoError
+from mockcontroller.upgrade.text.document import Item
 
 RESUME = "run the same command again"
 REPAIR = f"Repair the cause, and {RESUME}."
@@ -24,6 +25,7 @@ class StepError(Exception):
         seen: Iterable[str] = (),
         *,
         node_id: int | None = None,
+        preparation: Item | None = None,
         remedy: str = REPAIR,
         accept: Iterable[str] = (),
         suspect_ids: Iterable[int] = (),
@@ -31,6 +33,8 @@ class StepError(Exception):
         super().__init__(message)
         self.seen = list(seen)
         self.node_id = node_id
+        self.preparation = preparation
+        """What the operator must do before the ``remedy``, with its own command."""
         self.remedy = remedy
         self.accept = list(accept)
         """The values of ``--accept`` with which a run would go on."""

@@ -42,6 +42,7 @@ def check_health(
     expected_ids: Collection[int] = (),
     tolerances: Tolerances = _NO_TOLERANCES,
     old_processes: Mapping[int, ProcessIdentity] | None = None,
+    require_service: bool = True,
 ) -> Assessment:
     """Check that each voter and broker runs and is caught up, with all its log directories and replicas.
 
@@ -49,6 +50,9 @@ def check_health(
     and ``expected_ids`` must run even if they are neither voters nor known as brokers. The nodes of
     ``old_processes`` must have restarted since those were identified. Raises ``GoalError`` for an invalid version, or
     if the metadata log shows that the cluster lacks one of ``node_ids`` that is not expected.
+
+    With ``require_service``, ``node_ids`` must also have free space, and working coordinators if the inspection has
+    asked those. Other nodes need neither, since that would block the restart that repairs them.
     """
     if not isinstance(facts.log, Unknown):
         _require_nodes(facts, set(node_ids).difference(expected_ids))
@@ -57,10 +61,12 @@ def check_health(
         expected_ids=frozenset([*node_ids, *expected_ids]),
         release=Goal(release_version=release_version).release,
         release_ids=frozenset(node_ids),
+        serving_ids=frozenset(node_ids if require_service else ()),
         old_processes=old_processes or {},
     )
     situation = _build_health_situation(facts, terms, tolerances)
-    results = _apply(rule_sets.HEALTH_CONDITIONS, situation, partial(_enforce_condition, tolerances))
+    rules = (*rule_sets.HEALTH_CONDITIONS, *(rule_sets.SERVICE_CONDITIONS if terms.serving_ids else ()))
+    results = _apply(rules, situation, partial(_enforce_condition, tolerances))
     # An outage is either the effect of a defect that blocks already, or of a node that is tolerated.
     results += _apply([majority_is_caught_up, partitions_are_available], situation, _warn_of_outage)
     # A voter without a registration still votes. Kafka itself rejects the levels that depend on the registration.
@@ -74,6 +80,7 @@ def check_stop(
     *,
     accept_unavoidable: bool = False,
     announced: Collection[str] | None = None,
+    accept_outage: Collection[str] = (),
     accept_recovering: bool = False,
     require_healthy: bool = False,
     expected_ids: Collection[int] = (),
@@ -83,6 +90,7 @@ def check_stop(
 
     * ``accept_unavoidable`` accepts an outage that no waiting could prevent. ``announced`` limits that to the given
       values of ``--announced``.
+    * ``accept_outage`` accepts any outage of these topics, as for a leader that its followers cannot reach.
     * ``accept_recovering`` accepts stopping a replica that is ending an outage.
     * With ``require_healthy``, the other nodes must pass `check_health`, with ``expected_ids`` and ``tolerances``.
       Otherwise their defects are warnings.
@@ -103,6 +111,8 @@ def check_stop(
 
     def judge(finding: Finding) -> Finding:
         if accept_recovering and finding.rule == no_recovery_is_interrupted.name:
+            return replace(finding, severity=Severity.WARNING, advice=None)
+        if finding.outage is not None and finding.outage.topics and set(finding.outage.topics) <= set(accept_outage):
             return replace(finding, severity=Severity.WARNING, advice=None)
         if finding.outage is None or not finding.outage.unavoidable:
             return finding

@@ -15,6 +15,11 @@ from mockcontroller.upgrade.planning.announcements import Announcements, format_
 from mockcontroller.upgrade.text.wording import format_names
 
 _INCOMPLETE = "incomplete"
+LISTENER = "listener"
+NEW_DIRECTORY = "new-directory"
+DATA_LOSS = "data-loss"
+_KINDS_WITH_NODES = (NEW_DIRECTORY, DATA_LOSS)
+"""These name nodes, so that accepting one node's loss does not let the next node lose its data too."""
 
 
 class MissingAcceptance(NamedTuple):
@@ -31,19 +36,28 @@ class Acceptances:
         values = [values] if isinstance(values, str) else values
         self._accepts_incomplete = _INCOMPLETE in values
         self._outages: list[str] = []
-        self._names: dict[str, set[str]] = {"edit": set(), "change": set(), "risk": set()}
+        self._names: dict[str, set[str]] = {
+            kind: set() for kind in ("edit", "change", "risk", LISTENER, *_KINDS_WITH_NODES)
+        }
         for value in values:
             kind, _, names = value.partition("=")
+            if kind in _KINDS_WITH_NODES and not all(map(str.isdecimal, names.split(","))):
+                raise RolloutError(f"--accept {value!r}: expected node ids, as in {kind}=1,2")
             if kind in self._names and names:
-                self._names[kind].update(names.split(","))
+                # Kafka compares the names of listeners in upper case.
+                self._names[kind].update((names.upper() if kind == LISTENER else names).split(","))
             elif value == OutageKind.QUORUM or (kind in (OutageKind.OFFLINE, OutageKind.UNDER_MIN_ISR) and names):
                 self._outages.append(value)
             elif value != _INCOMPLETE:
                 raise RolloutError(f"--accept {value!r}: expected {ACCEPT_FORMS}")
 
+    def includes(self, kind: str, name: object) -> bool:
+        """Return whether ``--accept KIND=NAME`` was given."""
+        return str(name) in self._names[kind]
+
     @property
     def changed_configs(self) -> set[str]:
-        """The configs that a node may lose in its restart."""
+        """The configs that a node may lose in its restart, or change for the worse."""
         return self._names["change"]
 
     @property

@@ -2,20 +2,17 @@
 
 from __future__ import annotations
 
-import ipaddress
 import re
-import socket
 from collections import Counter
 from collections.abc import Mapping
-from contextlib import suppress
 
+from mockcontroller.rollout.cluster.endpoints import is_loopback, normalize_host
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.rendering.node_table import list_hosts
 
 _PLAIN_HOST = re.compile(r"[A-Za-z0-9_:][A-Za-z0-9_.:-]*")
 """Neither a program nor the remote shell of ssh reads anything else into such a name."""
-_LOOPBACK_NAME = re.compile(r"localhost[46]?(\..*)?|.*\.localhost|ip6-(localhost|loopback)")
 
 
 def choose_hosts(situation: Situation) -> dict[int, str | Unknown]:
@@ -24,7 +21,7 @@ def choose_hosts(situation: Situation) -> dict[int, str | Unknown]:
         node_id: [host for role in member.roles for host in list_hosts(situation, role)]
         for node_id, member in situation.members.items()
     }
-    node_counts = Counter(name for hosts in hosts_by_id.values() for name in set(map(_normalize, hosts)))
+    node_counts = Counter(name for hosts in hosts_by_id.values() for name in set(map(normalize_host, hosts)))
     return {node_id: _choose_host(hosts, node_counts) for node_id, hosts in hosts_by_id.items()}
 
 
@@ -34,27 +31,8 @@ def _choose_host(hosts: list[str], node_counts: Mapping[str, int]) -> str | Unkn
     host = hosts[0]
     if not _PLAIN_HOST.fullmatch(host):
         return Unknown(f"is {host!r}, which could be read as an option or a command")
-    if _is_loopback(_normalize(host)):
+    if is_loopback(host):
         return Unknown(f"is {host}, a loopback address")
-    if node_counts[_normalize(host)] > 1:
+    if node_counts[normalize_host(host)] > 1:
         return Unknown(f"is {host}, which is shared by several nodes")
     return host
-
-
-def _normalize(host: str) -> str:
-    """Return one spelling for each name and address. Names are not resolved, since COMMAND may do that elsewhere."""
-    with suppress(ValueError):
-        address = ipaddress.IPv6Address(host)
-        return str(address.ipv4_mapped or address)
-    with suppress(OSError, ValueError):
-        # This also reads short forms such as 127.1.
-        return socket.inet_ntoa(socket.inet_aton(host))
-    return host.lower().removesuffix(".")
-
-
-def _is_loopback(host: str) -> bool:
-    try:
-        address = ipaddress.ip_address(host)
-    except ValueError:
-        return _LOOPBACK_NAME.fullmatch(host) is not None
-    return address.is_loopback or address.is_unspecified

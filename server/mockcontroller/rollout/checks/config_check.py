@@ -1,16 +1,25 @@
-"""Reads a node's configs before and after its restart, stops at a loss, and reports each other change once."""
+"""Reads a node's configs before and after its restart, stops at a loss or harm, and reports each other change once."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 import trio
 
 from kafkaproto.client import ClientError
 from mockcontroller.planner import waiting
 from mockcontroller.rollout.actions import SNAPSHOTS_PERMIT, list_edited_configs
+from mockcontroller.rollout.checks.coverage import Coverage
 from mockcontroller.rollout.checks.gates import RoundCheck, pass_start_gate
-from mockcontroller.rollout.cluster.config_comparison import Change, compare_settings, list_hidden
+from mockcontroller.rollout.cluster.config_comparison import (
+    Cause,
+    Change,
+    compare_settings,
+    list_announced,
+    list_hidden,
+    list_values,
+)
+from mockcontroller.rollout.cluster.config_harms import find_harms
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
 from mockcontroller.rollout.events import Event, EventKind
@@ -18,6 +27,7 @@ from mockcontroller.rollout.state.records import PendingRestart, Setting
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.planning.restart_steps import SNAPSHOT_INTERVAL_CONFIG
 from mockcontroller.upgrade.text.document import Item, Section
+from mockcontroller.upgrade.text.wording import format_names
 
 
 class ConfigCheck:
@@ -26,15 +36,57 @@ class ConfigCheck:
     def __init__(self, context: RunContext) -> None:
         self._context = context
         self._reported: set[str] = set()
-        self._change_counts: dict[int, int] = {}
+        self._changes: dict[int, list[Change]] = {}
+        self._settings: dict[int, Mapping[str, Setting]] = {}
 
     def summarize(self, pending: PendingRestart) -> str:
         """Return a sentence on the last comparison of this node, if there was one."""
         if pending.settings is None:
             return ""
-        if count := self._change_counts[pending.node_id]:
-            return f"Changed configs: {count}."
+        if changes := self._changes[pending.node_id]:
+            return f"Changed configs: {len(changes)}."
         return "No config that it shows has changed."
+
+    def get_settings(self, node_id: int) -> Mapping[str, Setting] | None:
+        """Return the configs of a restarted node at its last comparison, if there was one."""
+        return self._settings.get(node_id)
+
+    def note_coverage(self, pending: PendingRestart, coverage: Coverage) -> None:
+        """Note what the comparison of this node has covered."""
+        if pending.settings is None:
+            coverage.add_gap("configs", "the node did not describe any before its restart")
+            return
+        coverage.add("configs")
+        if hidden_names := list_hidden(pending.settings):
+            coverage.add_gap(f"the values of {format_names('config', hidden_names)}", "Kafka hides them")
+
+    def list_expected(self, pending: PendingRestart, settings: Mapping[str, Setting] | None = None) -> set[str]:
+        """Return the configs whose changes the operator or the plan has named, given the node's present ones."""
+        names = self._context.acceptances.changed_configs.union(list_edited_configs(pending.planned))
+        if SNAPSHOTS_PERMIT in self._context.state.used_permits:
+            # The operator was told to undo the edit that forces a snapshot, which takes effect at this restart.
+            names.add(SNAPSHOT_INTERVAL_CONFIG)
+        settings = settings or self.get_settings(pending.node_id)
+        if pending.evidence is not None and settings is not None:
+            names |= list_announced(pending.evidence.announced_configs, settings)
+        return names
+
+    async def confirm_first_changes(self, pending: PendingRestart) -> None:
+        """Ask the operator at a terminal whether to go on, if the first restart has changed values that are set."""
+        context = self._context
+        if context.confirm_changes is None or context.state.restarted or context.options.dry_run:
+            return
+        expected_names = self.list_expected(pending)
+        changes = self._changes.get(pending.node_id, [])
+        texts = [change.text for change in changes if change.cause is Cause.FILE and change.name not in expected_names]
+        if not texts:
+            return
+        with context.clock.pause():
+            is_approved = await trio.to_thread.run_sync(context.confirm_changes, abandon_on_cancel=True)
+        if not is_approved:
+            message = f"The changed configs of node {pending.node_id} were not approved."
+            remedy = f"Correct COMMAND, restore the values, restart the node, and {RESUME}."
+            raise StepError(message, texts, node_id=pending.node_id, remedy=remedy)
 
     async def read(self, facts: ClusterFacts, node_id: int) -> dict[str, Setting] | None:
         """Return a node's configs, or ``None`` if this access does not show them. Raises ``StepError``."""
@@ -45,7 +97,7 @@ class ConfigCheck:
             raise StepError(f"The configs of node {node_id} cannot be read.", [str(error)], node_id=node_id) from None
 
     async def compare(self, facts: ClusterFacts, pending: PendingRestart, on_round: RoundCheck) -> None:
-        """Raise ``StepError`` if the restarted node has lost a config that neither the plan nor an option names."""
+        """Raise ``StepError`` at a loss or harm of the restarted node that neither the plan nor an option names."""
         try:
             await self.compare_once(facts, pending)
         except StepError:
@@ -55,7 +107,7 @@ class ConfigCheck:
             await self.compare_once(facts, pending)
 
     async def compare_early(self, facts: ClusterFacts, pending: PendingRestart) -> None:
-        """Raise ``StepError`` at a loss of a broker that serves. It may delete records while its gate still waits."""
+        """Raise ``StepError`` at a loss or harm of a broker that serves. It may delete records while its gate waits."""
         context = self._context
         member = context.find_member(facts, pending.node_id)
         if pending.settings is None or member is None or member.broker is None or member.broker.running is not True:
@@ -66,7 +118,7 @@ class ConfigCheck:
             # The gate or `compare` reports that.
             return
         if settings is not None:
-            self._reject_losses(compare_settings(pending.settings, settings, facts, pending.node_id), pending)
+            self._judge(facts, pending, settings)
 
     async def compare_once(self, facts: ClusterFacts, pending: PendingRestart) -> None:
         """Do the work of `compare`, without allowing for a node that has only just started."""
@@ -80,39 +132,55 @@ class ConfigCheck:
         if settings is None:
             raise StepError(f"Node {node_id} no longer describes its configs.", node_id=node_id)
 
-        changes = compare_settings(pending.settings, settings, facts, node_id)
-        self._reject_losses(changes, pending)
-        self._change_counts[node_id] = len(changes)
-        self._report(node_id, [change.text for change in changes], list_hidden(pending.settings))
+        self._changes[node_id] = self._judge(facts, pending, settings)
+        self._settings[node_id] = settings
+        self._report(node_id, self._changes[node_id], list_hidden(pending.settings))
 
-    def _reject_losses(self, changes: Iterable[Change], pending: PendingRestart) -> None:
+    def _judge(self, facts: ClusterFacts, pending: PendingRestart, settings: Mapping[str, Setting]) -> list[Change]:
+        """Return the changes. Raises ``StepError`` if any is a loss or does harm, and is not expected."""
+        assert pending.settings is not None
         node_id = pending.node_id
-        expected_names = self._context.acceptances.changed_configs.union(list_edited_configs(pending.planned))
-        if SNAPSHOTS_PERMIT in self._context.state.used_permits:
-            # The operator was told to undo the edit that forces a snapshot, which takes effect at this restart.
-            expected_names.add(SNAPSHOT_INTERVAL_CONFIG)
-        losses = [change for change in changes if change.is_loss and change.name not in expected_names]
-        if losses:
-            accept = [f"change={','.join(loss.name for loss in losses)}"]
-            remedy = (
-                f"Act now: node {node_id} is still running. If a broker has lost a retention config, stop it "
-                "at once, since it deletes records, and as a leader also those of the other replicas. "
-                f"Restore the values, restart it, and only then {RESUME}. "
-                "If the changes are intended, add:"
-            )
-            message = f"Node {node_id} has lost configs in its restart."
-            raise StepError(message, [loss.text for loss in losses], node_id=node_id, remedy=remedy, accept=accept)
+        changes = compare_settings(pending.settings, settings, facts, node_id)
+        expected_names = self.list_expected(pending, settings)
+        unexpected = [change for change in changes if change.name not in expected_names]
+        losses = [change for change in unexpected if change.is_loss]
+        names = [loss.name for loss in losses]
+        seen = [loss.text for loss in losses]
 
-    def _report(self, node_id: int, changes: list[str], hidden_names: list[str]) -> None:
-        changes = self._select_new(changes)
+        # A new default and someone's dynamic change are not the doing of COMMAND.
+        suspect_names = {change.name for change in unexpected if change.cause is Cause.FILE and not change.is_loss}
+        for harm in find_harms(list_values(pending.settings), list_values(settings)):
+            if causes := [name for name in harm.names if name in suspect_names]:
+                names += causes
+                seen.append(harm.text)
+        if not names:
+            return changes
+
+        remedy = (
+            f"Act now: node {node_id} is still running. If a broker now has a shorter retention, stop it "
+            "at once, since it deletes records, and as a leader also those of the other replicas. "
+            f"Restore the values, restart it, and only then {RESUME}. "
+            "If the changes are intended, add:"
+        )
+        message = f"Node {node_id} has {'lost configs in' if losses else 'harmful configs after'} its restart."
+        accept = [f"change={','.join(dict.fromkeys(names))}"]
+        raise StepError(message, seen, node_id=node_id, remedy=remedy, accept=accept)
+
+    def _report(self, node_id: int, changes: list[Change], hidden_names: list[str]) -> None:
+        new_defaults = self._select_new(change.text for change in changes if change.cause is Cause.RELEASE)
+        set_values = self._select_new(change.text for change in changes if change.cause is not Cause.RELEASE)
         hidden_names = self._select_new(hidden_names)
-        items = list(map(Item, changes))
-        if hidden_names:
-            items.append(Item(f"Not compared, since Kafka hides their values: {', '.join(hidden_names)}."))
-        if items:
+        sections = [
+            Section("Defaults and configs of the release", list(map(Item, new_defaults))),
+            Section("Values that are set", list(map(Item, set_values))),
+            Section(
+                "Not compared, since Kafka hides their values", [Item(", ".join(hidden_names))] if hidden_names else []
+            ),
+        ]
+        if sections := [section for section in sections if section.items]:
             message = "Compared its configs. These lines are not repeated for later nodes:"
-            fields = {"changes": changes, "notCompared": hidden_names}
-            self._context.publish(Event(EventKind.COMPARED, message, node_id, fields, [Section("", items)]))
+            fields = {"changes": [*set_values, *new_defaults], "newDefaults": new_defaults, "notCompared": hidden_names}
+            self._context.publish(Event(EventKind.COMPARED, message, node_id, fields, sections))
 
     def _select_new(self, lines: Iterable[str]) -> list[str]:
         new_lines = [line for line in lines if line not in self._reported]

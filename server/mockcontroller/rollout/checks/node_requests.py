@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 
 from mockcontroller.rollout.approval.hosts import choose_hosts
 from mockcontroller.rollout.context import RunContext
-from mockcontroller.rollout.errors import RolloutError
-from mockcontroller.rollout.processes.restarters import KEEP, NodeRestart
+from mockcontroller.rollout.errors import RolloutError, StepError
+from mockcontroller.rollout.processes.command_template import KEEP, NodeRestart
 from mockcontroller.upgrade.checks.rule_sets import may_exist
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.processes import ProcessIdentity, identify_process
@@ -27,6 +27,16 @@ def build_request(context: RunContext, planned: Restart, roles: str) -> NodeRest
     """Return the request for a restart. Its host is the operator's, or else that which was approved."""
     host = context.options.hosts.get(planned.node_id, context.approval.hosts.get(planned.node_id))
     return NodeRestart(planned.node_id, host, roles, planned.recommended_version or KEEP, planned)
+
+
+def build_last_request(context: RunContext, situation: Situation) -> NodeRestart:
+    """Return the values for a check that follows no restart: those of the last restarted node, or else the first."""
+    node_ids = [*reversed(context.state.restarted_ids), *situation.members]
+    member = next(situation.members[node_id] for node_id in node_ids if node_id in situation.members)
+    request = build_request(context, Restart(member.node_id, None), format_roles(member))
+    if context.verifier is not None and context.verifier.uses_host and request.host is None:
+        raise StepError("Your check cannot be run.", _iter_missing_hosts([request], situation))
+    return request
 
 
 def can_show_restart(process: ProcessIdentity, planned: Restart) -> bool:
@@ -51,7 +61,7 @@ def iter_missing_options(
         return
     if context.restarter is None:
         yield "The plan restarts nodes, so give the COMMAND for that after --."
-    elif context.restarter.uses_host:
+    elif context.restarter.uses_host or (context.verifier is not None and context.verifier.uses_host):
         yield from _iter_missing_hosts(requests, situation)
 
     if situation is not None and not context.options.command_waits:

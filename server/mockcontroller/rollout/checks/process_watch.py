@@ -49,6 +49,10 @@ class ProcessWatch:
         self._returned_ids.add(node_id)
         self.check(facts)
 
+    def has_returned(self, node_id: int) -> bool:
+        """Return whether a pending node has passed its gate."""
+        return node_id in self._returned_ids
+
     def get_process(self, node_id: int) -> ProcessIdentity:
         """Return what tells a node's watched process from a later one."""
         return self._watched.get(node_id, ProcessIdentity()).narrow()

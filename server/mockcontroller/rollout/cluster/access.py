@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from contextlib import aclosing
+from collections.abc import AsyncIterator, Iterable, Mapping
+from contextlib import aclosing, asynccontextmanager
 from dataclasses import replace
 
 from kafkaproto.client import AdminClient, AdminError, ClientError, UnsupportedByServerError
 from kafkaproto.client.address_book import BROKER, CONTROLLER
+from kafkaproto.client.connection import Connection
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.metadata.image import Image
 from mockcontroller.planner.command_options import add_connection, tools_need_brokers
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.planner.live import ClusterInspector
@@ -22,7 +24,7 @@ from mockcontroller.rollout.state.records import Approval, Contact, Setting
 from mockcontroller.upgrade.facts.cluster import ClusterFacts, Quorum
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.unknown import Unknown
-from mockcontroller.upgrade.text.remedies import Connection
+from mockcontroller.upgrade.text import remedies
 
 _MAX_SPARE_ADDRESSES = 2
 
@@ -73,13 +75,21 @@ class ClusterAccess:
             # Each round of a gate would repeat these.
             on_notice=lambda _: None,
             on_progress=None,
+            on_image=self._keep_image,
         )
+        self.last_image: Image | None = None
+        """The metadata of the last inspection that has read the log."""
         self._gate_inspector = ClusterInspector(replace(self._inputs, for_gate=True))
         self._plan_inspector = ClusterInspector(self._inputs)
+        self._on_image = inputs.on_image
         self._cluster_id = cluster_id
         self.last_facts: ClusterFacts | None = None
         self.is_unreachable = False
         """Whether the last inspection that ended has failed for lack of a response."""
+
+    def _keep_image(self, image: Image) -> None:
+        self.last_image = image
+        self._on_image(image)
 
     async def aclose(self) -> None:
         """Close all connections."""
@@ -107,7 +117,7 @@ class ClusterAccess:
         """Return the reason for each of these nodes that does not respond."""
         return await call_roll(self._inputs, contacts)
 
-    def describe_connection(self) -> Connection:
+    def describe_connection(self) -> remedies.Connection:
         """Return the options by which printed commands reach the cluster, even if no node has responded."""
         if self.last_facts is not None:
             return self.last_facts.connection
@@ -124,6 +134,14 @@ class ClusterAccess:
         )
         return add_connection(facts, self._inputs, controllers=(), brokers=()).connection
 
+    @asynccontextmanager
+    async def connect(self, address: Address, role: str = BROKER) -> AsyncIterator[tuple[Connection, float]]:
+        """Yield a new connection to a node, and the deadline for its requests. Raises ``ClientError``."""
+        config = self._inputs.for_controllers if role == CONTROLLER else self._inputs.for_brokers
+        async with aclosing(Discovery([address], role, config, self._inputs.connect)) as discovery:
+            deadline = discovery.pool.make_node_deadline()
+            yield await discovery.connect(address, deadline), deadline
+
     async def read_settings(self, facts: ClusterFacts, member: Member) -> dict[str, Setting] | None:
         """Return a node's effective configs, or ``None`` if this access does not show them. Raises ``ClientError``."""
         # The roles of a combined node apply dynamic configs separately, and the broker has the records.
@@ -131,10 +149,7 @@ class ClusterAccess:
         if address is None:
             return None
         role = CONTROLLER if member.broker is None else BROKER
-        config = self._inputs.for_controllers if role == CONTROLLER else self._inputs.for_brokers
-        async with aclosing(Discovery([address], role, config, self._inputs.connect)) as discovery:
-            deadline = discovery.pool.make_node_deadline()
-            connection = await discovery.connect(address, deadline)
+        async with self.connect(address, role) as (connection, deadline):
             try:
                 configs = await read_own_configs(connection, [member.node_id], None, deadline, synonyms=True)
             except UnsupportedByServerError:

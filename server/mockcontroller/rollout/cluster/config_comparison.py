@@ -8,21 +8,24 @@ from __future__ import annotations
 import hashlib
 import re
 from collections.abc import Iterable, Mapping
+from enum import Enum, auto
 from typing import NamedTuple
 
 from kafkaproto.config import node_listeners
+from kafkaproto.config.builtin import definitions, synonyms
+from kafkaproto.config.effective import find_effective_value
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.constants import ConfigResourceType, ConfigSource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
 from kafkaproto.secrets import HIDDEN, shown
 from mockcontroller.decisions.release_changes import REMOVED_BROKER_CONFIGS
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
+from mockcontroller.rollout.cluster.config_harms import is_judged_by_value
 from mockcontroller.rollout.state.records import Origin, Setting
-from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.cluster import ClusterFacts, StaticConfig
 from mockcontroller.upgrade.facts.unknown import Unknown
 
 _DYNAMIC_SOURCES = (ConfigSource.DYNAMIC_BROKER_CONFIG, ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG)
-_LISTENER_CONFIGS = (node_listeners.LISTENERS, node_listeners.ADVERTISED)
 _DIRECTORY_CONFIGS = ("log.dirs", "log.dir", "metadata.log.dir")
 _NUMBER_OR_FLAG = re.compile(r"(-?[\d.]+(E-?\d+)?|true|false)?")
 _URL_CREDENTIALS = re.compile(r"(?<=://)[^/@\s]*@")
@@ -30,12 +33,23 @@ _DIGEST_PREFIX = "sha256:"
 _DIGEST_LENGTH = 16
 
 
+class Cause(Enum):
+    """Why a config differs after a restart."""
+
+    FILE = auto()
+    RELEASE = auto()
+    """The release has another default, or lacks the config."""
+    ALTERATION = auto()
+    """Someone has changed its dynamic value in the meantime."""
+
+
 class Change(NamedTuple):
-    """A config that differs after a restart. A loss stops the run."""
+    """A config that differs after a restart. A loss stops the run, as does a `config_harms.Harm`."""
 
     name: str
     text: str
     is_loss: bool
+    cause: Cause = Cause.FILE
 
 
 def record_settings(
@@ -61,11 +75,50 @@ def _find_origin(config: DescribeConfigsResourceResult) -> Origin:
 def _record_value(config: DescribeConfigsResourceResult) -> str:
     if config.is_sensitive:
         return HIDDEN
-    # Some strings became lists in later releases, which print them without spaces and duplicates.
-    text = ",".join(dict.fromkeys(split_list(config.value or "")))
-    is_public = config.name in (*_LISTENER_CONFIGS, *_DIRECTORY_CONFIGS) or _NUMBER_OR_FLAG.fullmatch(text)
     is_default = config.config_source == ConfigSource.DEFAULT_CONFIG and _find_origin(config) is Origin.DEFAULT
+    return _record_text(config.name, config.value or "", is_default=is_default)
+
+
+def _record_text(name: str, text: str, *, is_default: bool = False) -> str:
+    # Some strings became lists in later releases, which print them without spaces and duplicates.
+    text = ",".join(dict.fromkeys(split_list(text)))
+    is_public = name in _DIRECTORY_CONFIGS or is_judged_by_value(name) or _NUMBER_OR_FLAG.fullmatch(text)
     return text if is_public or is_default else _digest(text)
+
+
+def record_announcements(config: StaticConfig, settings: Mapping[str, Setting]) -> dict[str, str | None]:
+    """Return the values in which the operator's copy of a node's file differs. ``None`` is one that it lacks."""
+    if isinstance(config.current, Unknown) or isinstance(config.next, Unknown):
+        return {}
+    announced: dict[str, str | None] = dict.fromkeys(config.current.keys() - config.next.keys())
+    for name, text in config.next.items():
+        if isinstance(text, Unknown) or text == config.current.get(name):
+            continue
+        # A node hides the value of each config that it does not define. Even a digest helps to guess a password.
+        is_hidden = settings[name].value == HIDDEN if name in settings else _may_be_hidden(name)
+        # A node prints a flag in lower case.
+        flag = text.strip().lower()
+        announced[name] = HIDDEN if is_hidden else _record_text(name, flag if flag in ("true", "false") else text)
+    return announced
+
+
+def _may_be_hidden(name: str) -> bool:
+    key = definitions("broker").key_of(name)
+    return key is None or key.is_sensitive
+
+
+def list_announced(announced: Mapping[str, str | None], after: Mapping[str, Setting]) -> set[str]:
+    """Return the configs that the node now has as `record_announcements` has found them in its file."""
+    names = set()
+    for name, value in announced.items():
+        setting = after.get(name)
+        if setting is None or setting.origin is Origin.DEFAULT:
+            is_as_announced = value is None
+        else:
+            is_as_announced = value is not None and not _differs(Setting(setting.origin, value), setting)
+        if is_as_announced:
+            names.add(name)
+    return names
 
 
 def _digest_stored(facts: ClusterFacts, node_id: int, name: str) -> str | None:
@@ -98,10 +151,33 @@ def compare_settings(
             stored = _digest_stored(facts, node_id, name)
             was_altered = None not in (old.stored, stored) and old.stored != stored
             change = _compare(name, old, new, was_altered=was_altered)
+            if change is not None and change.is_loss and _is_replaced_by_synonym(name, before, after):
+                change = change._replace(is_loss=False)
             changes += [] if change is None else [change]
         elif new is not None and new.origin is not Origin.DEFAULT:
-            changes.append(Change(name, f"{name} is now set.", is_loss=False))
+            cause = Cause.ALTERATION if new.origin is Origin.DYNAMIC else Cause.FILE
+            changes.append(Change(name, f"{name} is now set.", is_loss=False, cause=cause))
     return changes
+
+
+def _is_replaced_by_synonym(name: str, before: Mapping[str, Setting], after: Mapping[str, Setting]) -> bool:
+    """Return whether a config no longer matters, as when ``log.retention.ms`` is set in place of the hours."""
+    names = synonyms(name)
+    if len(names) == 1 or before[name].origin is Origin.DYNAMIC:
+        return False
+    old, new = (find_effective_value(list_values(settings), names[0]) for settings in (before, after))
+    if old is None or new is None:
+        return False
+    return old.text == new.text or after[new.source].origin is not Origin.DEFAULT
+
+
+def list_values(settings: Mapping[str, Setting]) -> dict[str, str]:
+    """Return the values that are not empty, with `HIDDEN` for one that is set but cannot be read."""
+    return {
+        name: HIDDEN if setting.value.startswith(_DIGEST_PREFIX) else setting.value
+        for name, setting in settings.items()
+        if setting.value and (setting.value != HIDDEN or setting.origin is not Origin.DEFAULT)
+    }
 
 
 def _compare(name: str, old: Setting, new: Setting | None, *, was_altered: bool) -> Change | None:
@@ -119,15 +195,19 @@ def _compare(name: str, old: Setting, new: Setting | None, *, was_altered: bool)
     if old.origin is Origin.DYNAMIC and not was_altered and not is_announced:
         return Change(name, f"The dynamic value of {name} no longer takes effect{values}.", is_loss=True)
     if is_undefined and old.value != HIDDEN and not name.startswith("listener.name."):
-        return Change(name, f"{name} does not exist in this release.", is_loss=False)
+        return Change(name, f"{name} does not exist in this release.", is_loss=False, cause=Cause.RELEASE)
     if old.origin is Origin.STATIC and (new is None or new.origin is Origin.DEFAULT):
         return Change(name, f"{name} has fallen back to its default{values}.", is_loss=True)
     if new is not None and not was_altered:
         missing = _list_parts(name, old.value) - _list_parts(name, new.value)
         if missing:
             return Change(name, f"{name} no longer has {', '.join(sorted(missing))}.", is_loss=True)
-    subject = f"The default of {name}" if new is not None and old.origin is new.origin is Origin.DEFAULT else name
-    return Change(name, f"{subject} has changed{values}.", is_loss=False)
+    if new is not None and old.origin is new.origin is Origin.DEFAULT:
+        return Change(name, f"The default of {name} has changed{values}.", is_loss=False, cause=Cause.RELEASE)
+    # No file can give a node a dynamic value.
+    is_dynamic = was_altered or (new is not None and new.origin is Origin.DYNAMIC)
+    cause = Cause.ALTERATION if is_dynamic else Cause.FILE
+    return Change(name, f"{name} has changed{values}.", is_loss=False, cause=cause)
 
 
 def _differs(old: Setting, new: Setting) -> bool:

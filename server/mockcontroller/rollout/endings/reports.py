@@ -15,6 +15,7 @@ from kafkaproto.protocol.releases import KRAFT_VERSION
 from mockcontroller.rollout.actions import Action
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.endings import rollback_script
+from mockcontroller.rollout.endings.balance import Imbalance
 from mockcontroller.rollout.endings.rollback import Rollback, plan_rollback
 from mockcontroller.rollout.errors import RESUME, CommandError, RefusalError, RolloutError, StepError
 from mockcontroller.rollout.events import Event, EventKind
@@ -23,7 +24,7 @@ from mockcontroller.upgrade.planning.restart_steps import NEEDS_SNAPSHOT
 from mockcontroller.upgrade.planning.steps import Step
 from mockcontroller.upgrade.rendering.step_items import build_step_item
 from mockcontroller.upgrade.text.document import Detail, Item, Section
-from mockcontroller.upgrade.text.wording import capitalize, format_all_nodes, format_count
+from mockcontroller.upgrade.text.wording import capitalize, format_all_nodes, format_count, format_names
 
 _MAX_PRINTED_REASONS = 20
 _MAX_CLOSING_REASONS = 3
@@ -32,7 +33,9 @@ _MAX_CLOSING_CHARACTERS = 180
 _MAX_CLOSING_HOSTS = 3
 
 
-def report_completion(context: RunContext, plan: Assessment, unfinished_goals: Sequence[str]) -> Event:
+def report_completion(
+    context: RunContext, plan: Assessment, unfinished_goals: Sequence[str], imbalance: Imbalance | None
+) -> Event:
     """Report that no step remains of this plan, and what it has left out. Those goals were replaced by it."""
     limit = "" if plan.is_complete else ", as far as it could be checked"
     message = f"No step remains, and the cluster is healthy{limit}."
@@ -47,7 +50,14 @@ def report_completion(context: RunContext, plan: Assessment, unfinished_goals: S
             f" The upgrade with {unfinished_goals[-1]} is not finalized, so {context.options.state_file} "
             "remains, with its hold."
         )
-    return _build(context, EventKind.COMPLETED, message, can_go_back=bool(unfinished_goals), omittedFeatures=omitted)
+    return _build(
+        context,
+        EventKind.COMPLETED,
+        message,
+        can_go_back=bool(unfinished_goals),
+        imbalance=imbalance,
+        omittedFeatures=omitted,
+    )
 
 
 def report_readiness(context: RunContext, outlook: str) -> Event:
@@ -55,7 +65,7 @@ def report_readiness(context: RunContext, outlook: str) -> Event:
     return _build(context, EventKind.READY, f"A run could begin, and nothing was changed. {outlook}")
 
 
-def report_hold(context: RunContext, action: Action) -> Event:
+def report_hold(context: RunContext, action: Action, imbalance: Imbalance | None) -> Event:
     """Report the hold before this action's step."""
     text = f"Watch the cluster and its clients for as long as you need. Then {RESUME} with --finalize."
     if context.options.finalize:
@@ -64,7 +74,9 @@ def report_hold(context: RunContext, action: Action) -> Event:
     effect = "ends the chance to roll back the binaries" if step.has_way_back else "is irreversible"
     message = f"The next step {effect} ({action.hold})."
     go_on = [Item(text), Item(f"That takes this step: {step.headline or step.about}", details=step.effects)]
-    return _build(context, EventKind.HELD, message, go_on=go_on, hold=str(action.hold), step=step.as_json())
+    return _build(
+        context, EventKind.HELD, message, go_on=go_on, imbalance=imbalance, hold=str(action.hold), step=step.as_json()
+    )
 
 
 def report_manual_step(context: RunContext, step: Step) -> Event:
@@ -96,6 +108,8 @@ def report_failure(context: RunContext, error: StepError) -> Event:
     """Report a refusal or a failure."""
     accept = [argument for value in error.accept for argument in ("--accept", value)]
     go_on = [Item(error.remedy, [shlex.join(accept)] if accept else [])] if error.remedy else []
+    if error.preparation is not None:
+        go_on.insert(0, error.preparation)
     message = str(error)
     if is_refusal(context, error):
         kind = EventKind.REFUSED
@@ -187,6 +201,7 @@ def _build(
     closing: Section | None = None,
     shows_seen: bool = True,
     can_go_back: bool = True,
+    imbalance: Imbalance | None = None,
     **fields: Any,
 ) -> Event:
     state = context.state
@@ -199,11 +214,14 @@ def _build(
         script = rollback_script.format_script(context, rollback) if rollback.nodes else None
         go_back = _offer_rollback(context, rollback, script)
 
+    gaps = _list_gaps(context) if has_begun else []
     reasons = list(map(Item, seen[:_MAX_PRINTED_REASONS]))
     if len(seen) > len(reasons):
         reasons.append(Item(f"There are {len(seen) - len(reasons)} more."))
     sections = [
         Section("Restarts", list(map(Item, describe_progress(context))) if has_begun else []),
+        Section("Not verified", list(map(Item, gaps))),
+        Section("Leaders", [] if imbalance is None else [_describe_imbalance(imbalance)]),
         Section("To go back", go_back),
         Section("Reasons" if kind is EventKind.REFUSED else "Seen", reasons if shows_seen else []),
         Section("To go on", go_on),
@@ -213,6 +231,8 @@ def _build(
         "seen": list(seen),
         "doneNodeIds": state.restarted_ids,
         "pendingNodeIds": state.begun_ids,
+        "notVerified": gaps,
+        "misplacedLeaders": None if imbalance is None else imbalance.partition_count,
         "goOn": _join(go_on),
         "goBack": _join(go_back),
         "goBackRestarts": [node.restart.as_json() for node in rollback.nodes],
@@ -221,6 +241,23 @@ def _build(
     if node_id is None and state.begun_ids:
         node_id = state.begun_ids[0]
     return Event(kind, message, node_id, fields, [section for section in sections if section.items])
+
+
+def _list_gaps(context: RunContext) -> list[str]:
+    """Return one sentence on each thing that was not verified after the restarts of this rollout, with its nodes."""
+    ids_by_gap: dict[str, list[int]] = {}
+    for node_id in sorted(context.state.restarted_ids):
+        for gap in context.state.gaps.get(node_id, ()):
+            ids_by_gap.setdefault(gap, []).append(node_id)
+    return [f"On {format_names('node', node_ids)}, {gap}." for gap, node_ids in ids_by_gap.items()]
+
+
+def _describe_imbalance(imbalance: Imbalance) -> Item:
+    partitions = format_count(imbalance.partition_count, "partition")
+    brokers = format_names("broker", imbalance.broker_ids)
+    return Item(
+        f"The leaders are not balanced: Kafka's own tool would return {partitions} to {brokers}.", [imbalance.command]
+    )
 
 
 def _offer_rollback(context: RunContext, rollback: Rollback, script: str | None) -> list[Item]:

@@ -22,8 +22,9 @@ from mockcontroller.planner.liveness import WATCH_S
 from mockcontroller.rollout.checks.node_requests import build_request, format_roles
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.endings.rollback import NodeRollback, Rollback, plan_rollback
+from mockcontroller.rollout.processes.command_template import NodeRestart
 from mockcontroller.rollout.processes.locks import SCRIPT_SCOPE, name_command_lock, name_run_lock
-from mockcontroller.rollout.processes.restarters import CommandRestarter, NodeRestart
+from mockcontroller.rollout.processes.restarters import CommandRestarter
 from mockcontroller.rollout.state.records import ChangedNode
 from mockcontroller.upgrade.planning.steps import Restart
 from mockcontroller.upgrade.text.wording import format_all_nodes
@@ -256,10 +257,10 @@ def _list_restart_lines(context: RunContext, request: NodeRestart, version_varia
         return f'"${version_variable}"'.join(parts) or "''"
 
     restarter = context.restarter
-    if isinstance(restarter, CommandRestarter) and restarter.can_expand(request):
+    if isinstance(restarter, CommandRestarter) and restarter.template.can_expand(request):
         stdin = json.dumps(request.as_json()).replace(json.dumps(_VERSION_MARK), f'"{_VERSION_MARK}"')
         # Through exec, the first word is a program, as it is for a run, and never an assignment or a builtin.
-        command = " ".join(map(quote, restarter.expand(request)))
+        command = " ".join(map(quote, restarter.template.expand(request)))
         return [f"printf '%s\\n' {quote(stdin)} |", f"    sh -c 'exec \"$@\"' sh {command}"]
 
     binaries = "" if request.planned.release is None else f" with Kafka {_VERSION_MARK}"

@@ -23,7 +23,7 @@ from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RefusalError, RolloutError
 from mockcontroller.rollout.events import Event, EventKind
 from mockcontroller.rollout.loop.observation import Observation, plan_remainder
-from mockcontroller.rollout.processes.restarters import NodeRestart
+from mockcontroller.rollout.processes.command_template import NodeRestart
 from mockcontroller.rollout.state.records import State
 from mockcontroller.rollout.state.transitions import Proposal
 from mockcontroller.upgrade.rendering.headlines import describe_readiness
@@ -84,12 +84,17 @@ def show_plan(context: RunContext, observation: Observation) -> None:
     context.publish(Event(EventKind.PLAN, describe_readiness(observation.plan), plan=observation.plan))
 
 
+def list_requests(context: RunContext, observation: Observation) -> list[NodeRestart]:
+    """Return the restarts that remain, in order."""
+    members = observation.plan.situation.members
+    restarts = [action.restart for action in observation.actions if action.restart is not None]
+    return [build_request(context, restart, format_roles(members[restart.node_id])) for restart in restarts]
+
+
 def review_plan(context: RunContext, observation: Observation, *, is_approved: bool) -> None:
     """Show each restart, and raise ``RefusalError`` with all that the options lack."""
     plan, actions = observation
-    members = plan.situation.members
-    restarts = [action.restart for action in actions if action.restart is not None]
-    requests = [build_request(context, restart, format_roles(members[restart.node_id])) for restart in restarts]
+    requests = list_requests(context, observation)
     _show_restarts(context, requests)
 
     missing = [] if is_approved else list(context.acceptances.iter_missing(plan, actions))

@@ -10,23 +10,27 @@ import trio
 from kafkaproto.client import ClientError
 from mockcontroller.planner.liveness import DETECTION_S
 from mockcontroller.rollout.actions import Action, Hold, describe_restart, name_start_permit
-from mockcontroller.rollout.checks.change_check import find_deviation
 from mockcontroller.rollout.checks.config_check import ConfigCheck
-from mockcontroller.rollout.checks.gates import pass_start_gate, pass_stop_gate
+from mockcontroller.rollout.checks.coverage import Coverage
+from mockcontroller.rollout.checks.gates import pass_stop_gate
+from mockcontroller.rollout.checks.listener_check import record_listeners
 from mockcontroller.rollout.checks.node_requests import (
     build_request,
     can_show_restart,
     describe_unseen_restarts,
     format_roles,
 )
+from mockcontroller.rollout.checks.operator_check import OperatorCheck
 from mockcontroller.rollout.checks.process_watch import ProcessWatch
+from mockcontroller.rollout.checks.verification import Verification, record_broker
+from mockcontroller.rollout.cluster.config_comparison import record_announcements
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.endings.rollback_script import delete_script, update_script
 from mockcontroller.rollout.errors import LaunchError, StepError
 from mockcontroller.rollout.events import EventKind
 from mockcontroller.rollout.loop.observation import Observation
 from mockcontroller.rollout.loop.order import RestartOrder
-from mockcontroller.rollout.state.records import PendingRestart, RestartStage
+from mockcontroller.rollout.state.records import Evidence, PendingRestart, RestartStage
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.processes import ProcessIdentity
@@ -40,6 +44,7 @@ class Restarts:
         self._context = context
         self._config_check = ConfigCheck(context)
         self.watch = ProcessWatch(context)
+        self.operator_check = OperatorCheck(context)
         self.order = RestartOrder(context)
 
     async def take_next(self, observation: Observation, hold: Hold | None) -> None:
@@ -86,11 +91,17 @@ class Restarts:
         planned = action.restart
         assert planned is not None
         member = observation.plan.situation.members[planned.node_id]
-        old_process = settings = None
+        old_process = settings = evidence = None
         if planned.ok_to_stop is not None:
+            # A listener that is out of reach takes seconds, in which the gate's result would grow stale.
+            listeners = await record_listeners(self._context, member)
             facts = await pass_stop_gate(self._context, planned.node_id)
             old_process = self.identify_old_process(facts, planned)
             settings = await self._config_check.read(facts, planned.node_id)
+            announced = {} if settings is None else record_announcements(member.config, settings)
+            evidence = Evidence(announced_configs=announced, listeners=listeners)
+            if member.broker is not None and planned.node_id in facts.brokers:
+                evidence = await record_broker(self._context, facts, facts.brokers[planned.node_id], evidence)
         return PendingRestart(
             planned=planned,
             roles=format_roles(member),
@@ -98,6 +109,7 @@ class Restarts:
             pause_s=action.step.pause_s if is_last else 0,
             previous_release=member.release if isinstance(member.release, str) else None,
             settings=settings,
+            evidence=evidence,
             old_process=old_process,
         )
 
@@ -150,8 +162,8 @@ class Restarts:
         self.watch.add_withdrawn(node_id)
 
     async def postpone(self, facts: ClusterFacts, pending: PendingRestart) -> None:
-        """Leave a node that serves to the order of the plan, unless its failed restart has lost configs."""
-        await self._config_check.compare_once(facts, pending)
+        """Leave a node that serves to the order of the plan, unless its failed restart has lost something."""
+        await Verification(self._context, pending, self.watch, self._config_check).compare_once(facts)
         self._context.journal.set_aside(pending.node_id)
         self.watch.add_withdrawn(pending.node_id)
 
@@ -166,7 +178,7 @@ class Restarts:
                 await trio.sleep(DETECTION_S)
             await trio.lowlevel.checkpoint()
             try:
-                await self.verify(pending, context.options.stable_for_s)
+                coverage = await self.verify(pending, context.options.stable_for_s)
             except StepError:
                 facts = context.last_facts
                 process = None if facts is None else context.identify_process(facts, node_id)
@@ -178,23 +190,13 @@ class Restarts:
                     context.emit(EventKind.WAITING, message)
                     await trio.sleep(pending.pause_s)
 
-            context.journal.record_verification(node_id, self.watch.get_process(node_id))
+            context.journal.record_verification(node_id, self.watch.get_process(node_id), coverage.gaps)
             context.spent_permits |= pending.permits
-            context.emit(EventKind.RESTARTED, f"Done. {self._config_check.summarize(pending)}".rstrip(), node_id)
+            message = f"Done. {coverage.describe()} {self._config_check.summarize(pending)}".rstrip()
+            context.emit(EventKind.RESTARTED, message, node_id, verified=coverage.verified, notVerified=coverage.gaps)
 
-    async def verify(self, pending: PendingRestart, stable_for_s: float = 0) -> None:
+    async def verify(self, pending: PendingRestart, stable_for_s: float = 0) -> Coverage:
         """Verify one node, without recording the result."""
-        context = self._context
-
-        async def check_round(facts: ClusterFacts) -> None:
-            await self._config_check.compare_early(facts, pending)
-            self.watch.check(facts)
-
-        facts = await pass_start_gate(context, pending, on_round=check_round)
-        self.watch.add_returned(facts, pending.node_id)
-        await self._config_check.compare(facts, pending, check_round)
-        if deviation := find_deviation(context, facts, pending):
-            raise deviation
-        if stable_for_s:
-            facts = await pass_start_gate(context, pending, stable_for_s=stable_for_s, on_round=check_round)
-            await self._config_check.compare(facts, pending, check_round)
+        verification = Verification(self._context, pending, self.watch, self._config_check)
+        await verification.run(self.operator_check, stable_for_s)
+        return verification.coverage

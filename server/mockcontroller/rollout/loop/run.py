@@ -19,9 +19,11 @@ from mockcontroller.planner.liveness import WATCH_S
 from mockcontroller.rollout.actions import SNAPSHOTS_PERMIT, Action, Hold
 from mockcontroller.rollout.approval.approvals import list_unfinished_goals
 from mockcontroller.rollout.checks.gates import pass_health_gate, pass_irreversible_gate, pass_stop_gate
+from mockcontroller.rollout.checks.node_requests import build_last_request
 from mockcontroller.rollout.cluster import admin_steps
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.endings import reports
+from mockcontroller.rollout.endings.balance import find_imbalance
 from mockcontroller.rollout.endings.diagnosis import diagnose
 from mockcontroller.rollout.endings.rollback_script import delete_script
 from mockcontroller.rollout.errors import RolloutError, StepError
@@ -141,7 +143,14 @@ class Run:
         observation = await observe(self._context)
         opening.show_plan(self._context, observation)
         opening.review_plan(self._context, observation, is_approved=True)
+        await self._try_operator_check(self._context, observation)
         return observation
+
+    async def _try_operator_check(self, context: RunContext, observation: Observation) -> None:
+        """Run ``--verify`` before the first restart. An unfinished one may be the very cause of a failure."""
+        requests = opening.list_requests(context, observation)
+        if requests and not context.state.pending:
+            await self._restarts.operator_check.run_before_first_restart(requests[0])
 
     async def _approve_new_plan(self) -> Event | None:
         context = self._context
@@ -155,6 +164,7 @@ class Run:
         draft.journal.approve(proposal)
         opening.review_plan(draft, observation, is_approved=False)
         opening.review_pending(draft)
+        await self._try_operator_check(draft, observation)
         if proposal.has_work:
             await opening.ask(context, self._confirm, opening.describe_outlook(draft, actions))
         await context.aclose()
@@ -193,7 +203,9 @@ class Run:
         if hold is not None:
             if context.state.owes_hold or not context.options.finalize:
                 await pass_health_gate(context)
-                return reports.report_hold(context, action)
+                return reports.report_hold(context, action, await find_imbalance(context))
+            request = build_last_request(context, observation.plan.situation)
+            await self._restarts.operator_check.run_before_irreversible_step(request)
             observation = await self._pass_hold(action)
 
         if action.restart is None:
@@ -274,4 +286,6 @@ class Run:
         has_finalized = Hold.FINALIZATION in context.state.passed_holds
         await pass_health_gate(context, stable_for_s=min(context.options.stable_for_s, WATCH_S) if has_finalized else 0)
         self._unfinished_goals = list_unfinished_goals(context.state, observation.plan.situation.facts)
-        return reports.report_completion(context, observation.plan, self._unfinished_goals)
+        return reports.report_completion(
+            context, observation.plan, self._unfinished_goals, await find_imbalance(context)
+        )

@@ -11,7 +11,7 @@ from functools import cache
 from types import NoneType, UnionType
 from typing import Any, Literal, NewType, TypedDict, Union, cast, get_args, get_origin, get_type_hints, is_typeddict
 
-VERSION = 2
+VERSION = 3
 
 NodeKey = NewType("NodeKey", str)
 """A node id as the key of an object."""
@@ -69,6 +69,29 @@ class StoredProcess(TypedDict):
     release: str | None
 
 
+class StoredEndOffset(TypedDict):
+    partition: int
+    offset: int
+    leader_epoch: int
+
+
+class StoredTopicOffsets(TypedDict):
+    name: str
+    topic_id: str
+    partitions: list[StoredEndOffset]
+
+
+class StoredEvidence(TypedDict):
+    announced_configs: dict[str, str | None]
+    directory_ids: list[str]
+    full_paths: list[str]
+    end_offsets: list[StoredTopicOffsets]
+    offsets_gap: str | None
+    listeners: dict[str, list[Literal["connection", "names", "dates", "api-versions"]]]
+    led_partitions: dict[str, list[int]] | None
+    failed_coordinators: list[int]
+
+
 StoredRestartStage = Literal["queued", "launched", "returned", "failed"]
 
 
@@ -79,6 +102,7 @@ class StoredPendingRestart(TypedDict):
     pause_s: int
     previous_release: str | None
     settings: dict[str, StoredSetting] | None
+    evidence: StoredEvidence | None
     old_process: StoredProcess | None
     failed_process: StoredProcess | None
     stage: StoredRestartStage
@@ -104,6 +128,7 @@ class StoredProgress(TypedDict):
     restarted: list[StoredChangedNode]
     other_changes: list[StoredChangedNode]
     replaced_goals: list[str]
+    gaps: dict[NodeKey, list[str]]
     steps: list[StoredStep]
     must_hold: bool
     passed_holds: list[str]
@@ -123,10 +148,10 @@ def parse_document(document: object) -> StoredState:
     if not isinstance(document, dict) or "version" not in document:
         raise ValueError("it is not a state file of kafka-upgrade")
     version = document["version"]
-    if version == 1:
-        _migrate_version_1(document)
-    elif version != VERSION:
+    if type(version) is not int or not 1 <= version <= VERSION:
         raise ValueError(f"it has version {version!r:.20}, and this release reads versions 1 to {VERSION}")
+    for migrate in (_migrate_version_1, _migrate_version_2)[version - 1 :]:
+        migrate(document)
     _validate(document, StoredState, "")
     stored = cast("StoredState", document)
     _validate_pending(stored)
@@ -151,6 +176,18 @@ def _migrate_version_1(document: dict[str, Any]) -> None:
     progress["other_changes"] = [{**node, "roles": None, "process": None} for node in progress.pop("unverified")]
     progress["steps"] = [{"headline": headline, "is_taken": True} for headline in progress.pop("taken_steps")]
     progress["replaced_goals"] = []
+
+
+def _migrate_version_2(document: dict[str, Any]) -> None:
+    """Bring a document to version 3, which has the evidence of each pending restart and the gaps of each done one."""
+    progress = document.get("progress")
+    if not isinstance(progress, dict):
+        return
+    progress["gaps"] = {}
+    if isinstance(progress.get("pending"), list):
+        for pending in progress["pending"]:
+            if isinstance(pending, dict):
+                pending["evidence"] = None
 
 
 def _validate_pending(stored: StoredState) -> None:

@@ -80,6 +80,50 @@ class Setting:
     """A digest of the dynamic values in the metadata log, if those were read."""
 
 
+class ListenerStage(StrEnum):
+    """What a client without credentials can find out about a listener."""
+
+    CONNECTION = "connection"
+    NAMES = "names"
+    DATES = "dates"
+    API_VERSIONS = "api-versions"
+
+
+class TopicKey(NamedTuple):
+    """A topic, which its id tells from a later one with the same name."""
+
+    name: str
+    topic_id: str
+
+
+class EndOffset(NamedTuple):
+    """The end of a partition's log, and the leader epoch at that time."""
+
+    partition: int
+    offset: int
+    leader_epoch: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class Evidence:
+    """What a node had and did before its restart, besides its configs."""
+
+    announced_configs: Mapping[str, str | None] = field(default_factory=dict)
+    """The values that differ in its file of ``--server-properties``, in the form of `Setting.value`."""
+    directory_ids: frozenset[str] = frozenset()
+    full_paths: frozenset[str] = frozenset()
+    end_offsets: Mapping[TopicKey, Sequence[EndOffset]] = field(default_factory=dict)
+    """Those of the partitions that have records, and no other replica."""
+    offsets_gap: str | None = None
+    """Why ``end_offsets`` may lack partitions."""
+    listeners: Mapping[str, frozenset[ListenerStage]] = field(default_factory=dict)
+    """The stages that each listener has passed, by its name."""
+    led_partitions: Mapping[str, Sequence[int]] | None = None
+    """The partitions that it led as their preferred replica, by topic, unless they could not be read."""
+    failed_coordinators: frozenset[int] = frozenset()
+    """The partitions of the offsets topic that it led without serving their groups."""
+
+
 class Contact(NamedTuple):
     """The address at which a node has responded, and the role of that listener."""
 
@@ -121,6 +165,8 @@ class PendingRestart:
     previous_release: str | None
     settings: Mapping[str, Setting] | None
     """The node's configs before its first attempt, if it described them."""
+    evidence: Evidence | None
+    """``None`` if the node was down, or if an earlier release of this tool has begun the restart."""
     old_process: ProcessIdentity | None
     """The process that must be replaced, or ``None`` if the node was down or Kafka cannot show a new one."""
     failed_process: ProcessIdentity | None = None
@@ -197,6 +243,8 @@ class State:
     """What else a rollback must undo: the restarts for replaced goals, and those that no run has verified."""
     replaced_goals: frozenset[str] = frozenset()
     """The `Approval.goal_options` of the unfinished plans that had restarted nodes."""
+    gaps: Mapping[int, Sequence[str]] = field(default_factory=dict)
+    """What could not be verified after each node's last restart, by node id."""
     steps: tuple[StepAttempt, ...] = ()
     snapshot_stage: SnapshotStage = SnapshotStage.UNNEEDED
     snapshot_node_ids: frozenset[int] = frozenset()

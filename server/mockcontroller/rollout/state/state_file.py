@@ -17,6 +17,8 @@ from mockcontroller.rollout.state.file_format import (
     StoredApproval,
     StoredChangedNode,
     StoredContact,
+    StoredEndOffset,
+    StoredEvidence,
     StoredPendingRestart,
     StoredProcess,
     StoredRestartStage,
@@ -28,6 +30,9 @@ from mockcontroller.rollout.state.records import (
     Approval,
     ChangedNode,
     Contact,
+    EndOffset,
+    Evidence,
+    ListenerStage,
     Origin,
     PendingRestart,
     RestartStage,
@@ -37,6 +42,7 @@ from mockcontroller.rollout.state.records import (
     State,
     StepAttempt,
     StepStage,
+    TopicKey,
 )
 from mockcontroller.upgrade.facts.gate_terms import Tolerances
 from mockcontroller.upgrade.facts.processes import ProcessIdentity
@@ -107,6 +113,7 @@ def _encode_state(state: State) -> StoredState:
             "restarted": list(map(_encode_node, state.restarted)),
             "other_changes": list(map(_encode_node, state.other_changes)),
             "replaced_goals": sorted(state.replaced_goals),
+            "gaps": {_encode_key(node_id): list(gaps) for node_id, gaps in state.gaps.items()},
             "steps": [{"headline": step.headline, "is_taken": step.stage is StepStage.TAKEN} for step in state.steps],
             "must_hold": state.owes_hold,
             "passed_holds": sorted(state.passed_holds),
@@ -136,6 +143,7 @@ def _decode_state(stored: StoredState) -> State:
         restarted=tuple(map(_decode_node, progress["restarted"])),
         other_changes=tuple(map(_decode_node, progress["other_changes"])),
         replaced_goals=frozenset(progress["replaced_goals"]),
+        gaps={int(key): tuple(gaps) for key, gaps in progress["gaps"].items()},
         steps=tuple(
             StepAttempt(step["headline"], StepStage.TAKEN if step["is_taken"] else StepStage.BEGUN)
             for step in progress["steps"]
@@ -229,6 +237,7 @@ def _encode_pending(pending: PendingRestart) -> StoredPendingRestart:
         "pause_s": pending.pause_s,
         "previous_release": pending.previous_release,
         "settings": None if settings is None else {name: _encode_setting(value) for name, value in settings.items()},
+        "evidence": None if pending.evidence is None else _encode_evidence(pending.evidence),
         "old_process": _encode_process(pending.old_process),
         "failed_process": _encode_process(pending.failed_process),
         "stage": _RESTART_STAGE_NAMES[pending.stage],
@@ -255,6 +264,7 @@ def _decode_pending(stored: StoredPendingRestart) -> PendingRestart:
         pause_s=stored["pause_s"],
         previous_release=stored["previous_release"],
         settings=None if settings is None else {name: _decode_setting(value) for name, value in settings.items()},
+        evidence=None if stored["evidence"] is None else _decode_evidence(stored["evidence"]),
         old_process=_decode_process(stored["old_process"]),
         failed_process=_decode_process(stored["failed_process"]),
         stage=_RESTART_STAGES[stored["stage"]],
@@ -267,6 +277,47 @@ def _encode_setting(setting: Setting) -> StoredSetting:
 
 def _decode_setting(stored: StoredSetting) -> Setting:
     return Setting(Origin(stored["origin"]), stored["value"], stored["stored"])
+
+
+def _encode_evidence(evidence: Evidence) -> StoredEvidence:
+    led = evidence.led_partitions
+    return {
+        "announced_configs": dict(evidence.announced_configs),
+        "directory_ids": sorted(evidence.directory_ids),
+        "full_paths": sorted(evidence.full_paths),
+        "end_offsets": [
+            {"name": topic.name, "topic_id": topic.topic_id, "partitions": list(map(_encode_end_offset, ends))}
+            for topic, ends in evidence.end_offsets.items()
+        ],
+        "offsets_gap": evidence.offsets_gap,
+        "listeners": {name: [stage.value for stage in sorted(stages)] for name, stages in evidence.listeners.items()},
+        "led_partitions": None if led is None else {topic: list(indexes) for topic, indexes in led.items()},
+        "failed_coordinators": sorted(evidence.failed_coordinators),
+    }
+
+
+def _decode_evidence(stored: StoredEvidence) -> Evidence:
+    return Evidence(
+        announced_configs=stored["announced_configs"],
+        directory_ids=frozenset(stored["directory_ids"]),
+        full_paths=frozenset(stored["full_paths"]),
+        end_offsets={
+            TopicKey(topic["name"], topic["topic_id"]): list(map(_decode_end_offset, topic["partitions"]))
+            for topic in stored["end_offsets"]
+        },
+        offsets_gap=stored["offsets_gap"],
+        listeners={name: frozenset(map(ListenerStage, stages)) for name, stages in stored["listeners"].items()},
+        led_partitions=stored["led_partitions"],
+        failed_coordinators=frozenset(stored["failed_coordinators"]),
+    )
+
+
+def _encode_end_offset(end: EndOffset) -> StoredEndOffset:
+    return {"partition": end.partition, "offset": end.offset, "leader_epoch": end.leader_epoch}
+
+
+def _decode_end_offset(stored: StoredEndOffset) -> EndOffset:
+    return EndOffset(stored["partition"], stored["offset"], stored["leader_epoch"])
 
 
 def _encode_node(node: ChangedNode) -> StoredChangedNode:

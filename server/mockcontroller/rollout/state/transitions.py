@@ -346,14 +346,15 @@ class Journal:
             self._move_restart(pending, Trigger.SET_ASIDE)
             self._change(other_changes=(*self._state.other_changes, pending.summarize()))
 
-    def record_verification(self, node_id: int, process: ProcessIdentity) -> None:
-        """Outcome: VERIFY. The node is done."""
+    def record_verification(self, node_id: int, process: ProcessIdentity, gaps: Sequence[str]) -> None:
+        """Outcome: VERIFY. The node is done, and ``gaps`` say what could not be verified."""
         with self._outcome():
             pending = self._state.pending[node_id]
             self._move_restart(pending, Trigger.VERIFY)
             self._change(
                 restarted=merge_changes([*self._state.restarted, replace(pending.summarize(), process=process)]),
                 used_permits=self._state.used_permits | pending.permits,
+                gaps={**self._state.gaps, node_id: tuple(gaps)},
             )
             self._end_tolerance(node_id)
 

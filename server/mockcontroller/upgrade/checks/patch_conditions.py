@@ -15,6 +15,7 @@ from mockcontroller.upgrade.checks.static_validation import is_whole_file
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.node_settings import read_setting
+from mockcontroller.upgrade.facts.service import OFFSETS_TOPIC
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 
@@ -28,7 +29,6 @@ _TIERED_BROKER = "remote.log.storage.system.enable"
 _BROKER_RETENTION_BYTES = "log.retention.bytes"
 _NO_LIMIT = "-1"
 _MIGRATION_POLICY = "group.consumer.migration.policy"
-_OFFSETS_TOPIC = "__consumer_offsets"
 _GROUP_VERSION = "group.version"
 _EXCERPT = Unknown("the file is an excerpt", inherent=True)
 
@@ -60,7 +60,7 @@ def may_forbid_group_migration(situation: Situation) -> bool:
 def _may_have_consumer_protocol(situation: Situation) -> bool:
     facts = situation.facts
     # Kafka creates this topic for the first group. Without the log, ACLs may hide it.
-    may_have_groups = isinstance(facts.log, Unknown) or _OFFSETS_TOPIC in facts.topic_names
+    may_have_groups = isinstance(facts.log, Unknown) or OFFSETS_TOPIC in facts.topic_names
     return may_have_groups and (isinstance(facts.levels, Unknown) or situation.get_level(_GROUP_VERSION) > 0)
 
 

@@ -24,6 +24,7 @@ from mockcontroller.upgrade.checks.rules import (
     quorum,
     release_notes,
     replicas,
+    service,
     startup,
     voter_lists,
 )
@@ -70,6 +71,9 @@ HEALTH_CONDITIONS = (
 )
 """The rules of which a healthy cluster has no finding, not even a warning."""
 
+SERVICE_CONDITIONS = (service.directories_have_space, service.coordinators_serve)
+"""The additional rules of ``health`` for the nodes of ``--node-id``."""
+
 START_INVARIANTS = (
     startup.log_can_be_replayed,
     startup.log_has_no_legacy_level,
@@ -103,6 +107,7 @@ _STATE_RULES = (
     startup.registrations_are_current,
     partitions.replicas_are_on_remaining_brokers,
     replicas.log_directories_are_online,
+    service.directories_have_space,
     replicas.replicas_are_in_sync,
     replicas.no_reassignment_is_running,
     replicas.shutdown_is_controlled,
@@ -143,7 +148,8 @@ def list_present_rules(situation: Situation) -> list[Rule]:
 def list_all_rules() -> list[Rule]:
     """Return every rule once, for the documentation."""
     rules = [completeness.facts_were_readable, startup.migration_is_finalized, *INVARIANTS, *STOP_EVIDENCE]
-    return list(dict.fromkeys([*rules, *_UPGRADE_RULES, *_DOWNGRADE_RULES, *_STATE_RULES, *HEALTH_CONDITIONS]))
+    rules += [*_UPGRADE_RULES, *_DOWNGRADE_RULES, *_STATE_RULES, *HEALTH_CONDITIONS, *SERVICE_CONDITIONS]
+    return list(dict.fromkeys(rules))
 
 
 def apply_rules(rules: Iterable[Rule], situation: Situation) -> list[RuleResult]:

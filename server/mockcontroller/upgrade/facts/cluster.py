@@ -4,8 +4,9 @@ Facts are never changed in place. A fact that could not be read is an `Unknown` 
 defaults instead, so a rule must check the fact that they belong to:
 
 * A controller's ``endpoints`` and ``decommissioned`` belong to ``registered``.
-* A broker's ``registered_configs`` belong to ``log``, and ``topic_names`` belong to ``partitions``.
-* A broker's ``failed_directories`` are empty unless it was asked, so they belong to ``running``.
+* A broker's ``registered_configs``, ``directory_ids`` and ``endpoints`` belong to ``log``.
+* ``topic_names`` belong to ``partitions``.
+* A broker's ``failed_directories`` and ``volumes`` are empty unless it was asked, so they belong to ``running``.
 * ``has_reported_kraft_version`` is assumed unless the leader shows otherwise.
 * ``patched`` is inferred by ``planner.patch_detection`` where it cannot be observed.
 

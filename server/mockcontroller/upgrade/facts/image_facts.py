@@ -85,6 +85,8 @@ def _build_brokers(image: Image) -> dict[int, Broker]:
             running=registration.active,
             hosts=tuple(endpoint.host for endpoint in registration.endpoints),
             epoch=registration.epoch,
+            directory_ids=registration.log_dirs,
+            endpoints=registration.endpoints,
             registered_configs=registration.static_configs,
         )
     return brokers

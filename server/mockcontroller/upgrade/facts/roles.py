@@ -9,6 +9,7 @@ from typing import Literal
 
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.metadata.registrations import Endpoint
+from mockcontroller.upgrade.facts.service import Coordinators, Volume
 from mockcontroller.upgrade.facts.unknown import Unknown
 
 Ranges = Mapping[str, tuple[int, int]]
@@ -77,6 +78,14 @@ class Broker:
     """Whether it fetches the metadata log, but has not reached the high watermark."""
     failed_directories: tuple[str, ...] | Unknown = ()
     """The paths of the log directories that it reports as failed."""
+    volumes: tuple[Volume, ...] = ()
+    """The free space of its other log directories, as far as it has described that."""
+    directory_ids: tuple[uuid.UUID, ...] = ()
+    """The online log directories in its registration, which has them from 3.7-IV2 on."""
+    endpoints: tuple[Endpoint, ...] = ()
+    """The advertised listeners in its registration."""
+    coordinators: Coordinators | Unknown | None = None
+    """The state of its group and transaction coordinators, or ``None`` if it was not asked."""
     hidden_topics: frozenset[str] | Unknown = frozenset()
     """The topics in its log directories that the source does not describe."""
     reported_min_isr: int | Unknown | None = None

@@ -8,7 +8,17 @@ from pathlib import Path
 
 from mockcontroller.upgrade.facts.gate_terms import DEFAULT_WAIT_S
 
-ACCEPT_FORMS = "incomplete, quorum, offline=TOPICS, under-min-isr=TOPICS, edit=CONFIGS, change=CONFIGS or risk=NAMES"
+ACCEPT_FORMS = (
+    "incomplete, quorum, offline=TOPICS, under-min-isr=TOPICS, edit=CONFIGS, change=CONFIGS, risk=NAMES, "
+    "listener=NAMES, new-directory=NODES or data-loss=NODES"
+)
+RESTORE = "restore"
+KEEP = "keep"
+LEADER_CHOICES = (RESTORE, KEEP)
+
+
+class _Default(int):
+    """A number that the operator has not given. An equal one that is given means more."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -30,5 +40,14 @@ class RunOptions:
     replan: bool = False
     """Whether the present plan replaces the one that an earlier run approved."""
     wait_s: float = DEFAULT_WAIT_S
-    stable_for_s: float = 30
+    stable_for_s: float = _Default(30)
     """How long the cluster must stay healthy after each restart, and before each irreversible step."""
+    leaders: str | None = None
+    """``restore`` or ``keep``: whether a restarted broker gets back the partitions that it led.
+
+    By default it does if Kafka would rebalance by itself, unless a given ``stable_for_s`` is too short for the probe.
+    """
+
+    def limits_watch(self, seconds: float) -> bool:
+        """Return whether the operator has asked for a shorter watch than this."""
+        return not isinstance(self.stable_for_s, _Default) and self.stable_for_s < seconds
