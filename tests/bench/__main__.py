@@ -28,6 +28,7 @@ from tests.bench import (
     proxy,
     real_brokers,
     rollout,
+    rollout_bytes,
     scale,
     serving,
     starting,
@@ -47,6 +48,7 @@ _PARTS = (
     gates.PART,
     real_brokers.PART,
     rollout.PART,
+    rollout_bytes.PART,
 )
 
 
@@ -72,6 +74,7 @@ def main() -> int:
         *real_brokers.TARGETS,
         *proxy.TARGETS,
         *rollout.TARGETS,
+        *rollout_bytes.TARGETS,
     )
     verdicts = targets.report(rows, options.only or _PARTS, more_targets)
     print("", *verdicts, sep="\n")
@@ -111,6 +114,8 @@ def _measure_parts(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[
         yield from proxy.measure_rows()
     if rollout.PART in parts:
         yield from rollout.measure_rows()
+    if rollout_bytes.PART in parts:
+        yield from rollout_bytes.measure_rows()
 
 
 if __name__ == "__main__":

@@ -1,7 +1,8 @@
 """The wall time that ``kafka-upgrade apply`` adds to the restarts of three real controllers and three real brokers.
 
 A node needs the time from its stop until an observer, which uses no gate, sees it started, caught up and in each ISR.
-The rest of the run counts as added, from the start of its process to its hold, with ``--stable-for 0``.
+The rest of the run counts as added, from the start of its process to its hold, with ``--stable-for 0``. Only the watch of
+each broker's probe is left out. So this is an upper bound for any part of the checks.
 """
 
 import tempfile
@@ -24,7 +25,10 @@ from tests.upgrade.traffic import Traffic
 PART = "apply"
 _OLD = "3.9"
 _NEW = NEWEST_RELEASE
-_LIMIT_S = 15
+_LIMIT_S = 5
+_LAG_TIME_MS = 4000
+_WATCH_S = 11
+"""The watch of a probe at that lag time."""
 _LIMIT = f"{_LIMIT_S} s"
 _ADDED = "the time that apply adds per node"
 TARGETS = (Target.limit_ratio(PART, _ADDED, against=_LIMIT, must=1),)
@@ -39,8 +43,10 @@ def measure_rows():
         print(f"skipping the rows that need Kafka: {error}")
         return
     with tempfile.TemporaryDirectory() as directory, Cluster(Path(directory)) as cluster:
+        cluster.settings["replica.lag.time.max.ms"] = str(_LAG_TIME_MS)
         cluster.boot(_OLD, SEPARATE_ROLES)
-        cluster.topics.create("orders", {MIN_ISR: "2"})
+        for number, replicas in enumerate([[4, 5, 6], [5, 6, 4], [6, 4, 5]] * 2):
+            cluster.topics.create(f"orders-{number}", {MIN_ISR: "2"}, replicas)
         with Traffic(cluster.topics):
             total_s, needed_s = _time_run(cluster)
     added_s = (total_s - needed_s) / len(SEPARATE_ROLES)
@@ -49,11 +55,11 @@ def measure_rows():
 
 
 def _time_run(cluster):
-    """Return the seconds that the run takes, and those that its nodes need."""
+    """Return the seconds that the run takes, and those that its nodes and their watches need."""
     stop_times = {}
     recoveries = {}
     needed_s = 0
-    arguments = add_connection(cluster, ["--release-version", _NEW, "--stable-for", "0"])
+    arguments = add_connection(cluster, ["--release-version", _NEW, "--stable-for", "0", "--leaders", "restore"])
     start = time.monotonic()
     with ThreadPoolExecutor(1) as observer, ApplyProcess(cluster, arguments) as process:
 
@@ -70,6 +76,7 @@ def _time_run(cluster):
                 # An observer that is slower than the run must not count in the run's favour.
                 recovery_time = min(time.monotonic(), recoveries[event["nodeId"]].result())
                 needed_s += recovery_time - stop_times[event["nodeId"]]
+                needed_s += _WATCH_S if "leadership" in event["verified"] else 0
     assert event["event"] == "held", event
     assert recoveries.keys() == cluster.nodes.keys()
     return time.monotonic() - start, needed_s

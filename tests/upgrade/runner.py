@@ -22,6 +22,7 @@ from .reports import REPORT_CHECKS
 from .rollouts import ROLLOUT_CHECKS
 from .sabotage import SABOTAGE_CHECKS
 from .scenario_pages import PAGE_CHECKS
+from .service_cases import SERVICE_CHECKS
 from .tickets import TICKET_CHECKS
 
 
@@ -34,6 +35,7 @@ def list_checks(seed, random_count):
         | GATE_CHECKS
         | ROLLOUT_CHECKS
         | SABOTAGE_CHECKS
+        | SERVICE_CHECKS
         | random_cases
         | CASES
         | HAZARD_CHECKS

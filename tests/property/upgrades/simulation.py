@@ -83,8 +83,6 @@ class SimulatedCluster:
         self.processes: dict[int, Process] = {}
         self.isolated_ids: set[int] = set()
         """The running nodes that are cut off from the quorum."""
-        self.former_epochs: dict[int, int] = {}
-        """The epoch that each broker-only node had before its last start."""
         self.handle_request = Controller.answer
         """Handles each request of a client at any node. A test may replace it."""
         self._nursery = nursery
@@ -154,11 +152,10 @@ class SimulatedCluster:
         node = self.nodes[node_id]
         config = self._build_config(node)
         listeners = list_listeners(node)
-        if not node.is_controller and node_id in self.image.brokers:
-            self.former_epochs[node_id] = self.image.brokers[node_id].epoch
         if node.is_broker:
-            self.raft.broker_state.endpoints[node_id] = (endpoint_of(build_broker_listener(node)),)
-            self.raft.broker_state.releases[node_id] = config.facts
+            endpoints = (endpoint_of(build_broker_listener(node)),)
+            offset = self.raft.log.end_offset
+            self.raft.broker_state.add(node_id, endpoints, rack=None, release=config.facts, offset=offset)
         plaintext_settings: dict[str, str] = {}
         controller = Controller(
             config,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator
-from contextlib import AbstractContextManager, asynccontextmanager
+from contextlib import asynccontextmanager
 from unittest import mock
 
 import trio
@@ -13,7 +13,6 @@ from kafkaproto import messages
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages.create_topics_request import CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.broker_role import registration
 from mockcontroller.decisions.quorum.decommission import mark_decommissioned
 from mockcontroller.options.configs import MIN_INSYNC_REPLICAS
 from tests.property.upgrades.simulation import ALL_BROKERS, SimulatedCluster, read_clock
@@ -30,21 +29,11 @@ async def simulate(spec: ClusterSpec) -> AsyncIterator[SimulatedCluster]:
     """Run the cluster. Meanwhile every TCP connection of this process goes to it."""
     async with trio.open_nursery() as nursery:
         cluster = SimulatedCluster(spec, nursery)
-        with mock.patch("trio.open_tcp_stream", cluster.connect), _renew_broker_epochs(cluster):
+        with mock.patch("trio.open_tcp_stream", cluster.connect):
             await _start_healthy_cluster(cluster)
             await _apply_conditions(cluster)
             yield cluster
         nursery.cancel_scope.cancel()
-
-
-def _renew_broker_epochs(cluster: SimulatedCluster) -> AbstractContextManager:
-    """Make a broker register at each start, as a real one does. The mock keeps a registration that still fits."""
-    has_changed = registration._is_outdated
-
-    def is_outdated(node, broker, endpoints):
-        return broker.epoch == cluster.former_epochs.get(broker.broker_id) or has_changed(node, broker, endpoints)
-
-    return mock.patch.object(registration, "_is_outdated", is_outdated)
 
 
 async def _start_healthy_cluster(cluster: SimulatedCluster) -> None:

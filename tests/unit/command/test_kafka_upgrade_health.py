@@ -131,3 +131,39 @@ def test_invalid_option_is_named(cluster):
         code, _, err = run_line(f"kafka-upgrade {arguments} -C {cluster.bootstrap}")
         assert code == ERROR
         assert arguments.split()[1] in err
+
+
+def test_a_full_volume_fails_only_the_health_of_its_own_node_and_is_a_warning_of_the_plan(cluster):
+    cluster.kill(2)
+    cluster.start(2, free_bytes=2**20)
+    source = f"-C {cluster.bootstrap}"
+
+    assert run_json(f"health {source} --wait 30").code == PASSED
+    assert run_json(f"health {source} --node-id 3").code == PASSED
+    assert run_json(f"ok-to-stop {source} --node-id 3 --require-healthy").code == PASSED
+    code, report = run_json(f"health {source} --node-id 2")
+    assert code == BLOCKED
+    assert "Broker 2 is full: /tmp/kafka-logs has 1 MiB of 1,024 GiB free." in report["blockers"][0]
+    report = run_json(f"plan {source} --restart-all").report
+    assert report["readiness"] == "ready"
+    assert any("Broker 2 is nearly full" in warning for warning in report["warnings"])
+
+
+@pytest.mark.parametrize(
+    ("api", "error", "code"),
+    [
+        ("DescribeGroups", "NOT_COORDINATOR", BLOCKED),
+        ("DescribeGroups", "GROUP_AUTHORIZATION_FAILED", PASSED),
+        ("ListGroups", "COORDINATOR_LOAD_IN_PROGRESS", BLOCKED),
+        ("ListTransactions", "COORDINATOR_LOAD_IN_PROGRESS", BLOCKED),
+    ],
+)
+def test_a_coordinator_fails_only_the_health_of_its_own_node(cluster, api, error, code):
+    create_topic(cluster, "__consumer_offsets")
+    cluster.fault(api, node=2, error=error, times=None)
+    source = f"-C {cluster.bootstrap}"
+
+    assert run_json(f"health {source} --node-id 2").code == code
+    assert run_json(f"health {source} --node-id 3").code == PASSED
+    assert run_json(f"health {source}").code == PASSED
+    assert run_json(f"ok-to-stop {source} --node-id 3 --require-healthy").code == PASSED

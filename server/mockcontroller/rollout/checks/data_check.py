@@ -95,16 +95,15 @@ class DataCheck:
         if broker is None or broker.running is not True:
             return
         if self._find_lost_directories(broker):
-            # The failure should say what is lost too.
-            await self._try_offsets()
-            self._reject_losses(broker)
+            # The failure should say what is lost too, but not wait for that.
+            self._reject_losses(broker, are_offsets_unread=bool(await self._try_offsets()))
         self._reject_full_volumes(broker)
 
     async def compare(self, facts: ClusterFacts, on_round: RoundCheck | None) -> None:
         """Judge a broker that has passed its gate."""
         broker = facts.brokers[self._node_id]
         reasons = await retry_check(self._context, self._try_offsets, "Reading its offsets.", self._node_id, on_round)
-        self._reject_losses(broker)
+        self._reject_losses(broker, are_offsets_unread=bool(reasons))
         if reasons and not self._accepts(DATA_LOSS):
             raise StepError(
                 f"The records of node {self._node_id} cannot be verified.",
@@ -172,7 +171,7 @@ class DataCheck:
                 remaining[state.key] = end
         return remaining
 
-    def _reject_losses(self, broker: Broker) -> None:
+    def _reject_losses(self, broker: Broker, *, are_offsets_unread: bool) -> None:
         node_id = self._node_id
         seen = []
         accept = []
@@ -185,6 +184,9 @@ class DataCheck:
             accept.append(f"{DATA_LOSS}={node_id}")
         if not accept:
             return
+        if are_offsets_unread:
+            topics = format_names("topic", (topic.name for topic in self._evidence.end_offsets))
+            seen.append(f"It had the only replicas of partitions of {topics}, whose records may be gone.")
         if not isinstance(broker.failed_directories, Unknown):
             seen[:0] = [f"Its log directory {path} has failed." for path in broker.failed_directories]
         remedy = (

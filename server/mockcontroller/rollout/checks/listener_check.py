@@ -21,10 +21,10 @@ from mockcontroller.upgrade.text.wording import format_names
 PassedStages = Mapping[str, frozenset[ListenerStage]]
 """The stages that each listener has passed, by its name."""
 
-_EARLIER_DEFECTS = {
-    ListenerStage.NAMES: "the names in the certificate",
-    ListenerStage.DATES: "the dates of the certificate",
-    ListenerStage.API_VERSIONS: "ApiVersions",
+_GAPS_BY_STAGE = {
+    ListenerStage.NAMES: ("the names in the certificate", "they did not match before the restart either"),
+    ListenerStage.DATES: ("the dates of the certificate", "they were not valid before the restart either"),
+    ListenerStage.API_VERSIONS: ("ApiVersions", "it failed before the restart too, as without a client certificate"),
 }
 
 
@@ -114,6 +114,6 @@ class ListenerCheck:
             self._coverage.add_gap(
                 f"the certificate chain of listener {name}", "its clients have their own trust stores"
             )
-        for stage, subject in _EARLIER_DEFECTS.items():
+        for stage, (subject, reason) in _GAPS_BY_STAGE.items():
             if results.get(stage) is not None:
-                self._coverage.add_gap(f"{subject} at listener {name}", "that did not pass before the restart either")
+                self._coverage.add_gap(f"{subject} of listener {name}", reason)

@@ -116,10 +116,10 @@ class Verification:
         self._config_check.note_coverage(pending, self.coverage)
         if self._find_broker(facts) is not None:
             await self._data.compare(facts, self._check_round)
-        elif facts.quorum.is_dynamic is not True:
-            self.coverage.add_gap(
-                "the metadata directory", "a controller of a static quorum shows neither its id nor its space"
-            )
+        else:
+            # A dynamic quorum has the directory ids of its voters, which the gates compare.
+            subject = "free space" if facts.quorum.is_dynamic is True else "directory id and free space"
+            self.coverage.add_gap(subject, "a controller does not show that")
         expected_names = self._config_check.list_expected(pending)
         may_lack_listeners = not expected_names.isdisjoint([node_listeners.LISTENERS, node_listeners.ADVERTISED])
         await self._listeners.compare(self._check_round, may_lack_listeners=may_lack_listeners)

@@ -17,13 +17,14 @@ class Imbalance(NamedTuple):
 
     partition_count: int
     broker_ids: list[int]
-    command: str
+    command: str | None
+    """``None`` if the leaders are balanced."""
 
 
 async def find_imbalance(context: RunContext) -> Imbalance | None:
-    """Return the imbalance in the latest facts, if they show one."""
+    """Return the imbalance in the latest facts, or ``None`` if the partitions cannot be read."""
     facts = context.last_facts
-    if facts is None or not facts.brokers:
+    if facts is None:
         return None
     try:
         partitions = await read_partitions(context.access, facts)
@@ -34,9 +35,8 @@ async def find_imbalance(context: RunContext) -> Imbalance | None:
         for state in partitions
         if state.replicas[0] != state.leader and state.replicas[0] in state.isr
     ]
-    if not preferred_ids:
-        return None
-    return Imbalance(len(preferred_ids), sorted(set(preferred_ids)), _format_election(context, facts))
+    command = _format_election(context, facts) if preferred_ids else None
+    return Imbalance(len(preferred_ids), sorted(set(preferred_ids)), command)
 
 
 def _format_election(context: RunContext, facts: ClusterFacts) -> str:

@@ -221,7 +221,7 @@ def _build(
     sections = [
         Section("Restarts", list(map(Item, describe_progress(context))) if has_begun else []),
         Section("Not verified", list(map(Item, gaps))),
-        Section("Leaders", [] if imbalance is None else [_describe_imbalance(imbalance)]),
+        Section("Leaders", _describe_imbalance(imbalance)),
         Section("To go back", go_back),
         Section("Reasons" if kind is EventKind.REFUSED else "Seen", reasons if shows_seen else []),
         Section("To go on", go_on),
@@ -233,6 +233,7 @@ def _build(
         "pendingNodeIds": state.begun_ids,
         "notVerified": gaps,
         "misplacedLeaders": None if imbalance is None else imbalance.partition_count,
+        "electLeaders": None if imbalance is None else imbalance.command,
         "goOn": _join(go_on),
         "goBack": _join(go_back),
         "goBackRestarts": [node.restart.as_json() for node in rollback.nodes],
@@ -252,12 +253,12 @@ def _list_gaps(context: RunContext) -> list[str]:
     return [f"On {format_names('node', node_ids)}, {gap}." for gap, node_ids in ids_by_gap.items()]
 
 
-def _describe_imbalance(imbalance: Imbalance) -> Item:
+def _describe_imbalance(imbalance: Imbalance | None) -> list[Item]:
+    if imbalance is None or imbalance.command is None:
+        return []
     partitions = format_count(imbalance.partition_count, "partition")
     brokers = format_names("broker", imbalance.broker_ids)
-    return Item(
-        f"The leaders are not balanced: Kafka's own tool would return {partitions} to {brokers}.", [imbalance.command]
-    )
+    return [Item(f"They are not balanced. This tool of Kafka returns {partitions} to {brokers}:", [imbalance.command])]
 
 
 def _offer_rollback(context: RunContext, rollback: Rollback, script: str | None) -> list[Item]:

@@ -31,7 +31,7 @@ def directories_have_space(situation: Situation) -> Iterator[Finding]:
             yield Finding(Severity.WARNING, text, Advice.of("free or add space"), node_ids=(broker.node_id,))
 
 
-@rule(source="KAFKA-19862; measured on 4.1.1")
+@rule(source="KAFKA-19862; measured on 4.1.2")
 def coordinators_serve(situation: Situation) -> Iterator[Finding]:
     """A broker leads a partition of an internal topic even while it loads that, or after the load has failed."""
     for broker in _list_brokers(situation):

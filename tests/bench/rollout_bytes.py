@@ -1,0 +1,92 @@
+"""The bytes that ``apply`` reads in a rolling restart of three mock brokers with 200,000 partitions.
+
+The baseline is the same run without the checks of data, listeners, leadership and coordinators. Both have the default
+options, so the longer watch of the probe counts too. A tenth of the partitions has one replica, and a record.
+"""
+
+import tempfile
+from contextlib import ExitStack
+from pathlib import Path
+from unittest import mock
+
+from kafkaproto.client.connect import open_stream
+from mockcontroller import running_cluster
+from mockcontroller.planner import Goal
+from mockcontroller.rollout import RunOptions, apply_plan
+from tests.bench.rows import Row
+from tests.bench.targets import Target
+
+PART = "apply-bytes"
+_TOPICS = [f"topic-{number}:1000:{1 if number % 10 == 0 else 3}" for number in range(200)]
+_BASELINE = "the run without the service checks"
+_WITH_LOG = "bytes with the metadata log"
+_WITHOUT_LOG = "bytes through brokers alone"
+TARGETS = tuple(Target.limit_ratio(PART, case, against=_BASELINE, must=2) for case in (_WITH_LOG, _WITHOUT_LOG))
+_CHECKS = {
+    "loop.restarts.record_listeners": lambda *_: {},
+    "loop.restarts.record_broker": lambda *arguments: arguments[-1],
+    "checks.verification.check_coordinators": lambda *_: None,
+    "loop.run.find_imbalance": lambda *_: None,
+}
+"""What the baseline has in place of each check."""
+
+
+def measure_rows():
+    for case in (_WITH_LOG, _WITHOUT_LOG):
+        with ExitStack() as stack:
+            for name, function in _CHECKS.items():
+                stack.enter_context(mock.patch(f"mockcontroller.rollout.{name}", side_effect=function))
+            baseline_mb = _measure_received_mb(reads_log=case == _WITH_LOG)
+        received_mb = _measure_received_mb(reads_log=case == _WITH_LOG)
+        yield Row(f"apply, {case}", "MB", received_mb, baseline_mb, against=_BASELINE, case=case, operation=PART)
+
+
+def _give_each_partition_a_record(response):
+    for topic in response.topics:
+        for partition in topic.partitions:
+            if hasattr(partition, "offset"):
+                partition.offset = 1
+            else:
+                partition.end_offset = 1
+
+
+def _measure_received_mb(*, reads_log):
+    sizes = []
+
+    async def connect(address):
+        if not reads_log and str(address) in cluster.bootstrap.split(","):
+            raise ConnectionRefusedError
+        stream = await open_stream(address)
+        receive_some = stream.receive_some
+
+        async def record_size(max_bytes=None):
+            data = await receive_some(max_bytes)
+            sizes.append(len(data))
+            return data
+
+        stream.receive_some = record_size
+        return stream
+
+    def restart(node):
+        cluster.kill(node.node_id)
+        cluster.start(node.node_id)
+
+    with (
+        tempfile.TemporaryDirectory() as directory,
+        running_cluster(nodes="1=4.2,2=4.2,3=4.2", broker_listen="127.0.0.1:0", topic=_TOPICS) as cluster,
+    ):
+        cluster.limit_request_history(1)
+        for api in ("ListOffsets", "OffsetForLeaderEpoch"):
+            cluster.fault(api, edit=_give_each_partition_a_record, times=None, optional=True)
+        source = (
+            {"bootstrap_controllers": cluster.bootstrap}
+            if reads_log
+            else {"bootstrap_servers": cluster.bootstrap_server}
+        )
+        outage = "offline=" + ",".join(topic.partition(":")[0] for topic in _TOPICS)
+        options = RunOptions(
+            state_file=Path(directory, "state.json"), accept=[outage, "incomplete"], command_waits=True
+        )
+        ending = apply_plan(Goal(restart_all=True), restart, options, connect=connect, **source)
+    assert ending.kind == "completed", ending
+    return sum(sizes) / 1e6
