@@ -1,8 +1,8 @@
 """The wall time that ``kafka-upgrade apply`` adds to the restarts of three real controllers and three real brokers.
 
 A node needs the time from its stop until an observer, which uses no gate, sees it started, caught up and in each ISR.
-The rest of the run counts as added, from the start of its process to its hold, with ``--stable-for 0``. Only the watch of
-each broker's probe is left out. So this is an upper bound for any part of the checks.
+The rest of the run counts as added, from the start of its process to its hold, with ``--stable-for 0``.
+Only the watch of each broker's probe is left out. So this is an upper bound for any part of the checks.
 """
 
 import tempfile

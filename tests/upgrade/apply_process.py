@@ -54,6 +54,17 @@ class ApplyProcess(ExitStack):
         if not self._was_killed:
             assert self._process.wait() == event.get("exitCode"), self._stderr_file.read_text()
 
+    def roll_back(self, version, command, restart_count):
+        """Run the script that this run has left, whose COMMAND is the same. Returns its exit code."""
+        arguments = ["sh", f"{STATE_FILE}.rollback.sh", version]
+        with (
+            (self._cluster.directory / "rollback.log").open("w") as log,
+            subprocess.Popen(arguments, cwd=self._cluster.directory, stdout=log, stderr=log) as script,
+        ):
+            for _ in range(restart_count):
+                self._serve(command)
+        return script.returncode
+
     def _serve(self, command):
         connection, _ = self._listener.accept()
         with connection, connection.makefile() as stdin:

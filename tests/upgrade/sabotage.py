@@ -6,11 +6,12 @@ from contextlib import contextmanager
 
 from tests.releases import NEWEST_RELEASE
 
+from .apply_process import STATE_FILE, ApplyProcess
 from .data_loss import check_voided_retention
 from .gates import check_blocked_by, list_restarts, names_node
 from .levels import LEVEL_3_9_IV0
-from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR
-from .planner import ask_to_stop, request_plan, request_report, run_gate
+from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, VERSIONS
+from .planner import add_connection, ask_to_stop, request_plan, request_report, run_gate
 from .polling import TIMEOUT_S
 from .upgrade import under_load
 
@@ -153,6 +154,24 @@ def check_failed_disk(cluster):
         _go_back(cluster, executor, ending)
 
 
+def check_rollback_script(cluster):
+    """The script of a held upgrade takes each node back to the old release, under a producer."""
+    cluster.boot(_OLD, _COMBINED_NODES)
+
+    def restart(planned):
+        node = cluster.nodes[planned["nodeId"]]
+        node.stop()
+        node.change(planned["release"])
+        cluster.launch(node)
+
+    with _produce(cluster), ApplyProcess(cluster, add_connection(cluster, [*_UPGRADE, "--stable-for", "0"])) as run:
+        *_, ending = run.iter_events(restart)
+        assert ending["event"] == "held", ending
+        assert run.roll_back(VERSIONS[_OLD], restart, restart_count=len(cluster.nodes)) == 0
+    assert {node.release for node in cluster.nodes.values()} == {_OLD}
+    assert not (cluster.directory / STATE_FILE).exists()
+
+
 @contextmanager
 def _produce(cluster):
     """Yield an executor while a producer writes to a topic that needs only one replica, and so blocks no stop."""
@@ -190,5 +209,6 @@ SABOTAGE_CHECKS = {
     "apply-faulty-commands": check_faulty_commands,
     "apply-crashes": check_crashes,
     "apply-failed-disk": check_failed_disk,
+    "apply-rollback-script": check_rollback_script,
     "apply-voided-retention": check_voided_retention,
 }

@@ -143,7 +143,7 @@ def _map_hosts(entries: Iterable[tuple[int, str]]) -> dict[int, str]:
 
 def run(options: argparse.Namespace, command: list[str], command_line: str) -> int:
     """Carry out the plan with this COMMAND, and return the exit code. A failure prints ``command_line``."""
-    from mockcontroller.command.apply_output import EventPrinter, ask_about_changes, ask_operator, has_terminal_input
+    from mockcontroller.command.apply_output import EventPrinter, ask_operator, has_terminal_input
     from mockcontroller.rollout import RolloutError, apply_plan
     from mockcontroller.rollout.entry_points import Console
 
@@ -158,7 +158,7 @@ def run(options: argparse.Namespace, command: list[str], command_line: str) -> i
                 command_line,
                 on_tick=printer.show_wait if printer.has_terminal else None,
                 on_output=printer.copy_output,
-                confirm_changes=ask_about_changes if has_terminal_input() and not options.yes else None,
+                confirm_changes=printer.ask_about_changes if has_terminal_input() and not options.yes else None,
             )
 
             def notify(text: str) -> None:

@@ -53,6 +53,11 @@ class EventPrinter:
         write_to_stderr(text)
         self._is_in_line = not text.endswith("\n")
 
+    def ask_about_changes(self) -> bool:
+        """Ask whether the changed configs of the first node are intended."""
+        self.erase_wait()
+        return _ask("Values that are set have changed on this node. Go on with the other nodes?")
+
     def __call__(self, event: Event) -> None:
         is_on_screen = self._status_line.is_shown and self._form != "json" and sys.stdout.isatty()
         if is_on_screen and event.fields.get("isReminder"):
@@ -125,11 +130,6 @@ def ask_operator(_outlook: str) -> bool:
 def has_terminal_input() -> bool:
     """Return whether someone can answer a further question. A script that pipes one answer could not."""
     return os.isatty(_STDIN)
-
-
-def ask_about_changes() -> bool:
-    """Ask whether the changed configs of the first node are intended."""
-    return _ask("Values that are set have changed on this node. Go on with the other nodes?")
 
 
 def _ask(question: str) -> bool:

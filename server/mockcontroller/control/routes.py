@@ -193,8 +193,11 @@ class StartBody(TypedDict, total=False):
     free_bytes: int
 
 
+_SAME_DIRECTORY: StartBody = {}
+
+
 @_route("POST", "/clusters/{number}/nodes/{node_id}/start")
-async def start_node(clusters: Clusters, number: int, node_id: int, body: StartBody) -> ClusterShape:
+async def start_node(clusters: Clusters, number: int, node_id: int, body: StartBody = _SAME_DIRECTORY) -> ClusterShape:
     """Start a node or real broker that is down, at its address. A real broker is unfenced on return."""
     mock = _require_mock(clusters, number)
     _validate_names(body, StartBody)

@@ -4,11 +4,13 @@ import inspect
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from functools import wraps
+from unittest import mock
 
 from kafkaproto.client import AdminClient
 from kafkaproto.messages import PartitionChangeRecord
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.controller.combined_nodes import reconcile
+from mockcontroller.decisions.configs import static_configs
 from mockcontroller.planner import Goal
 from mockcontroller.rollout import RunOptions, apply_plan_async
 from tests.property.upgrades.reports import choose_connection
@@ -20,6 +22,9 @@ FIRST = 2
 """The node that restarts first, since node 1 leads the quorum."""
 BALANCED = ((1, 2, 3), (2, 3, 1), (3, 1, 2), (2, 1, 3))
 ORDERS = TopicSpec("orders", BALANCED)
+SHORT_LAG_TIME = {"replica.lag.time.max.ms": "2000"}
+WATCH_S = 8
+"""The watch of a probe at that lag time. Each further second would cost a round of a gate."""
 
 
 class ServingCluster:
@@ -68,7 +73,7 @@ class ServingCluster:
             # The clock would jump while a thread runs.
             return verify(node)
 
-        run_options = replace(RunOptions(state_file=self.state_file, wait_s=20), **options)
+        run_options = replace(RunOptions(state_file=self.state_file, wait_s=5, stable_for_s=WATCH_S), **options)
         return await apply_plan_async(
             goal or Goal(restart_all=True),
             self._restart,
@@ -103,13 +108,14 @@ class ServingCluster:
 
 
 @asynccontextmanager
-async def serve(directory, *topics, **fields):
+async def serve(directory, *topics, properties=SHORT_LAG_TIME, **fields):
     """Yield a `ServingCluster` with these topics, or with `ORDERS`. ``fields`` are those of `ClusterSpec`."""
     nodes = tuple(NodeSpec(node_id, "4.2", "broker,controller", voter_list=(1, 2, 3)) for node_id in (1, 2, 3))
     fields = {"metadata_version": "4.2", **fields}
     spec = ClusterSpec(nodes=nodes, voters=(1, 2, 3), is_dynamic=False, topics=topics or (ORDERS,), **fields)
-    async with simulate(spec) as simulated:
-        yield ServingCluster(simulated, directory / "state.json")
+    with mock.patch.object(static_configs, "list_controller_settings", return_value=properties):
+        async with simulate(spec) as simulated:
+            yield ServingCluster(simulated, directory / "state.json")
 
 
 def virtually(test):

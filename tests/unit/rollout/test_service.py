@@ -10,14 +10,13 @@ from kafkaproto.messages import DeleteTopicsRequest, DeleteTopicsResponse
 from kafkaproto.messages.delete_topics_request import DeleteTopicState
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.configs import static_configs
 from mockcontroller.planner import check_stop, inspect_cluster_async
-from mockcontroller.rollout import RolloutError
+from mockcontroller.rollout import RolloutError, RunOptions
 from mockcontroller.rollout.state.state_file import read_state, write_state
 from mockcontroller.state.broker_state import LogDirectory
 from tests.property.upgrades.simulation import BROKER_PORT
 from tests.property.upgrades.specs import TopicSpec
-from tests.unit.rollout.serving_cluster import BALANCED, FIRST, ORDERS, serve, virtually
+from tests.unit.rollout.serving_cluster import BALANCED, FIRST, ORDERS, SHORT_LAG_TIME, WATCH_S, serve, virtually
 
 SINGLE = TopicSpec("single", ((FIRST,),))
 OFFSETS = TopicSpec("__consumer_offsets", BALANCED)
@@ -217,7 +216,7 @@ async def test_a_leader_that_loses_its_followers_gets_no_more_and_can_be_stopped
     async with serve(tmp_path, **access) as cluster, trio.open_nursery() as nursery:
 
         async def drop_followers():
-            await trio.sleep(45)
+            await trio.sleep(3)
             await cluster.shrink_isr("orders", 1)
 
         cluster.on_event = lambda event: "leads partition" in event.message and nursery.start_soon(drop_followers)
@@ -237,22 +236,16 @@ async def test_a_leader_that_loses_its_followers_gets_no_more_and_can_be_stopped
 @pytest.mark.parametrize(
     ("options", "rebalances", "reason"),
     [
-        ({}, "true", None),
-        ({"stable_for_s": 50}, "true", None),
-        ({"stable_for_s": 30}, "true", "--stable-for is shorter than the 50 s"),
+        ({"stable_for_s": WATCH_S}, "true", None),
+        ({"stable_for_s": WATCH_S - 1}, "true", "--stable-for is shorter than the 8 s"),
         ({"stable_for_s": 0, "leaders": "restore"}, "false", None),
         ({}, "false", "auto.leader.rebalance.enable is false"),
         ({"leaders": "keep"}, "true", "--leaders keep"),
     ],
 )
 @virtually
-async def test_leaders_are_elected_only_where_kafka_or_the_operator_wants_that(
-    tmp_path, monkeypatch, options, rebalances, reason
-):
-    monkeypatch.setattr(
-        static_configs, "list_controller_settings", lambda _: {"auto.leader.rebalance.enable": rebalances}
-    )
-    async with serve(tmp_path) as cluster:
+async def test_leaders_are_elected_only_where_kafka_or_the_operator_wants_that(tmp_path, options, rebalances, reason):
+    async with serve(tmp_path, properties={**SHORT_LAG_TIME, "auto.leader.rebalance.enable": rebalances}) as cluster:
         ending = await cluster.apply(**options)
 
     assert any(body.NAME == "ElectLeadersRequest" for _, body in cluster.requests) == (reason is None)
@@ -264,11 +257,11 @@ async def test_leaders_are_elected_only_where_kafka_or_the_operator_wants_that(
 
 
 @virtually
-async def test_the_probe_is_watched_for_longer_than_a_follower_may_lag_and_within_the_stable_time(tmp_path):
+async def test_by_default_the_probe_is_watched_for_50_seconds_which_include_the_stable_time(tmp_path):
     times = {}
-    async with serve(tmp_path) as cluster:
+    async with serve(tmp_path, properties={}) as cluster:
         cluster.on_event = lambda event: times.setdefault((event.kind, event.node_id), trio.current_time())
-        await cluster.apply()
+        await cluster.apply(stable_for_s=RunOptions.stable_for_s)
 
     assert 50 <= times["restarted", FIRST] - times["notice", FIRST] < 60
 

@@ -162,7 +162,8 @@ class ConfigCheck:
             f"Restore the values, restart it, and only then {RESUME}. "
             "If the changes are intended, add:"
         )
-        message = f"Node {node_id} has {'lost configs in' if losses else 'harmful configs after'} its restart."
+        problem = "has lost configs in its restart" if losses else "has harmful configs after its restart"
+        message = f"Node {node_id} {problem}."
         accept = [f"change={','.join(dict.fromkeys(names))}"]
         raise StepError(message, seen, node_id=node_id, remedy=remedy, accept=accept)
 
