@@ -25,7 +25,7 @@ TARGETS = tuple(Target.limit_ratio(PART, case, against=_BASELINE, must=2) for ca
 _CHECKS = {
     "loop.restarts.record_listeners": lambda *_: {},
     "loop.restarts.record_broker": lambda *arguments: arguments[-1],
-    "checks.verification.check_coordinators": lambda *_: None,
+    "checks.coordinator_check.CoordinatorCheck.run": lambda *_: None,
     "loop.run.find_imbalance": lambda *_: None,
 }
 """What the baseline has in place of each check."""

@@ -121,7 +121,7 @@ def check_full_volume(cluster):
         assert request_report(cluster, "health", "--wait", "45")["outcome"] == "passed"
         (blocker,) = request_report(cluster, "health", "--node-id", str(node_id))["blockers"]
         assert "is full" in blocker
-        assert any("nearly full" in text for text in request_report(cluster, "plan", "--restart-all")["warnings"])
+        assert any("is full" in text for text in request_report(cluster, "plan", "--restart-all")["warnings"])
 
 
 def check_unreachable_leader(cluster):
@@ -131,6 +131,7 @@ def check_unreachable_leader(cluster):
     )
     for topic, replicas in {"a": [2, 3], "b": [2, 3], "c": [3, 2]}.items():
         cluster.topics.create(topic, {MIN_ISR: "1"}, replicas)
+    cluster.topics.create("single", replicas=[2])
     broker = cluster.nodes[2]
     settings = dict(broker.settings)
     unknown = _make_authority(cluster, "unknown")
@@ -145,7 +146,7 @@ def check_unreachable_leader(cluster):
         ending = executor.apply(*_ROLL, *_WATCH)
         assert (ending["message"], executor.list_touched_ids()) == ("Node 2 cannot lead.", [1, 2]), ending
         assert "partition a-0" in ending["seen"][0]
-        assert _read_leaders(cluster) == {"a": 2, "b": 3, "c": 3}
+        assert _read_leaders(cluster) == {"a": 2, "b": 3, "c": 3, "single": 2}
 
         (gate,) = [line for line in ending["goOn"].splitlines() if line.startswith("kafka-upgrade ok-to-stop")]
         assert run_gate(cluster, gate, TIMEOUT_S)["outcome"] == "passed"
@@ -157,7 +158,7 @@ def check_unreachable_leader(cluster):
             cluster.launch(cluster.nodes[planned["nodeId"]])
 
         assert executor.apply(*_ROLL, *_WATCH, command=restart)["event"] == "completed"
-        assert _read_leaders(cluster) == {"a": 2, "b": 2, "c": 3}
+        assert _read_leaders(cluster) == {"a": 2, "b": 2, "c": 3, "single": 2}
 
 
 def check_dead_coordinator(cluster):
@@ -168,11 +169,7 @@ def check_dead_coordinator(cluster):
     assert request_report(cluster, "health", "--node-id", "2,3", "--wait", "45")["outcome"] == "passed"
     assert _OFFSETS_TOPIC not in cluster.probe.read_partitions()
 
-    with closing(confluent_kafka.Consumer({**cluster.topics.make_client_config(), "group.id": "g"})) as consumer:
-        consumer.committed([confluent_kafka.TopicPartition("orders", 0)], timeout=TIMEOUT_S)
-    # The key of an offset commit, cut short. A coordinator reads its log only when it becomes the leader.
-    for partition in range(4):
-        _produce(cluster, _OFFSETS_TOPIC, [b"\0\3"], key=b"\0\1\0\5g", partition=partition)
+    _damage_offsets(cluster)
 
     with under_load(cluster, final_roll=False) as executor:
 
@@ -188,6 +185,19 @@ def check_dead_coordinator(cluster):
         (cluster.directory / STATE_FILE).unlink()
         ending = executor.apply(*_ROLL, command=restart)
         assert (ending["nodeId"], ending["doneNodeIds"]) == (3, [1, 2]), ending
+
+
+def check_dead_successor(cluster):
+    """Without an election, the run stops if the broker that has taken over the groups cannot load them."""
+    cluster.settings |= {"offsets.topic.num.partitions": "4", "offsets.topic.replication.factor": "2"}
+    cluster.boot("4.1", {1: CONTROLLER, 2: BROKER, 3: BROKER})
+    cluster.topics.create("orders", {MIN_ISR: "1"})
+    _damage_offsets(cluster)
+
+    with under_load(cluster, final_roll=False) as executor:
+        ending = executor.apply(*_ROLL)
+        assert (ending["accept"], executor.list_touched_ids()) == (["risk=coordinators"], [1, 2]), ending
+        assert ending["seen"][0].startswith("Broker 3 leads"), ending
 
 
 def check_restored_leaders(cluster):
@@ -254,6 +264,15 @@ def check_describing_principal(cluster):
         assert "directory ids: that needs CLUSTER_ACTION" in gaps, gaps
         assert "an election needs ALTER permission" in gaps, gaps
         assert any("end offsets" in event["verified"] for event in executor.list_events("restarted"))
+
+
+def _damage_offsets(cluster):
+    """Create the offsets topic, and give each of its four partitions a record that no coordinator can load."""
+    with closing(confluent_kafka.Consumer({**cluster.topics.make_client_config(), "group.id": "g"})) as consumer:
+        consumer.committed([confluent_kafka.TopicPartition("orders", 0)], timeout=TIMEOUT_S)
+    # The key of an offset commit, cut short. A coordinator reads its log only when it becomes the leader.
+    for partition in range(4):
+        _produce(cluster, _OFFSETS_TOPIC, [b"\0\3"], key=b"\0\1\0\5g", partition=partition)
 
 
 def _make_authority(cluster, name):
@@ -339,6 +358,7 @@ SERVICE_CHECKS = {
     "serve-full-volume": check_full_volume,
     "serve-unreachable-leader": check_unreachable_leader,
     "serve-dead-coordinator": check_dead_coordinator,
+    "serve-dead-successor": check_dead_successor,
     "serve-restored-leaders": check_restored_leaders,
     "serve-intended-changes": check_intended_changes,
     "serve-describing-principal": check_describing_principal,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import re
 import shlex
 from collections.abc import Iterable
 from dataclasses import fields
@@ -14,7 +15,9 @@ from mockcontroller.command.gate_commands import PROGRAM, parse_seconds
 from mockcontroller.upgrade.facts import gate_terms
 from mockcontroller.upgrade.facts.run_options import ACCEPT_FORMS, LEADER_CHOICES, RunOptions
 
-_SHELL_OPERATORS = ("|", "||", "&&", ";", "&", ">", "<")
+_SHELL_OPERATOR = re.compile(r"[;|&<>]+")
+_QUOTED_TEXT = re.compile(r"""\\.|'[^']*'|"(\\.|[^"\\])*\"""", re.DOTALL)
+
 _DESCRIPTION = """\
 Carry out the plan: restart one node at a time with your COMMAND, verify each, and hold before an irreversible step.
 
@@ -121,8 +124,8 @@ def _parse_command(text: str) -> list[str]:
     if not arguments:
         raise argparse.ArgumentTypeError("expected a command")
     # As mere arguments, these would let the first program's success hide the failure of the second.
-    if operator := next((word for word in shlex.split(text, posix=False) if word in _SHELL_OPERATORS), None):
-        raise argparse.ArgumentTypeError(f"no shell interprets {operator}; use a script, or sh -c")
+    if operator := _SHELL_OPERATOR.search(_QUOTED_TEXT.sub(" ", text)):
+        raise argparse.ArgumentTypeError(f"no shell interprets {operator[0]}; quote it, or use a script or sh -c")
     return arguments
 
 

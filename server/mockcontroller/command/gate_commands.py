@@ -63,6 +63,9 @@ def add_health_options(parser: argparse.ArgumentParser) -> None:
     summary = "the nodes that must run, with that release; default: all; those named must also have free space and "
     _add_id_option(parser, "--node-id", f"{summary}working coordinators")
     parser.add_argument(
+        "--accept-impaired", action="store_true", help="require neither of those, as in a rollback that repairs them"
+    )
+    parser.add_argument(
         "--stable-for",
         metavar="SECONDS",
         type=parse_seconds,
@@ -132,7 +135,7 @@ async def run_gate(options: argparse.Namespace) -> Assessment:
 
     check = build_check(options)
     inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=gate_terms.LEADER_WAIT_S)
-    if options.command == "health":
+    if options.command == "health" and not options.accept_impaired:
         inputs["coordinator_ids"] = options.node_id
     with upgrade_options.show_inspection(None, inputs, PROGRAM) as callbacks:
         if not options.wait and not options.stable_for:
@@ -181,6 +184,7 @@ def _build_health_check(options: argparse.Namespace) -> Callable[[ClusterFacts],
         check_health,
         release_version=goal.release_version,
         node_ids=options.node_id,
+        accept_impaired=options.accept_impaired,
         expected_ids=options.expect_nodes,
         tolerances=_build_tolerances(options),
     )

@@ -34,10 +34,11 @@ from mockcontroller.upgrade.facts.unknown import Unknown
 GROUP_PREFIX = "kafka-upgrade-probe-"
 """Begins each invented group id, so that a prefixed ACL can grant just these."""
 
-_NO_STATE = ["Dead"]
+_RAREST_STATES = ["Dead"]
 """A filter that next to nothing matches, since only the error code of a list is needed."""
 _LOADING = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
-_NOT_SERVED = (ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE)
+_FORBIDDEN = ErrorCode.GROUP_AUTHORIZATION_FAILED
+_SERVED = (ErrorCode.NONE, ErrorCode.GROUP_ID_NOT_FOUND)
 _DENIED = Unknown(
     f"that needs DESCRIBE permission on {OFFSETS_TOPIC} and on the groups with the prefix {GROUP_PREFIX}", inherent=True
 )
@@ -62,44 +63,49 @@ async def add_coordinators(facts: ClusterFacts, discovery: Discovery, node_ids: 
 
 async def read_coordinators(connection: Connection, node_id: int, deadline: float) -> Coordinators:
     """Return the state of the connected broker's coordinators. Raises ``ClientError``, but not for a permission."""
-    failed_partitions: tuple[int, ...] | Unknown
     try:
-        failed_partitions = await _find_failed_partitions(connection, node_id, deadline)
+        groups = await _describe_groups(connection, node_id, deadline)
     except UnsupportedByServerError as error:
-        failed_partitions = Unknown(str(error), inherent=True)
-    # This comes last, so that it sees each load that the first requests have taken for no failure.
-    return Coordinators(await _list_loading(connection, deadline), failed_partitions)
+        groups = Coordinators(unseen=Unknown(str(error), inherent=True))
+    loading = {*groups.loading, *await _list_loading(connection, deadline)}
+    return groups._replace(loading=tuple(sorted(loading)))
 
 
 async def _list_loading(connection: Connection, deadline: float) -> tuple[str, ...]:
     """Neither request needs a permission. Without one, the broker only leaves out entries."""
     codes = {}
     with suppress(UnsupportedByServerError):
-        groups = await connection.request(ListGroupsRequest(states_filter=_NO_STATE), ListGroupsResponse, deadline)
+        groups = await connection.request(ListGroupsRequest(states_filter=_RAREST_STATES), ListGroupsResponse, deadline)
         codes["group"] = groups.error_code
     with suppress(UnsupportedByServerError):
-        request = ListTransactionsRequest(state_filters=_NO_STATE)
+        request = ListTransactionsRequest(state_filters=_RAREST_STATES)
         codes["transaction"] = (await connection.request(request, ListTransactionsResponse, deadline)).error_code
     return tuple(name for name, code in codes.items() if code == _LOADING)
 
 
-async def _find_failed_partitions(connection: Connection, node_id: int, deadline: float) -> tuple[int, ...] | Unknown:
+async def _describe_groups(connection: Connection, node_id: int, deadline: float) -> Coordinators:
+    """Describe one invented group for each partition of the offsets topic that the broker leads."""
     metadata = await read_metadata(connection, [OFFSETS_TOPIC], deadline)
     if any(topic.error_code == ErrorCode.TOPIC_AUTHORIZATION_FAILED for topic in metadata.topics):
-        return _DENIED
+        return Coordinators(unseen=_DENIED)
     partitions = [partition for topic in metadata.topics for partition in topic.partitions]
     led_indexes = {partition.partition_index for partition in partitions if partition.leader_id == node_id}
     if not led_indexes:
-        return ()
+        return Coordinators()
 
     indexes_by_group = invent_groups(led_indexes, len(partitions))
     request = DescribeGroupsRequest(groups=list(indexes_by_group))
     response = await connection.request(request, DescribeGroupsResponse, deadline)
-    codes = {group.group_id: group.error_code for group in response.groups}
-    failed_indexes = sorted(index for group, index in indexes_by_group.items() if codes.get(group) in _NOT_SERVED)
-    if not failed_indexes and ErrorCode.GROUP_AUTHORIZATION_FAILED in codes.values():
-        return _DENIED
-    return tuple(failed_indexes)
+    errors = {group.group_id: group.error_code for group in response.groups}
+    codes = {index: errors.get(group) for group, index in indexes_by_group.items()}
+    return Coordinators(
+        loading=("group",) if _LOADING in codes.values() else (),
+        served_partitions=frozenset(index for index, code in codes.items() if code in _SERVED),
+        failed_partitions=frozenset(
+            index for index, code in codes.items() if code not in (*_SERVED, _LOADING, _FORBIDDEN)
+        ),
+        unseen=_DENIED if _FORBIDDEN in codes.values() else None,
+    )
 
 
 def invent_groups(indexes: Collection[int], partition_count: int) -> dict[str, int]:

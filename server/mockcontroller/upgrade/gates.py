@@ -42,7 +42,7 @@ def check_health(
     expected_ids: Collection[int] = (),
     tolerances: Tolerances = _NO_TOLERANCES,
     old_processes: Mapping[int, ProcessIdentity] | None = None,
-    require_service: bool = True,
+    accept_impaired: bool = False,
 ) -> Assessment:
     """Check that each voter and broker runs and is caught up, with all its log directories and replicas.
 
@@ -51,7 +51,7 @@ def check_health(
     ``old_processes`` must have restarted since those were identified. Raises ``GoalError`` for an invalid version, or
     if the metadata log shows that the cluster lacks one of ``node_ids`` that is not expected.
 
-    With ``require_service``, ``node_ids`` must also have free space, and working coordinators if the inspection has
+    Without ``accept_impaired``, ``node_ids`` must also have free space, and working coordinators if the inspection has
     asked those. Other nodes need neither, since that would block the restart that repairs them.
     """
     if not isinstance(facts.log, Unknown):
@@ -61,11 +61,11 @@ def check_health(
         expected_ids=frozenset([*node_ids, *expected_ids]),
         release=Goal(release_version=release_version).release,
         release_ids=frozenset(node_ids),
-        serving_ids=frozenset(node_ids if require_service else ()),
+        examined_ids=frozenset(() if accept_impaired else node_ids),
         old_processes=old_processes or {},
     )
     situation = _build_health_situation(facts, terms, tolerances)
-    rules = (*rule_sets.HEALTH_CONDITIONS, *(rule_sets.SERVICE_CONDITIONS if terms.serving_ids else ()))
+    rules = (*rule_sets.HEALTH_CONDITIONS, *(rule_sets.SERVICE_CONDITIONS if terms.examined_ids else ()))
     results = _apply(rules, situation, partial(_enforce_condition, tolerances))
     # An outage is either the effect of a defect that blocks already, or of a node that is tolerated.
     results += _apply([majority_is_caught_up, partitions_are_available], situation, _warn_of_outage)

@@ -141,12 +141,13 @@ def test_a_full_volume_fails_only_the_health_of_its_own_node_and_is_a_warning_of
     assert run_json(f"health {source} --wait 30").code == PASSED
     assert run_json(f"health {source} --node-id 3").code == PASSED
     assert run_json(f"ok-to-stop {source} --node-id 3 --require-healthy").code == PASSED
+    assert run_json(f"health {source} --node-id 2 --accept-impaired").code == PASSED
     code, report = run_json(f"health {source} --node-id 2")
     assert code == BLOCKED
     assert "Broker 2 is full: /tmp/kafka-logs has 1 MiB of 1,024 GiB free." in report["blockers"][0]
     report = run_json(f"plan {source} --restart-all").report
     assert report["readiness"] == "ready"
-    assert any("Broker 2 is nearly full" in warning for warning in report["warnings"])
+    assert any("Broker 2 is full" in warning for warning in report["warnings"])
 
 
 @pytest.mark.parametrize(
@@ -167,3 +168,12 @@ def test_a_coordinator_fails_only_the_health_of_its_own_node(cluster, api, error
     assert run_json(f"health {source} --node-id 3").code == PASSED
     assert run_json(f"health {source}").code == PASSED
     assert run_json(f"ok-to-stop {source} --node-id 3 --require-healthy").code == PASSED
+
+
+def test_a_nearly_full_volume_is_only_a_warning_of_the_plan(cluster):
+    cluster.kill(2)
+    cluster.start(2, free_bytes=2**31)
+
+    assert run_json(f"health -C {cluster.bootstrap} --node-id 2 --wait 30").code == PASSED
+    warnings = run_json(f"plan -C {cluster.bootstrap} --restart-all").report["warnings"]
+    assert any("Broker 2 is nearly full" in warning for warning in warnings)

@@ -8,7 +8,7 @@ from kafkaproto.config.builtin import definitions, synonyms
 from kafkaproto.constants import ConfigSource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult, DescribeConfigsSynonym
 from kafkaproto.protocol.releases import REGISTERING_RELEASES
-from mockcontroller.rollout.cluster.config_comparison import record_settings
+from mockcontroller.rollout.cluster.config_comparison import record_announcements, record_settings
 from mockcontroller.rollout.cluster.config_harms import ENDPOINT_CONFIGS, RULES
 from mockcontroller.rollout.entry_points import Console
 from mockcontroller.upgrade.facts.cluster import StaticConfig
@@ -80,6 +80,8 @@ def change_in_restarts(cluster, before, changes, defaults=()):
         ({"connections.max.reauth.ms": "1000"}, {"connections.max.reauth.ms": "0"}, "less security"),
         (LISTENERS, {PROTOCOLS: "INTERNAL:SSL,CLIENT:SASL_PLAINTEXT"}, "it was SASL_SSL, and is SASL_PLAINTEXT"),
         (LISTENERS, {PROTOCOLS: "INTERNAL:SSL,CLIENT:SSL"}, "it was SASL_SSL, and is SSL"),
+        (LISTENERS, {"sasl.enabled.mechanisms": "GSSAPI,OAUTHBEARER"}, "now accepts OAUTHBEARER"),
+        (LISTENERS, {"listener.name.client.sasl.enabled.mechanisms": "PLAIN"}, "now accepts PLAIN"),
         (LISTENERS | OPEN, {"inter.broker.listener.name": "OPEN"}, "inter-broker listener gives less security"),
         (LISTENERS, {ADVERTISED: "INTERNAL://kafka2:9092,CLIENT://localhost:9094"}, "loopback"),
         (LISTENERS, {ADVERTISED: "INTERNAL://[::1]:9092,CLIENT://kafka2:9094"}, "loopback"),
@@ -115,6 +117,8 @@ def test_a_new_plaintext_listener_of_a_secured_node_stops_the_run(cluster):
         ({}, {"min.insync.replicas": "2", "ssl.enabled.protocols": "TLSv1.3", CLIENT_AUTH: "required"}),
         ({}, {**AUTHORIZER, ALLOW: "false", "super.users": "User:admin"}),
         (AUTHORIZER, {"authorizer.class.name": "org.example.Other"}),
+        (LISTENERS, {"sasl.enabled.mechanisms": "GSSAPI,SCRAM-SHA-512"}),
+        ({}, {"sasl.enabled.mechanisms": "PLAIN"}),
         (LISTENERS, {ADVERTISED: "INTERNAL://kafka2.example:9092,CLIENT://kafka2:19094"}),
         (LISTENERS, {PROTOCOLS: "INTERNAL:SASL_SSL,CLIENT:SSL", CLIENT_AUTH: "required"}),
         ({"listeners": "PLAINTEXT://localhost:9092"}, {"listeners": "PLAINTEXT://127.0.0.1:9092"}),
@@ -142,9 +146,12 @@ def test_a_new_default_stops_nothing_and_is_shown_apart_from_the_set_values(clus
     assert [len(section.items) for section in event.sections] == [1, 1]
 
 
-@pytest.mark.parametrize(("announced", "kind"), [({HOURS: "24"}, "held"), ({HOURS: "48"}, "failed")])
-def test_only_the_value_that_a_file_has_announced_is_expected(cluster, announced, kind):
-    change_in_restarts(cluster, {HOURS: "720", "num.io.threads": "16"}, {HOURS: "24", "num.io.threads": None})
+@pytest.mark.parametrize(
+    ("announced", "hours", "kind"),
+    [({HOURS: "24"}, "24", "held"), ({HOURS: "48"}, "24", "failed"), ({}, None, "failed")],
+)
+def test_only_the_value_that_a_file_has_announced_is_expected(cluster, announced, hours, kind):
+    change_in_restarts(cluster, {HOURS: "720", "num.io.threads": "16"}, {HOURS: hours, "num.io.threads": None})
     for node_id in (1, 2, 3):
         others = cluster.facts.get_static_config(node_id).current
         config = StaticConfig(
@@ -154,6 +161,12 @@ def test_only_the_value_that_a_file_has_announced_is_expected(cluster, announced
 
     assert cluster.apply().kind == kind
     assert "hunter2" not in cluster.state_file.read_text()
+
+
+def test_an_excerpt_of_a_file_announces_no_removal():
+    config = StaticConfig({"process.roles": "broker", "num.io.threads": "16"}, {"node.id": "2"})
+
+    assert record_announcements(config, describe({})) == {"node.id": "2"}
 
 
 @pytest.mark.parametrize(

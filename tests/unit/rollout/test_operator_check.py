@@ -10,7 +10,7 @@ from mockcontroller.rollout.processes.verifiers import CommandVerifier
 from mockcontroller.upgrade.planning.steps import Restart
 from tests.unit.tools.command_lines import run_line
 
-ACCEPT = ["risk=failing-verify"]
+ACCEPT = ["verify=before"]
 
 
 def set_check(cluster, passes):
@@ -25,7 +25,7 @@ def set_check(cluster, passes):
     return calls
 
 
-def test_it_runs_before_the_first_restart_after_each_node_and_before_the_irreversible_step(cluster):
+def test_the_check_runs_before_the_first_restart_after_each_node_and_before_the_irreversible_step(cluster):
     calls = set_check(cluster, lambda: None)
 
     assert cluster.apply().kind == "held"
@@ -52,6 +52,8 @@ def test_an_accepted_failure_lasts_only_until_the_check_passes(cluster):
 
     assert (ending.kind, ending.node_id, ending.fields["doneNodeIds"]) == ("failed", 1, [2, 3])
     assert "On node 2, --verify: its failure was accepted." in ending.fields["notVerified"]
+    assert cluster.apply(accept=ACCEPT).fields["accept"] == ["verify=1"]
+    assert cluster.apply(accept=[*ACCEPT, "verify=1"]).kind == "held"
 
 
 def test_a_failure_after_a_restart_is_retried_and_then_stops_the_run_until_it_passes(cluster):
@@ -74,8 +76,9 @@ def test_a_failure_prevents_the_irreversible_step(cluster):
     cluster.apply()
     set_check(cluster, lambda: False)
 
-    assert cluster.apply(finalize=True).fields["accept"] == ACCEPT
+    assert cluster.apply(finalize=True, accept=[*ACCEPT, "verify=1"]).fields["accept"] == ["verify=irreversible"]
     assert cluster.steps == []
+    assert cluster.apply(finalize=True, accept=["verify=irreversible"]).kind == "completed"
 
 
 def test_a_check_that_hangs_is_a_failure(cluster):
@@ -84,7 +87,7 @@ def test_a_check_that_hangs_is_a_failure(cluster):
 
     cluster.connection["verify"] = hang
 
-    assert "did not end within 30 s" in cluster.apply().fields["seen"][0]
+    assert "did not end within 30 s" in cluster.apply().fields["seen"][1]
 
 
 async def test_a_command_gets_the_placeholders_and_stdin_and_fails_with_its_last_lines():
@@ -109,6 +112,9 @@ def test_a_string_is_not_taken_for_a_program(cluster):
         ("''", "expected a command"),
         ("'true \"a'", "no closing quotation"),
         ("'true && false'", "no shell interprets &&"),
+        ("'true; false'", "no shell interprets ;"),
+        ("'true x>/dev/null'", "no shell interprets >"),
+        ("\"no-such-program --if='lag > 0' a\\\\;\"", "is not an executable program"),
         ("'true {node}'", "--verify: unknown placeholder {node}"),
         ("no-such-program", "--verify: 'no-such-program' is not an executable program"),
     ],

@@ -10,6 +10,7 @@ from kafkaproto.messages import DeleteTopicsRequest, DeleteTopicsResponse
 from kafkaproto.messages.delete_topics_request import DeleteTopicState
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.planner import check_stop, inspect_cluster_async
 from mockcontroller.rollout import RolloutError, RunOptions
 from mockcontroller.rollout.state.state_file import read_state, write_state
@@ -62,7 +63,7 @@ async def test_a_healthy_node_is_verified_in_every_respect_and_leads_what_it_led
         assert cluster.list_leaders() == cluster.list_leaders(OFFSETS.name) == [1, 2, 3, 2]
     assert (ending.kind, ending.fields["notVerified"], ending.fields["misplacedLeaders"]) == ("completed", [], 0)
     assert cluster.list_events("restarted")[0].message.startswith(
-        "Done. Verified: health, configs, directory ids, free space, listeners CONTROLLER, PLAINTEXT, leadership, "
+        "Done. Verified: health; configs; directory ids; free space; listeners CONTROLLER, PLAINTEXT; leadership; "
         "coordinators."
     )
     assert not any(body.NAME == "FindCoordinatorRequest" for _, body in cluster.requests)
@@ -146,7 +147,9 @@ async def test_a_volume_that_has_become_full_stops_the_run_without_waiting(tmp_p
     async with serve(tmp_path) as cluster:
         change_directory(cluster, free_bytes=0)
 
-        check_stopped_at_first(cluster, await cluster.apply(), "risk=full-disk")
+        ending = await cluster.apply()
+        check_stopped_at_first(cluster, ending, "risk=full-disk")
+        assert ending.fields["goBackRestarts"][0]["health"].endswith("--accept-impaired")
         assert (await cluster.apply(accept=["risk=full-disk"], **QUICK)).kind == "completed"
 
 
@@ -226,6 +229,9 @@ async def test_a_leader_that_loses_its_followers_gets_no_more_and_can_be_stopped
         assert ending.fields["seen"] == ["It leads partition orders-1, and brokers 1, 3 fell out of sync with it."]
         assert cluster.list_leaders().count(FIRST) == 1
         assert "--node-id 2 --accept-outage orders" in ending.fields["goOn"]
+        resumed = await cluster.apply(accept=["incomplete"], command_waits=True)
+        assert resumed.fields["seen"][0] == "Node 2 leads partition orders-1, whose followers may not reach it."
+        assert "--node-id 2 --accept-outage orders" in resumed.fields["goOn"]
         facts = await inspect_cluster_async(**cluster.connection)
 
     assert check_stop(facts, FIRST).outcome == "blocked"
@@ -272,7 +278,7 @@ async def test_a_broker_without_a_suitable_partition_is_not_elected(tmp_path, to
     async with serve(tmp_path, topic) as cluster:
         await cluster.apply()
 
-    (gap,) = cluster.list_events("restarted")[0].fields["notVerified"]
+    gap, *_ = cluster.list_events("restarted")[0].fields["notVerified"]
     assert gap == "leadership: it led no partition that has a follower and is not internal"
 
 
@@ -304,6 +310,48 @@ async def test_a_group_coordinator_that_fails_after_the_restart_stops_the_run(tm
         check_stopped_at_first(cluster, ending, "risk=coordinators")
         assert "leads partitions 1, 3 of __consumer_offsets" in ending.fields["seen"][0]
         assert (await cluster.apply(accept=["risk=coordinators"], **QUICK)).kind == "completed"
+
+
+@pytest.mark.parametrize("error", [ErrorCode.NOT_COORDINATOR, ErrorCode.UNKNOWN_SERVER_ERROR])
+@virtually
+async def test_without_an_election_the_groups_of_a_broker_must_be_served_by_its_successors(tmp_path, error):
+    async with serve(tmp_path, OFFSETS) as cluster:
+        fail_groups(cluster, error, lambda node_id: cluster.restarted_ids and node_id == 3)
+
+        ending = await cluster.apply(**QUICK)
+
+    check_stopped_at_first(cluster, ending, "risk=coordinators")
+    assert ending.fields["seen"] == [
+        "Broker 3 leads partition 1 of __consumer_offsets, but does not serve those groups."
+    ]
+
+
+@virtually
+async def test_a_coordinator_that_leads_nothing_is_not_called_verified(tmp_path):
+    async with serve(tmp_path, OFFSETS) as cluster:
+        await cluster.apply(**QUICK)
+
+    event = cluster.list_events("restarted")[0]
+    assert "coordinators" not in event.fields["verified"]
+    assert "the group coordinator: the broker leads no partition of __consumer_offsets" in event.fields["notVerified"]
+
+
+@virtually
+async def test_a_listener_that_advertises_the_address_of_another_node_stops_the_run(tmp_path):
+    def add_listeners(node_id, endpoints, **options):
+        host = "node-3.test" if node_id in cluster.restarted_ids else f"node-{node_id}.test"
+        add(node_id, (*endpoints, Endpoint("EXTERNAL", host, 9999)), **options)
+
+    async with serve(tmp_path) as cluster:
+        broker_state = cluster.simulated.raft.broker_state
+        add, broker_state.add = broker_state.add, add_listeners
+        for node_id, endpoints in broker_state.endpoints.items():
+            add_listeners(node_id, endpoints, rack=None, release=broker_state.releases[node_id], offset=0)
+        await cluster.simulated.settle()
+        ending = await cluster.apply(**QUICK)
+
+    check_stopped_at_first(cluster, ending, "listener=EXTERNAL")
+    assert "node 3 advertises the same address" in ending.fields["seen"][0]
 
 
 @pytest.mark.parametrize(

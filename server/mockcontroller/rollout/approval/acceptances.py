@@ -16,6 +16,7 @@ from mockcontroller.upgrade.text.wording import format_names
 
 _INCOMPLETE = "incomplete"
 LISTENER = "listener"
+VERIFY = "verify"
 NEW_DIRECTORY = "new-directory"
 DATA_LOSS = "data-loss"
 _KINDS_WITH_NODES = (NEW_DIRECTORY, DATA_LOSS)
@@ -37,7 +38,7 @@ class Acceptances:
         self._accepts_incomplete = _INCOMPLETE in values
         self._outages: list[str] = []
         self._names: dict[str, set[str]] = {
-            kind: set() for kind in ("edit", "change", "risk", LISTENER, *_KINDS_WITH_NODES)
+            kind: set() for kind in ("edit", "change", "risk", LISTENER, VERIFY, *_KINDS_WITH_NODES)
         }
         for value in values:
             kind, _, names = value.partition("=")

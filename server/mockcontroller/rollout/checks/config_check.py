@@ -86,7 +86,7 @@ class ConfigCheck:
         if not is_approved:
             message = f"The changed configs of node {pending.node_id} were not approved."
             remedy = f"Correct COMMAND, restore the values, restart the node, and {RESUME}."
-            raise StepError(message, texts, node_id=pending.node_id, remedy=remedy)
+            raise StepError(message, texts, remedy=remedy)
 
     async def read(self, facts: ClusterFacts, node_id: int) -> dict[str, Setting] | None:
         """Return a node's configs, or ``None`` if this access does not show them. Raises ``StepError``."""
@@ -147,7 +147,7 @@ class ConfigCheck:
         names = [loss.name for loss in losses]
         seen = [loss.text for loss in losses]
 
-        # A new default and someone's dynamic change are not the doing of COMMAND.
+        # COMMAND has caused neither a new default nor a change of a dynamic value.
         suspect_names = {change.name for change in unexpected if change.cause is Cause.FILE and not change.is_loss}
         for harm in find_harms(list_values(pending.settings), list_values(settings)):
             if causes := [name for name in harm.names if name in suspect_names]:

@@ -1,29 +1,44 @@
-"""Verifies that a restarted broker serves the groups and transactions of the partitions that it leads."""
+"""Verifies that a restarted broker serves the groups and transactions of the partitions that it leads.
+
+The groups that it served before must be served too, even if other brokers still lead their partitions. Each move of a
+partition loads its log again, so a restart exposes a log that a coordinator cannot load.
+"""
 
 from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
 
 from kafkaproto.client import ClientError
 from mockcontroller.planner.coordinators import read_coordinators
 from mockcontroller.rollout.checks.coverage import Coverage
 from mockcontroller.rollout.checks.gates import RoundCheck
 from mockcontroller.rollout.checks.retries import retry_check
+from mockcontroller.rollout.cluster.partition_requests import read_partitions
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
+from mockcontroller.rollout.state.records import Evidence
 from mockcontroller.upgrade.checks.rules.service import describe_coordinator_defects
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.roles import Broker
-from mockcontroller.upgrade.facts.service import Coordinators
-from mockcontroller.upgrade.facts.unknown import Unknown
+from mockcontroller.upgrade.facts.service import OFFSETS_TOPIC, Coordinators
 
 COORDINATORS = "coordinators"
+_TRANSACTIONS_TOPIC = "__transaction_state"
+_SHOWS_FAILED_LOADS = "4.0"
+"""The first release whose group coordinator returns an error after a failed load."""
 
 
-async def record_failed_coordinators(context: RunContext, broker: Broker) -> frozenset[int]:
-    """Return the partitions whose groups a broker fails to serve already. An unknown one must serve afterwards."""
+async def record_coordinators(context: RunContext, broker: Broker, evidence: Evidence) -> Evidence:
+    """Return the evidence with the groups that a broker serves and fails to serve, if it can be asked."""
     try:
-        failed = (await _read(context, broker)).failed_partitions
+        coordinators = await _read(context, broker)
     except ClientError:
-        return frozenset()
-    return frozenset(() if isinstance(failed, Unknown) else failed)
+        return evidence
+    return replace(
+        evidence, served_offsets=coordinators.served_partitions, failed_offsets=coordinators.failed_partitions
+    )
 
 
 async def _read(context: RunContext, broker: Broker) -> Coordinators:
@@ -33,40 +48,80 @@ async def _read(context: RunContext, broker: Broker) -> Coordinators:
         return await read_coordinators(connection, broker.node_id, deadline)
 
 
-async def check_coordinators(
-    context: RunContext, broker: Broker, failed_before: frozenset[int], coverage: Coverage, on_round: RoundCheck
-) -> None:
-    """Wait until the coordinators have loaded their partitions. Raises ``StepError``."""
-    node_id = broker.node_id
-    if broker.address is None:
-        coverage.add_gap(COORDINATORS, "the broker cannot be asked from here")
-        return
-    if COORDINATORS in context.acceptances.risks:
-        coverage.add_gap(COORDINATORS, "that risk was accepted")
-        return
-    failed: tuple[int, ...] | Unknown = ()
+class CoordinatorCheck:
+    """The check of one restart of a broker."""
 
-    async def attempt() -> list[str]:
-        nonlocal failed
+    def __init__(self, context: RunContext, node_id: int, evidence: Evidence, coverage: Coverage) -> None:
+        self._context = context
+        self._node_id = node_id
+        self._evidence = evidence
+        self._coverage = coverage
+        self._coordinators = Coordinators()
+
+    async def run(self, facts: ClusterFacts, member: Member, on_round: RoundCheck) -> None:
+        """Wait until the coordinators have loaded their partitions. Raises ``StepError``."""
+        context = self._context
+        broker = member.broker
+        assert broker is not None
+        if broker.address is None:
+            self._coverage.add_gap(COORDINATORS, "the broker cannot be asked from here")
+            return
+        if COORDINATORS in context.acceptances.risks:
+            self._coverage.add_gap(COORDINATORS, "that risk was accepted")
+            return
+        attempt = partial(self._list_defects, broker)
+        if reasons := await retry_check(context, attempt, "Asking its coordinators.", self._node_id, on_round):
+            raise StepError(
+                f"A coordinator does not serve after the restart of node {self._node_id}.",
+                reasons,
+                node_id=self._node_id,
+                remedy=f"If it is still loading, {RESUME}. If its broker's log shows a failed load, install a release "
+                "that can load the partition. To go on nevertheless, add:",
+                accept=[f"risk={COORDINATORS}"],
+            )
+        self._note_results(facts, member)
+
+    async def _list_defects(self, broker: Broker) -> list[str]:
         try:
-            loading, failed = await _read(context, broker)
+            self._coordinators = own = await _read(self._context, broker)
+            new_failures = own.failed_partitions - self._evidence.failed_offsets
+            defects = describe_coordinator_defects(self._node_id, own.loading, new_failures)
+            return defects or await self._list_defects_of_successors()
         except ClientError as error:
-            return [f"The coordinators of broker {node_id} cannot be asked: {error}"]
-        new_failures = () if isinstance(failed, Unknown) else set(failed) - failed_before
-        return describe_coordinator_defects(node_id, loading, new_failures)
+            return [f"The coordinators cannot be asked: {error}"]
 
-    if reasons := await retry_check(context, attempt, "Asking its coordinators.", node_id, on_round):
-        raise StepError(
-            f"The coordinators of node {node_id} do not serve.",
-            reasons,
-            node_id=node_id,
-            remedy=f"If one is still loading, {RESUME}. If its log shows a failed load, install a release that can "
-            "load the partition. To go on nevertheless, add:",
-            accept=[f"risk={COORDINATORS}"],
-        )
-    if isinstance(failed, Unknown):
-        coverage.add_gap("the group coordinator", failed.reason)
-    elif failed:
-        coverage.add_gap("the group coordinator", "it did not serve some of its groups before the restart either")
-    else:
-        coverage.add(COORDINATORS)
+    async def _list_defects_of_successors(self) -> list[str]:
+        """Ask the brokers that have taken over partitions, about those partitions alone."""
+        facts = self._context.last_facts
+        moved = self._evidence.served_offsets - self._coordinators.served_partitions
+        if facts is None or not moved:
+            return []
+        states = await read_partitions(self._context.access, facts, [OFFSETS_TOPIC])
+        leaders = {state.partition: state.leader for state in states if state.partition in moved}
+        defects = []
+        for leader_id in sorted(set(leaders.values()) - {self._node_id}):
+            successor = facts.brokers.get(leader_id)
+            if successor is None or successor.address is None:
+                continue
+            coordinators = await _read(self._context, successor)
+            taken = {index for index in leaders if leaders[index] == leader_id}
+            is_loading = "group" in coordinators.loading and not taken <= coordinators.served_partitions
+            loading = ["group"] if is_loading else []
+            defects += describe_coordinator_defects(leader_id, loading, taken & coordinators.failed_partitions)
+        return defects
+
+    def _note_results(self, facts: ClusterFacts, member: Member) -> None:
+        coverage = self._coverage
+        own = self._coordinators
+        if own.unseen is not None:
+            coverage.add_gap("the group coordinator", own.unseen.reason)
+        elif own.failed_partitions:
+            coverage.add_gap("the group coordinator", "it did not serve some of its groups before the restart either")
+        elif own.served_partitions:
+            coverage.add(COORDINATORS)
+            if member.predates(_SHOWS_FAILED_LOADS):
+                coverage.add_gap("the load of groups", f"Kafka shows a failure only from {_SHOWS_FAILED_LOADS} on")
+        elif OFFSETS_TOPIC in facts.topic_names:
+            coverage.add_gap("the group coordinator", f"the broker leads no partition of {OFFSETS_TOPIC}")
+        if _TRANSACTIONS_TOPIC in facts.topic_names:
+            coverage.add_gap("the load of transactions", "Kafka does not show a failure")

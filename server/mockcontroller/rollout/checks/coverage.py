@@ -25,4 +25,4 @@ class Coverage:
 
     def describe(self) -> str:
         """Return a sentence on what has passed."""
-        return f"Verified: {', '.join(self.verified)}."
+        return f"Verified: {'; '.join(self.verified)}."

@@ -48,14 +48,14 @@ async def record_data(
         directory_ids=frozenset(map(uuid_to_text, broker.directory_ids)),
         full_paths=frozenset(volume.path for volume in broker.volumes if volume.is_full),
     )
-    sole = {state.key: state for state in partitions if list(state.replicas) == [broker.node_id]}
-    if not sole:
+    unreplicated = {state.key: state for state in partitions if list(state.replicas) == [broker.node_id]}
+    if not unreplicated:
         return evidence
     if broker.address is None:
         return replace(evidence, offsets_gap="the broker cannot be asked from here")
     try:
         async with context.access.connect(broker.address) as (connection, deadline):
-            results = await read_end_offsets(connection, sole, deadline)
+            results = await read_end_offsets(connection, unreplicated, deadline)
     except ClientError as error:
         return replace(evidence, offsets_gap=str(error))
 
@@ -63,8 +63,8 @@ async def record_data(
     for key, (error_code, offset, leader_epoch) in results.items():
         if error_code:
             evidence = replace(evidence, offsets_gap=_explain(error_code))
-        elif offset > 0 and key in sole:
-            end_offsets.setdefault(_identify_topic(sole[key]), []).append(
+        elif offset > 0 and key in unreplicated:
+            end_offsets.setdefault(_identify_topic(unreplicated[key]), []).append(
                 EndOffset(key.partition, offset, leader_epoch)
             )
     return replace(evidence, end_offsets=end_offsets)
@@ -85,7 +85,8 @@ class DataCheck:
     def __init__(self, context: RunContext, node_id: int, evidence: Evidence | None, coverage: Coverage) -> None:
         self._context = context
         self._node_id = node_id
-        self._evidence = evidence or Evidence(offsets_gap="they were not recorded before the restart")
+        self._evidence = evidence or Evidence()
+        self._has_evidence = evidence is not None
         self._coverage = coverage
         self._losses: list[tuple[PartitionKey, str]] = []
 
@@ -113,8 +114,9 @@ class DataCheck:
                 accept=[f"{DATA_LOSS}={self._node_id}"],
             )
         self._reject_full_volumes(broker)
-        self._note_directories(broker)
-        self._note_offsets(reasons)
+        if self._has_evidence:
+            self._note_directories(broker)
+            self._note_offsets(reasons)
         self._note_space(broker)
 
     def _accepts(self, kind: str) -> bool:
@@ -161,7 +163,7 @@ class DataCheck:
         return [] if self._losses else reasons
 
     async def _select_remaining(self, facts: ClusterFacts) -> dict[PartitionKey, EndOffset]:
-        """Return the recorded ends of the partitions that nobody has deleted or moved since."""
+        """Return the recorded ends of the partitions that were neither deleted nor moved since."""
         recorded = {(topic, end.partition): end for topic, ends in self._evidence.end_offsets.items() for end in ends}
         topics = {topic.name for topic in self._evidence.end_offsets}
         remaining = {}
@@ -190,9 +192,9 @@ class DataCheck:
         if not isinstance(broker.failed_directories, Unknown):
             seen[:0] = [f"Its log directory {path} has failed." for path in broker.failed_directories]
         remedy = (
-            f"Act now: node {node_id} is still running. If its volume is only missing, stop the node, start it with "
-            f"that volume, and {RESUME}. Correct COMMAND too, which may do the same to each node. "
-            "If the loss is intended, add:"
+            f"Act now: node {node_id} is still running. If its volume is only missing, stop the node and start it with "
+            "that volume; restart it once more if a partition stays without a leader. Correct COMMAND, which may do "
+            f"the same to each node, and {RESUME}. If the loss is intended, add:"
         )
         message = f"Node {node_id} has returned without its data."
         raise StepError(message, seen, node_id=node_id, remedy=remedy, accept=accept)
@@ -210,8 +212,7 @@ class DataCheck:
 
     def _note_directories(self, broker: Broker) -> None:
         if not self._evidence.directory_ids or not broker.directory_ids:
-            reason = "that needs CLUSTER_ACTION, metadata.version 3.7-IV2, and a broker that ran before"
-            self._coverage.add_gap(_DIRECTORIES, reason)
+            self._coverage.add_gap(_DIRECTORIES, "that needs CLUSTER_ACTION, and metadata.version 3.7-IV2")
         elif self._evidence.directory_ids.issubset(map(uuid_to_text, broker.directory_ids)):
             self._coverage.add(_DIRECTORIES)
         else:
@@ -231,6 +232,7 @@ class DataCheck:
         elif not broker.volumes:
             self._coverage.add_gap(_SPACE, "the broker has not described it")
         elif any(volume.is_full for volume in broker.volumes):
-            self._coverage.add_gap(_SPACE, "there is next to none, as before the restart or as accepted")
+            cause = "which was accepted" if FULL_DISK in self._context.acceptances.risks else "as before the restart"
+            self._coverage.add_gap(_SPACE, f"a volume is full, {cause}")
         else:
             self._coverage.add(_SPACE)

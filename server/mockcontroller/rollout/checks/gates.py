@@ -61,7 +61,7 @@ async def pass_start_gate(
         tolerances=context.approval.tolerances,
         old_processes={} if pending.old_process is None else {node_id: pending.old_process},
         # A run makes those checks itself, since only it knows which defects were there before.
-        require_service=False,
+        accept_impaired=True,
     )
     message = _describe_stability(stable_for_s) if stable_for_s else "Checking that it is back and in sync."
     gate = _Gate("health", message, f"The check after the restart of node {node_id} failed.", node_id)

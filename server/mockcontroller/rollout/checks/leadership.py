@@ -11,8 +11,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from kafkaproto.client import AdminError, ClientError
 from kafkaproto.client.errors import error_name
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.tools.connection_options import format_option
 from mockcontroller.rollout.checks.coverage import Coverage
+from mockcontroller.rollout.checks.lost_followers import describe_repair, find_lost_followers
 from mockcontroller.rollout.checks.node_states import is_serving
 from mockcontroller.rollout.cluster.partition_requests import (
     PartitionKey,
@@ -27,10 +27,8 @@ from mockcontroller.rollout.events import EventKind
 from mockcontroller.rollout.state.records import Setting
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.node_settings import read_setting
-from mockcontroller.upgrade.facts.run_options import KEEP, RESTORE
+from mockcontroller.upgrade.facts.run_options import KEEP_LEADERS, RESTORE_LEADERS
 from mockcontroller.upgrade.facts.unknown import Unknown
-from mockcontroller.upgrade.text import remedies
-from mockcontroller.upgrade.text.document import Item
 from mockcontroller.upgrade.text.wording import format_count, format_names
 
 LEADERSHIP = "leadership"
@@ -83,17 +81,17 @@ class LeadershipCheck:
 
     def _find_reason_to_keep(self, facts: ClusterFacts, watch_s: float) -> str | None:
         context = self._context
-        if context.options.leaders == KEEP:
-            return f"--leaders {KEEP} was given"
+        if context.options.leaders == KEEP_LEADERS:
+            return f"--leaders {KEEP_LEADERS} was given"
         if LEADERSHIP in context.acceptances.risks:
             return "that risk was accepted"
         if context.options.dry_run:
             return "a dry run elects no leader"
         if self._led is None:
             return "its partitions were not known before the restart"
-        if context.options.leaders == RESTORE:
+        if context.options.leaders == RESTORE_LEADERS:
             return None
-        remedy = f"pass --leaders {RESTORE}"
+        remedy = f"pass --leaders {RESTORE_LEADERS}"
         if context.options.limits_watch(watch_s):
             return f"--stable-for is shorter than the {watch_s:g} s that it needs; {remedy}"
         rebalances = _find_whether_kafka_rebalances(facts)
@@ -101,7 +99,7 @@ class LeadershipCheck:
             return f"the active controller's {_AUTO_REBALANCE} is unknown; {remedy}"
         return None if rebalances else f"{_AUTO_REBALANCE} is false; {remedy}"
 
-    async def _list_owed(self, facts: ClusterFacts) -> list[PartitionState]:
+    async def _list_earlier_partitions(self, facts: ClusterFacts) -> list[PartitionState]:
         """Return the partitions that it led, as far as it is still their preferred replica."""
         led = {topic: set(indexes) for topic, indexes in (self._led or {}).items()}
         states = await read_partitions(self._context.access, facts, led) if led else ()
@@ -109,7 +107,7 @@ class LeadershipCheck:
 
     async def _elect_probe(self, facts: ClusterFacts) -> str | None:
         """Elect the broker for one partition, or return why that is not possible."""
-        candidates = [state for state in await self._list_owed(facts) if self._can_be_probe(state)]
+        candidates = [state for state in await self._list_earlier_partitions(facts) if self._can_be_probe(state)]
         if not candidates:
             return "it led no partition that has a follower and is not internal"
         # An application's own state is often in a topic with one underscore, as in _schemas.
@@ -143,25 +141,17 @@ class LeadershipCheck:
         dropped_ids = self._followers.intersection(state.replicas).difference(state.isr)
         running_ids = sorted(node_id for node_id in dropped_ids if is_serving(self._context, facts, node_id))
         if running_ids:
-            raise self._build_failure(state.key, running_ids)
-
-    def _build_failure(self, probe: PartitionKey, follower_ids: Sequence[int]) -> StepError:
-        node_id = self._node_id
-        options = ["--node-id", str(node_id), *format_option("--accept-outage", probe.topic)]
-        gate = remedies.run_gate("ok-to-stop", options, self._context.access.describe_connection())
-        repair = Item(
-            f"Look for a wrong certificate, address or firewall rule of its inter-broker listener. If the repair needs "
-            f"a restart, pass this gate and stop node {node_id}. Partition {probe} is offline until it is back.",
-            [gate],
-        )
-        return StepError(
-            f"Node {node_id} cannot lead.",
-            [f"It leads partition {probe}, and {format_names('broker', follower_ids)} fell out of sync with it."],
-            node_id=node_id,
-            preparation=repair,
-            remedy=f"Then {RESUME}, which runs COMMAND if the node is down. To go on without this check, add:",
-            accept=[f"risk={LEADERSHIP}"],
-        )
+            followers = format_names("broker", running_ids)
+            shrunk = await find_lost_followers(self._context, facts, self._node_id)
+            raise StepError(
+                f"Node {self._node_id} cannot lead.",
+                [f"It leads partition {state.key}, and {followers} fell out of sync with it."],
+                node_id=self._node_id,
+                preparation=describe_repair(self._context, self._node_id, {state.key, *shrunk}),
+                remedy=f"Then {RESUME}, which runs COMMAND if the node is down. If the followers have caught up by "
+                "themselves, you can go on without this check:",
+                accept=[f"risk={LEADERSHIP}"],
+            )
 
     async def finish(self, facts: ClusterFacts) -> bool:
         """Give the broker its other partitions after the watch, and return whether any has moved."""
@@ -173,7 +163,7 @@ class LeadershipCheck:
             return False
         self._coverage.add(LEADERSHIP)
         try:
-            keys = [state.key for state in await self._list_owed(facts) if state.leader != self._node_id]
+            keys = [state.key for state in await self._list_earlier_partitions(facts) if state.leader != self._node_id]
             errors = await elect_preferred(self._context.access, facts, keys) if keys else {}
         except ClientError as error:
             self._coverage.add_gap("the return of its other partitions", _explain(error))

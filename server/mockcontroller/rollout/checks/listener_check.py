@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Container, Iterable, Mapping
+from collections.abc import Set as AbstractSet
 
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.metadata.registrations import Endpoint
@@ -10,7 +11,7 @@ from mockcontroller.rollout.approval.acceptances import LISTENER
 from mockcontroller.rollout.checks.coverage import Coverage
 from mockcontroller.rollout.checks.gates import RoundCheck
 from mockcontroller.rollout.checks.retries import retry_check
-from mockcontroller.rollout.cluster.endpoints import list_endpoints
+from mockcontroller.rollout.cluster.endpoints import SASL_PROTOCOLS, list_endpoints, normalize_host
 from mockcontroller.rollout.cluster.listener_probe import StageResults, probe_listeners
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
@@ -21,18 +22,34 @@ from mockcontroller.upgrade.text.wording import format_names
 PassedStages = Mapping[str, frozenset[ListenerStage]]
 """The stages that each listener has passed, by its name."""
 
-_GAPS_BY_STAGE = {
-    ListenerStage.NAMES: ("the names in the certificate", "they did not match before the restart either"),
-    ListenerStage.DATES: ("the dates of the certificate", "they were not valid before the restart either"),
-    ListenerStage.API_VERSIONS: ("ApiVersions", "it failed before the restart too, as without a client certificate"),
-}
 
-
-async def record_listeners(context: RunContext, member: Member) -> PassedStages:
+async def record_listeners(context: RunContext, member: Member, members: Iterable[Member]) -> PassedStages:
     """Try each listener of a node that is about to restart."""
     with context.clock.wait("Trying its listeners.", member.node_id):
-        results = await probe_listeners(context.inputs, list_endpoints(member))
+        results = await _try_endpoints(context, member, members, probed_names=list_endpoints(member))
     return {name: frozenset(stage for stage in stages if stages[stage] is None) for name, stages in results.items()}
+
+
+async def _try_endpoints(
+    context: RunContext, member: Member, members: Iterable[Member], probed_names: Container[str]
+) -> dict[str, StageResults]:
+    """Probe these listeners of a node, and compare all its endpoints with those of the other nodes."""
+    endpoints = list_endpoints(member)
+    results = await probe_listeners(
+        context.inputs, {name: endpoints[name] for name in endpoints if name in probed_names}
+    )
+    # The listener of another node would pass every probe.
+    others = [other for other in members if other.node_id != member.node_id and not other.has_down_role]
+    owner_ids = {_normalize(endpoint): other.node_id for other in others for endpoint in list_endpoints(other).values()}
+    for name, endpoint in endpoints.items():
+        owner_id = None if _normalize(endpoint).is_wildcard else owner_ids.get(_normalize(endpoint))
+        reason = None if owner_id is None else f"node {owner_id} advertises the same address"
+        results[name] = {ListenerStage.OWN_ADDRESS: reason, **results.get(name, {})}
+    return results
+
+
+def _normalize(endpoint: Endpoint) -> Address:
+    return Address(normalize_host(endpoint.host), endpoint.port)
 
 
 class ListenerCheck:
@@ -56,11 +73,12 @@ class ListenerCheck:
         context = self._context
         node_id = self._node_id
         if may_lack_listeners:
-            present = self._list_endpoints()
+            member = self._get_members().get(node_id)
+            present = {} if member is None else list_endpoints(member)
             self._required = {name: stages for name, stages in self._required.items() if name in present}
         reasons = await retry_check(context, self._try_listeners, "Trying its listeners.", node_id, on_round)
         if reasons:
-            names = [name for name in self._required if self._find_defect(name)]
+            names = [name for name in self._required if self._find_defect(name)] or list(self._required)
             raise StepError(
                 f"Node {node_id} no longer serves {format_names('listener', names)}.",
                 reasons,
@@ -71,15 +89,18 @@ class ListenerCheck:
             )
         self._note_results()
 
-    def _list_endpoints(self) -> dict[str, Endpoint]:
-        facts = self._context.last_facts
-        member = None if facts is None else self._context.find_member(facts, self._node_id)
-        return {} if member is None else list_endpoints(member)
+    def _get_members(self) -> Mapping[int, Member]:
+        assert self._context.last_facts is not None
+        return self._context.list_members(self._context.last_facts)
 
     async def _try_listeners(self) -> list[str]:
-        self._endpoints = self._list_endpoints()
-        endpoints = {name: endpoint for name, endpoint in self._endpoints.items() if name in self._required}
-        self._results = await probe_listeners(self._context.inputs, endpoints)
+        members = self._get_members()
+        member = members.get(self._node_id)
+        if member is None:
+            return [f"Node {self._node_id} is not listed."]
+        self._endpoints = list_endpoints(member)
+        reachable = [name for name, stages in self._required.items() if ListenerStage.CONNECTION in stages]
+        self._results = await _try_endpoints(self._context, member, members.values(), probed_names=reachable)
         return list(filter(None, map(self._find_defect, self._required)))
 
     def _find_defect(self, name: str) -> str | None:
@@ -92,28 +113,42 @@ class ListenerCheck:
         return None
 
     def _note_results(self) -> None:
-        coverage = self._coverage
         if not self._before:
-            coverage.add_gap("listeners", "that needs CLUSTER_ACTION or DESCRIBE_CONFIGS, and a node that ran before")
+            self._coverage.add_gap("listeners", "that needs CLUSTER_ACTION or DESCRIBE_CONFIGS")
             return
-        if self._results:
-            coverage.add(format_names("listener", self._results))
-        for name in self._endpoints:
-            if name in self._results:
-                self._note_stages(name)
-            elif name not in self._before:
-                coverage.add_gap(f"listener {name}", "it is new")
-            elif self._before[name]:
-                coverage.add_gap(f"listener {name}", "a change was accepted")
-            else:
-                coverage.add_gap(f"listener {name}", "it was out of reach from here before the restart")
+        verified_names = [name for name in self._endpoints if self._note_listener(name)]
+        if verified_names:
+            self._coverage.add(format_names("listener", verified_names))
 
-    def _note_stages(self, name: str) -> None:
+    def _note_listener(self, name: str) -> bool:
+        """Note the gaps of a listener, and return whether it has passed more than a connection."""
+        coverage = self._coverage
         results = self._results[name]
+        passed = {stage for stage, reason in results.items() if reason is None}
+        if reason := self._explain_omission(name, passed):
+            coverage.add_gap(f"listener {name}", reason)
+            return False
+
         if ListenerStage.NAMES in results:
-            self._coverage.add_gap(
-                f"the certificate chain of listener {name}", "its clients have their own trust stores"
-            )
-        for stage, (subject, reason) in _GAPS_BY_STAGE.items():
-            if results.get(stage) is not None:
-                self._coverage.add_gap(f"{subject} of listener {name}", reason)
+            subject = f"the certificate of listener {name}"
+            coverage.add_gap(f"the chain of {subject}", "its clients have their own trust stores")
+            if ListenerStage.NAMES not in passed:
+                coverage.add_gap(subject, "it does not match the host, which no earlier one was seen to do")
+            if ListenerStage.DATES not in passed:
+                coverage.add_gap(subject, "it is not valid now, which no earlier one was seen to be")
+        if ListenerStage.API_VERSIONS not in passed:
+            coverage.add_gap(f"ApiVersions at listener {name}", "it failed before too, as without a client certificate")
+        if self._endpoints[name].security_protocol in SASL_PROTOCOLS:
+            coverage.add_gap(f"the authentication at listener {name}", "the check sends no credentials")
+        return True
+
+    def _explain_omission(self, name: str, passed: AbstractSet[ListenerStage]) -> str | None:
+        if name not in self._before:
+            return "it is new"
+        if self._context.acceptances.includes(LISTENER, name):
+            return "a change was accepted"
+        if ListenerStage.CONNECTION not in passed:
+            return "it was out of reach from here before the restart"
+        if passed <= {ListenerStage.OWN_ADDRESS, ListenerStage.CONNECTION}:
+            return "it only accepts a connection, as with required client certificates on TLS 1.2"
+        return None

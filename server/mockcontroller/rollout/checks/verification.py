@@ -12,7 +12,7 @@ from kafkaproto.client import ClientError
 from kafkaproto.config import node_listeners
 from mockcontroller.rollout.checks.change_check import find_deviation
 from mockcontroller.rollout.checks.config_check import ConfigCheck
-from mockcontroller.rollout.checks.coordinator_check import check_coordinators, record_failed_coordinators
+from mockcontroller.rollout.checks.coordinator_check import CoordinatorCheck, record_coordinators
 from mockcontroller.rollout.checks.coverage import Coverage
 from mockcontroller.rollout.checks.data_check import DataCheck, record_data
 from mockcontroller.rollout.checks.gates import pass_start_gate
@@ -40,7 +40,7 @@ async def record_broker(context: RunContext, facts: ClusterFacts, broker: Broker
     if context.approval.tolerances.unseen_topics:
         evidence = replace(evidence, offsets_gap="some topics may be hidden from this principal")
     evidence = await record_data(context, broker, partitions, evidence)
-    return replace(evidence, failed_coordinators=await record_failed_coordinators(context, broker))
+    return await record_coordinators(context, broker, evidence)
 
 
 class Verification:
@@ -55,9 +55,10 @@ class Verification:
         self._watch = watch
         self._config_check = config_check
         node_id = pending.node_id
-        self._evidence = evidence = pending.evidence or Evidence()
+        evidence = pending.evidence or Evidence()
         self._data = DataCheck(context, node_id, pending.evidence, self.coverage)
         self._listeners = ListenerCheck(context, node_id, evidence.listeners, self.coverage)
+        self._coordinators = CoordinatorCheck(context, node_id, evidence, self.coverage)
         self._leadership = LeadershipCheck(context, node_id, evidence.led_partitions, self.coverage)
 
     async def run(self, operator_check: OperatorCheck, stable_for_s: float) -> None:
@@ -74,9 +75,9 @@ class Verification:
         await self._config_check.confirm_first_changes(pending)
 
         facts = await self._watch_as_leader(facts, stable_for_s)
-        if broker := self._find_broker(facts):
-            failed_before = self._evidence.failed_coordinators
-            await check_coordinators(context, broker, failed_before, self.coverage, self._check_round)
+        member = context.find_member(facts, pending.node_id)
+        if member is not None and member.broker is not None:
+            await self._coordinators.run(facts, member, self._check_round)
         if context.verifier is None:
             return
         if await operator_check.run_after_restart(
@@ -114,12 +115,18 @@ class Verification:
     async def _compare_data_and_listeners(self, facts: ClusterFacts) -> None:
         pending = self._pending
         self._config_check.note_coverage(pending, self.coverage)
+        if pending.evidence is None:
+            self.coverage.add_gap(
+                "its data and listeners", "they were not recorded before, as for a node that was down"
+            )
         if self._find_broker(facts) is not None:
             await self._data.compare(facts, self._check_round)
         else:
             # A dynamic quorum has the directory ids of its voters, which the gates compare.
             subject = "free space" if facts.quorum.is_dynamic is True else "directory id and free space"
             self.coverage.add_gap(subject, "a controller does not show that")
+        if pending.evidence is None:
+            return
         expected_names = self._config_check.list_expected(pending)
         may_lack_listeners = not expected_names.isdisjoint([node_listeners.LISTENERS, node_listeners.ADVERTISED])
         await self._listeners.compare(self._check_round, may_lack_listeners=may_lack_listeners)

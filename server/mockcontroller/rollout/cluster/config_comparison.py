@@ -20,8 +20,9 @@ from kafkaproto.messages.describe_configs_response import DescribeConfigsResourc
 from kafkaproto.secrets import HIDDEN, shown
 from mockcontroller.decisions.release_changes import REMOVED_BROKER_CONFIGS
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
-from mockcontroller.rollout.cluster.config_harms import is_judged_by_value
+from mockcontroller.rollout.cluster.config_harms import can_do_harm, is_judged_by_value
 from mockcontroller.rollout.state.records import Origin, Setting
+from mockcontroller.upgrade.checks.static_validation import is_whole_file
 from mockcontroller.upgrade.facts.cluster import ClusterFacts, StaticConfig
 from mockcontroller.upgrade.facts.unknown import Unknown
 
@@ -40,7 +41,7 @@ class Cause(Enum):
     RELEASE = auto()
     """The release has another default, or lacks the config."""
     ALTERATION = auto()
-    """Someone has changed its dynamic value in the meantime."""
+    """An admin client has changed its dynamic value in the meantime."""
 
 
 class Change(NamedTuple):
@@ -90,7 +91,9 @@ def record_announcements(config: StaticConfig, settings: Mapping[str, Setting]) 
     """Return the values in which the operator's copy of a node's file differs. ``None`` is one that it lacks."""
     if isinstance(config.current, Unknown) or isinstance(config.next, Unknown):
         return {}
-    announced: dict[str, str | None] = dict.fromkeys(config.current.keys() - config.next.keys())
+    # A missing line announces no value, and is the very mistake that loses a retention. An excerpt lacks most lines.
+    removed = config.current.keys() - config.next.keys() if is_whole_file(config.next) else set()
+    announced: dict[str, str | None] = dict.fromkeys(filter(_is_safe_to_remove, removed))
     for name, text in config.next.items():
         if isinstance(text, Unknown) or text == config.current.get(name):
             continue
@@ -100,6 +103,10 @@ def record_announcements(config: StaticConfig, settings: Mapping[str, Setting]) 
         flag = text.strip().lower()
         announced[name] = HIDDEN if is_hidden else _record_text(name, flag if flag in ("true", "false") else text)
     return announced
+
+
+def _is_safe_to_remove(name: str) -> bool:
+    return name not in _DIRECTORY_CONFIGS and not can_do_harm(name) and not _may_be_hidden(name)
 
 
 def _may_be_hidden(name: str) -> bool:

@@ -95,6 +95,7 @@ def _asks_less_of_clients(old: str, new: str) -> bool:
 
 
 _AUTHORIZER = "authorizer.class.name"
+_MECHANISMS = "sasl.enabled.mechanisms"
 _INTER_BROKER_LISTENER = "inter.broker.listener.name"
 _INTER_BROKER_PROTOCOL = "security.inter.broker.protocol"
 
@@ -116,6 +117,8 @@ RULES: Mapping[str, HarmRule] = {
     "transaction.state.log.min.isr": HarmRule(HarmKind.DURABILITY, _falls),
     "share.coordinator.state.topic.replication.factor": HarmRule(HarmKind.DURABILITY, _falls),
     "share.coordinator.state.topic.min.isr": HarmRule(HarmKind.DURABILITY, _falls),
+    "offsets.commit.required.acks": HarmRule(HarmKind.DURABILITY, _falls),
+    "eligible.leader.replicas.enable": HarmRule(HarmKind.DURABILITY, _is_disabled),
     "log.flush.interval.messages": HarmRule(HarmKind.DURABILITY, _rises),
     "log.flush.interval.ms": HarmRule(HarmKind.DURABILITY, _rises),
     "broker.rack": HarmRule(HarmKind.DURABILITY, _is_unset),
@@ -151,14 +154,22 @@ ENDPOINT_CONFIGS = (
     node_listeners.OF_CONTROLLERS,
     _INTER_BROKER_LISTENER,
     _INTER_BROKER_PROTOCOL,
+    _MECHANISMS,
 )
 """The configs that are judged together, by the endpoints that they give."""
 
 
+def can_do_harm(name: str) -> bool:
+    """Return whether any rule judges this config."""
+    base_name = listener_suffix(name) or name
+    return base_name in ENDPOINT_CONFIGS or any(base_name in synonyms(judged_name) for judged_name in RULES)
+
+
 def is_judged_by_value(name: str) -> bool:
     """Return whether a comparison needs the config's text. Being set is all that matters for the others."""
-    rule = RULES.get(listener_suffix(name) or name)
-    return name in ENDPOINT_CONFIGS or (rule is not None and rule.is_worse is not _is_unset)
+    base_name = listener_suffix(name) or name
+    rule = RULES.get(base_name)
+    return base_name in ENDPOINT_CONFIGS or (rule is not None and rule.is_worse is not _is_unset)
 
 
 def find_harms(before: Values, after: Values) -> Iterator[Harm]:
@@ -226,6 +237,8 @@ def _compare_endpoints(before: Values, after: Values) -> Iterator[Harm]:
     for name, new in new_endpoints.items():
         if name in old_endpoints:
             yield from _compare_protocols(f"Listener {name}", protocol_names, old_endpoints[name], new, after)
+            if old_endpoints[name].security_protocol in SASL_PROTOCOLS:
+                yield from _compare_mechanisms(name, before, after)
         elif new.security_protocol == SecurityProtocol.PLAINTEXT and not had_plaintext:
             yield Harm(
                 HarmKind.SECURITY, protocol_names, f"It {HarmKind.SECURITY}: listener {name} is new, and PLAINTEXT."
@@ -256,3 +269,14 @@ def _compare_protocols(
     if loses_encryption or (loses_sasl and not has_mutual_tls):
         old_name, new_name = (SecurityProtocol(endpoint.security_protocol).name for endpoint in (old, new))
         yield Harm(HarmKind.SECURITY, names, f"{subject} {HarmKind.SECURITY}: it was {old_name}, and is {new_name}.")
+
+
+def _compare_mechanisms(listener: str, before: Values, after: Values) -> Iterator[Harm]:
+    """PLAIN sends a password as it is. Without its own handler, OAUTHBEARER accepts tokens that have no signature."""
+    prefix = build_config_prefix(listener)
+    names = (f"{prefix}{_MECHANISMS}", _MECHANISMS)
+    old, new = (_find_value(values, *names).upper() for values in (before, after))
+    has_handler = f"{prefix}oauthbearer.sasl.server.callback.handler.class" in after
+    weak = {"PLAIN"} if has_handler else {"PLAIN", "OAUTHBEARER"}
+    for mechanism in sorted(weak.intersection(split_list(new)).difference(split_list(old))):
+        yield Harm(HarmKind.SECURITY, names, f"Listener {listener} {HarmKind.SECURITY}: it now accepts {mechanism}.")

@@ -1,4 +1,4 @@
-"""Tries a listener as a new client would, but without credentials: neither a login nor a client certificate."""
+"""Tries a listener as a new client would, but without credentials: neither SASL nor a client certificate."""
 
 from __future__ import annotations
 

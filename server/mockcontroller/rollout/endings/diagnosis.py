@@ -11,6 +11,7 @@ from collections.abc import Collection, Mapping
 import trio
 
 from kafkaproto.client import ClientError
+from mockcontroller.rollout.checks.lost_followers import describe_repair, find_lost_followers
 from mockcontroller.rollout.checks.process_watch import ProcessWatch
 from mockcontroller.rollout.cluster.roll_call import ROLL_CALL_S
 from mockcontroller.rollout.context import RunContext
@@ -40,6 +41,20 @@ async def diagnose(context: RunContext, watch: ProcessWatch, failure: StepError)
         _report_outage(context, failure, contacts, await _call_roll(context, contacts))
     elif facts is not None:
         await _examine_suspects(context, failure, facts, contacts)
+        for node_id in context.state.begun_ids:
+            await _examine_leader(context, failure, facts, node_id)
+
+
+async def _examine_leader(context: RunContext, failure: StepError, facts: ClusterFacts, node_id: int) -> None:
+    """Point to a restarted broker if the failure blames followers that it leads, as after a failed probe."""
+    if failure.preparation is not None or not failure.suspect_ids:
+        return
+    lost_ids = await find_lost_followers(context, facts, node_id)
+    if any(not follower_ids.isdisjoint(failure.suspect_ids) for follower_ids in lost_ids.values()):
+        partitions = format_names("partition", lost_ids)
+        failure.seen.insert(0, f"Node {node_id} leads {partitions}, whose followers may not reach it.")
+        failure.suspect_ids = list(dict.fromkeys([node_id, *failure.suspect_ids]))
+        failure.preparation = describe_repair(context, node_id, lost_ids)
 
 
 async def _list_effects_of_command(context: RunContext, watch: ProcessWatch, node_id: int | None) -> list[str]:

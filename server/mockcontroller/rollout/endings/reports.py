@@ -258,7 +258,7 @@ def _describe_imbalance(imbalance: Imbalance | None) -> list[Item]:
         return []
     partitions = format_count(imbalance.partition_count, "partition")
     brokers = format_names("broker", imbalance.broker_ids)
-    return [Item(f"They are not balanced. This tool of Kafka returns {partitions} to {brokers}:", [imbalance.command])]
+    return [Item(f"They are not balanced. Kafka's own tool moves {partitions} back to {brokers}:", [imbalance.command])]
 
 
 def _offer_rollback(context: RunContext, rollback: Rollback, script: str | None) -> list[Item]:

@@ -111,7 +111,8 @@ def _plan_restarts(context: RunContext, nodes: Sequence[ChangedNode]) -> list[No
         awaiting_repair.discard(node.node_id)
         announced = approval.announced.get(node.node_id, [])
         ok_to_stop = gates.format_before_stop(node.node_id, announced, awaiting_repair)
-        health = gates.format_after_start(node.node_id, None, awaiting_repair)
+        # A full volume or a failed coordinator may predate the rollout, and must not strand the other nodes.
+        health = f"{gates.format_after_start(node.node_id, None, awaiting_repair)} --accept-impaired"
         restart = Restart(node.node_id, node.previous_release, ok_to_stop=ok_to_stop, health=health)
         rollbacks.append(NodeRollback(node, restart))
     return rollbacks

@@ -94,7 +94,7 @@ class Restarts:
         old_process = settings = evidence = None
         if planned.ok_to_stop is not None:
             # A listener that is out of reach takes seconds, in which the gate's result would grow stale.
-            listeners = await record_listeners(self._context, member)
+            listeners = await record_listeners(self._context, member, observation.plan.situation.members.values())
             facts = await pass_stop_gate(self._context, planned.node_id)
             old_process = self.identify_old_process(facts, planned)
             settings = await self._config_check.read(facts, planned.node_id)

@@ -87,9 +87,10 @@ class StoredEvidence(TypedDict):
     full_paths: list[str]
     end_offsets: list[StoredTopicOffsets]
     offsets_gap: str | None
-    listeners: dict[str, list[Literal["connection", "names", "dates", "api-versions"]]]
+    listeners: dict[str, list[Literal["own-address", "connection", "names", "dates", "api-versions"]]]
     led_partitions: dict[str, list[int]] | None
-    failed_coordinators: list[int]
+    served_offsets: list[int]
+    failed_offsets: list[int]
 
 
 StoredRestartStage = Literal["queued", "launched", "returned", "failed"]

@@ -83,6 +83,8 @@ class Setting:
 class ListenerStage(StrEnum):
     """What a client without credentials can find out about a listener."""
 
+    OWN_ADDRESS = "own-address"
+    """No other node advertises its endpoint."""
     CONNECTION = "connection"
     NAMES = "names"
     DATES = "dates"
@@ -90,7 +92,7 @@ class ListenerStage(StrEnum):
 
 
 class TopicKey(NamedTuple):
-    """A topic, which its id tells from a later one with the same name."""
+    """A topic, which its id distinguishes from a later one with the same name."""
 
     name: str
     topic_id: str
@@ -120,7 +122,9 @@ class Evidence:
     """The stages that each listener has passed, by its name."""
     led_partitions: Mapping[str, Sequence[int]] | None = None
     """The partitions that it led as their preferred replica, by topic, unless they could not be read."""
-    failed_coordinators: frozenset[int] = frozenset()
+    served_offsets: frozenset[int] = frozenset()
+    """The partitions of the offsets topic whose groups it served."""
+    failed_offsets: frozenset[int] = frozenset()
     """The partitions of the offsets topic that it led without serving their groups."""
 
 

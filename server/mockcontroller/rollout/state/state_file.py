@@ -292,7 +292,8 @@ def _encode_evidence(evidence: Evidence) -> StoredEvidence:
         "offsets_gap": evidence.offsets_gap,
         "listeners": {name: [stage.value for stage in sorted(stages)] for name, stages in evidence.listeners.items()},
         "led_partitions": None if led is None else {topic: list(indexes) for topic, indexes in led.items()},
-        "failed_coordinators": sorted(evidence.failed_coordinators),
+        "served_offsets": sorted(evidence.served_offsets),
+        "failed_offsets": sorted(evidence.failed_offsets),
     }
 
 
@@ -308,7 +309,8 @@ def _decode_evidence(stored: StoredEvidence) -> Evidence:
         offsets_gap=stored["offsets_gap"],
         listeners={name: frozenset(map(ListenerStage, stages)) for name, stages in stored["listeners"].items()},
         led_partitions=stored["led_partitions"],
-        failed_coordinators=frozenset(stored["failed_coordinators"]),
+        served_offsets=frozenset(stored["served_offsets"]),
+        failed_offsets=frozenset(stored["failed_offsets"]),
     )
 
 

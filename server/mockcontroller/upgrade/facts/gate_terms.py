@@ -47,7 +47,7 @@ class HealthTerms:
     release: str | None = None
     """The lowest minor release that the nodes ``release_ids`` must run, or all nodes if those are empty."""
     release_ids: frozenset[int] = frozenset()
-    serving_ids: frozenset[int] = frozenset()
+    examined_ids: frozenset[int] = frozenset()
     """The nodes that must have free space and working coordinators."""
     old_processes: Mapping[int, ProcessIdentity] = field(default_factory=dict)
     """The processes that must have been replaced by new ones, by node id."""

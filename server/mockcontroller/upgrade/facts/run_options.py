@@ -10,14 +10,14 @@ from mockcontroller.upgrade.facts.gate_terms import DEFAULT_WAIT_S
 
 ACCEPT_FORMS = (
     "incomplete, quorum, offline=TOPICS, under-min-isr=TOPICS, edit=CONFIGS, change=CONFIGS, risk=NAMES, "
-    "listener=NAMES, new-directory=NODES or data-loss=NODES"
+    "listener=NAMES, verify=WHEN, new-directory=NODES or data-loss=NODES"
 )
-RESTORE = "restore"
-KEEP = "keep"
-LEADER_CHOICES = (RESTORE, KEEP)
+RESTORE_LEADERS = "restore"
+KEEP_LEADERS = "keep"
+LEADER_CHOICES = (RESTORE_LEADERS, KEEP_LEADERS)
 
 
-class _Default(int):
+class _UngivenSeconds(int):
     """A number that the operator has not given. An equal one that is given means more."""
 
 
@@ -40,7 +40,7 @@ class RunOptions:
     replan: bool = False
     """Whether the present plan replaces the one that an earlier run approved."""
     wait_s: float = DEFAULT_WAIT_S
-    stable_for_s: float = _Default(30)
+    stable_for_s: float = _UngivenSeconds(30)
     """How long the cluster must stay healthy after each restart, and before each irreversible step."""
     leaders: str | None = None
     """``restore`` or ``keep``: whether a restarted broker gets back the partitions that it led.
@@ -50,4 +50,4 @@ class RunOptions:
 
     def limits_watch(self, seconds: float) -> bool:
         """Return whether the operator has asked for a shorter watch than this."""
-        return not isinstance(self.stable_for_s, _Default) and self.stable_for_s < seconds
+        return not isinstance(self.stable_for_s, _UngivenSeconds) and self.stable_for_s < seconds

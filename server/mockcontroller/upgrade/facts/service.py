@@ -26,7 +26,7 @@ class Volume(NamedTuple):
 
     @property
     def is_full(self) -> bool:
-        """Whether it has next to no free space: under 1%, but always under 10 MiB, and never from 1 GiB on."""
+        """Whether it has next to no free space: under 1%, with that threshold kept between 10 MiB and 1 GiB."""
         return self.free_bytes < min(max(self.total_bytes * _FULL_SHARE, _FULL_MIN_BYTES), _FULL_MAX_BYTES)
 
     @property
@@ -49,5 +49,9 @@ class Coordinators(NamedTuple):
 
     loading: tuple[str, ...] = ()
     """The coordinators that are loading a partition: ``group`` or ``transaction``."""
-    failed_partitions: tuple[int, ...] | Unknown = ()
-    """The partitions of `OFFSETS_TOPIC` that it leads, but for whose groups it returns an error."""
+    served_partitions: frozenset[int] = frozenset()
+    """The partitions of `OFFSETS_TOPIC` that it leads, and whose groups it serves."""
+    failed_partitions: frozenset[int] = frozenset()
+    """The partitions that it leads and is not loading, but for whose groups it returns an error."""
+    unseen: Unknown | None = None
+    """Why some or all of its groups could not be asked for."""

@@ -34,10 +34,7 @@ class PlanGates:
         """Return the ``ok-to-stop`` command, which accepts only the announced outages."""
         options = ["--node-id", str(node_id), "--wait", str(DEFAULT_WAIT_S), "--require-healthy"]
         options += self._list_tolerances(awaiting_repair - {node_id})
-        for announcement in announced:
-            options += ["--announced", announcement]
-        if announced:
-            options.append("--accept-unavoidable")
+        options += format_announcements(announced)
         return remedies.run_gate("ok-to-stop", options, self._connection)
 
     def format_after_start(self, node_id: int, release: str | None, awaiting_repair: AbstractSet[int]) -> str:
@@ -57,6 +54,12 @@ class PlanGates:
 
     def _list_tolerances(self, awaiting_repair: Iterable[int]) -> list[str]:
         return [*self._common_options, *_format_list("--awaiting-repair", sorted(awaiting_repair))]
+
+
+def format_announcements(announced: Sequence[str]) -> list[str]:
+    """Return the options by which ``ok-to-stop`` accepts only these unavoidable outages."""
+    options = [argument for announcement in announced for argument in ("--announced", announcement)]
+    return [*options, "--accept-unavoidable"] if announced else []
 
 
 def _format_list(option: str, entries: Sequence[object]) -> list[str]:

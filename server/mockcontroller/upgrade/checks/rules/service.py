@@ -23,10 +23,11 @@ def directories_have_space(situation: Situation) -> Iterator[Finding]:
     """A broker without free space stays in sync while it is idle, and exits at its next write."""
     for broker in _list_brokers(situation):
         if situation.health is None:
-            label, volumes = "nearly full", [volume for volume in broker.volumes if volume.is_nearly_full]
+            volumes = [volume for volume in broker.volumes if volume.is_nearly_full]
         else:
-            label, volumes = "full", [volume for volume in broker.volumes if volume.is_full]
+            volumes = [volume for volume in broker.volumes if volume.is_full]
         if volumes:
+            label = "full" if any(volume.is_full for volume in volumes) else "nearly full"
             text = f"Broker {broker.node_id} is {label}: {', '.join(map(Volume.describe, volumes))}."
             yield Finding(Severity.WARNING, text, Advice.of("free or add space"), node_ids=(broker.node_id,))
 
@@ -40,11 +41,9 @@ def coordinators_serve(situation: Situation) -> Iterator[Finding]:
         if isinstance(coordinators, Unknown):
             yield report_unknown("the coordinators", coordinators, node_id)
         elif coordinators is not None:
-            failed = coordinators.failed_partitions
-            if isinstance(failed, Unknown):
-                yield report_unknown("the group coordinator", failed, node_id, hazard_depends=False)
-                failed = ()
-            for text in describe_coordinator_defects(node_id, coordinators.loading, failed):
+            if coordinators.unseen is not None:
+                yield report_unknown("the group coordinator", coordinators.unseen, node_id, hazard_depends=False)
+            for text in describe_coordinator_defects(node_id, coordinators.loading, coordinators.failed_partitions):
                 yield Finding(Severity.WARNING, text, node_ids=(node_id,))
 
 
@@ -60,5 +59,5 @@ def describe_coordinator_defects(node_id: int, loading: Iterable[str], failed_pa
 def _list_brokers(situation: Situation) -> list[Broker]:
     """Return the brokers to judge. A gate judges only the nodes that it was asked about."""
     terms = situation.health
-    members = [member for member in situation.broker_members if terms is None or member.node_id in terms.serving_ids]
+    members = [member for member in situation.broker_members if terms is None or member.node_id in terms.examined_ids]
     return [member.broker for member in members if member.broker is not None]

@@ -1,0 +1,43 @@
+"""Finds the followers that a restarted broker leads but has lost, and says how to repair that broker.
+
+A gate blames such followers, and does not let their leader be stopped, since it has the only complete copy.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from kafkaproto.client import ClientError
+from kafkaproto.tools.connection_options import format_option
+from mockcontroller.rollout.cluster.partition_requests import PartitionKey, read_partitions
+from mockcontroller.rollout.context import RunContext
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.planning.plan_gates import format_announcements
+from mockcontroller.upgrade.text import remedies
+from mockcontroller.upgrade.text.document import Item
+from mockcontroller.upgrade.text.wording import format_names
+
+
+async def find_lost_followers(context: RunContext, facts: ClusterFacts, node_id: int) -> dict[PartitionKey, set[int]]:
+    """Return the running followers that are out of sync, for each partition that this broker leads."""
+    running_ids = {member.node_id for member in context.list_members(facts).values() if not member.has_down_role}
+    try:
+        states = await read_partitions(context.access, facts)
+    except ClientError:
+        return {}
+    led = (state for state in states if state.leader == node_id)
+    lost_ids = {state.key: running_ids.intersection(state.replicas).difference(state.isr) for state in led}
+    return {key: follower_ids for key, follower_ids in lost_ids.items() if follower_ids}
+
+
+def describe_repair(context: RunContext, node_id: int, partitions: Iterable[PartitionKey]) -> Item:
+    """Return the repair of the leader of these partitions, with a gate that accepts their outage."""
+    topics = sorted({key.topic for key in partitions})
+    options = ["--node-id", str(node_id), *format_option("--accept-outage", ",".join(topics))]
+    options += format_announcements(context.approval.announced.get(node_id, ()))
+    return Item(
+        "Check the certificate, the address and the firewall of its inter-broker listener. If the repair needs a "
+        f"restart, pass this gate and stop node {node_id}. Until it is back, those partitions of "
+        f"{format_names('topic', topics)} are offline.",
+        [remedies.run_gate("ok-to-stop", options, context.access.describe_connection())],
+    )
