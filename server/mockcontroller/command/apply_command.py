@@ -15,8 +15,8 @@ from mockcontroller.command.gate_commands import PROGRAM, parse_seconds
 from mockcontroller.upgrade.facts import gate_terms
 from mockcontroller.upgrade.facts.run_options import ACCEPT_FORMS, LEADER_CHOICES, RunOptions
 
-_SHELL_OPERATOR = re.compile(r"[;|&<>]+")
-_QUOTED_TEXT = re.compile(r"""\\.|'[^']*'|"(\\.|[^"\\])*\"""", re.DOTALL)
+_SHELL_OPERATOR = re.compile(r"[;|&<>\n]+")
+_QUOTED_TEXT = re.compile(r"""\\[^\n]|'[^']*'|"(\\.|[^"\\])*\"""", re.DOTALL)
 
 _DESCRIPTION = """\
 Carry out the plan: restart one node at a time with your COMMAND, verify each, and hold before an irreversible step.
@@ -124,8 +124,8 @@ def _parse_command(text: str) -> list[str]:
     if not arguments:
         raise argparse.ArgumentTypeError("expected a command")
     # As mere arguments, these would let the first program's success hide the failure of the second.
-    if operator := _SHELL_OPERATOR.search(_QUOTED_TEXT.sub(" ", text)):
-        raise argparse.ArgumentTypeError(f"no shell interprets {operator[0]}; quote it, or use a script or sh -c")
+    if operator := _SHELL_OPERATOR.search(_QUOTED_TEXT.sub(" ", text.strip())):
+        raise argparse.ArgumentTypeError(f"no shell interprets {operator[0]!r}; quote it, or use a script or sh -c")
     return arguments
 
 

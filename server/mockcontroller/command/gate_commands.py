@@ -63,7 +63,9 @@ def add_health_options(parser: argparse.ArgumentParser) -> None:
     summary = "the nodes that must run, with that release; default: all; those named must also have free space and "
     _add_id_option(parser, "--node-id", f"{summary}working coordinators")
     parser.add_argument(
-        "--accept-impaired", action="store_true", help="require neither of those, as in a rollback that repairs them"
+        "--accept-impaired",
+        action="store_true",
+        help="do not require free space or working coordinators, as in a rollback",
     )
     parser.add_argument(
         "--stable-for",

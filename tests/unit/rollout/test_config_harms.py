@@ -163,6 +163,23 @@ def test_only_the_value_that_a_file_has_announced_is_expected(cluster, announced
     assert "hunter2" not in cluster.state_file.read_text()
 
 
+def test_an_announced_value_may_replace_its_synonym(cluster):
+    change_in_restarts(cluster, {HOURS: "720"}, {HOURS: None, MILLISECONDS: "1000"})
+    for node_id in (1, 2, 3):
+        others = cluster.facts.get_static_config(node_id).current
+        config = StaticConfig({**others, HOURS: "720"}, {**others, MILLISECONDS: "1000"})
+        cluster.facts = cluster.facts.with_static_configs({node_id: config})
+
+    assert cluster.apply().kind == "held"
+
+
+def test_a_listener_that_gains_sasl_with_unsigned_tokens_stops_the_run(cluster):
+    before = LISTENERS | {"listener.name.internal.sasl.enabled.mechanisms": "OAUTHBEARER"}
+    change_in_restarts(cluster, before, {PROTOCOLS: "INTERNAL:SASL_SSL,CLIENT:SASL_SSL"})
+
+    assert "now accepts OAUTHBEARER" in cluster.apply().fields["seen"][0]
+
+
 def test_an_excerpt_of_a_file_announces_no_removal():
     config = StaticConfig({"process.roles": "broker", "num.io.threads": "16"}, {"node.id": "2"})
 

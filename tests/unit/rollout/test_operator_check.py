@@ -5,12 +5,12 @@ import sys
 import pytest
 import trio
 
-from mockcontroller.rollout import NodeRestart, RolloutError
+from mockcontroller.rollout import Interruption, NodeRestart, RolloutError
 from mockcontroller.rollout.processes.verifiers import CommandVerifier
 from mockcontroller.upgrade.planning.steps import Restart
 from tests.unit.tools.command_lines import run_line
 
-ACCEPT = ["verify=before"]
+ACCEPT = ["verify=before-2"]
 
 
 def set_check(cluster, passes):
@@ -54,6 +54,22 @@ def test_an_accepted_failure_lasts_only_until_the_check_passes(cluster):
     assert "On node 2, --verify: its failure was accepted." in ending.fields["notVerified"]
     assert cluster.apply(accept=ACCEPT).fields["accept"] == ["verify=1"]
     assert cluster.apply(accept=[*ACCEPT, "verify=1"]).kind == "held"
+
+
+def test_a_repair_is_noticed_although_the_check_needs_a_second_attempt(cluster):
+    calls = set_check(cluster, lambda: len(calls) == 3)
+
+    assert cluster.apply(accept=ACCEPT).fields["accept"] == ["verify=3"]
+
+
+def test_the_acceptance_of_one_run_does_not_excuse_a_later_failure_in_the_next(cluster):
+    interruption = Interruption()
+    cluster.on_event = lambda event: event.kind == "restarted" and interruption.request()
+    set_check(cluster, lambda: bool(cluster.requests))
+    cluster.apply(accept=ACCEPT, interruption=interruption)
+    set_check(cluster, lambda: False)
+
+    assert cluster.apply(accept=ACCEPT).fields["accept"] == ["verify=before-3"]
 
 
 def test_a_failure_after_a_restart_is_retried_and_then_stops_the_run_until_it_passes(cluster):
@@ -111,10 +127,12 @@ def test_a_string_is_not_taken_for_a_program(cluster):
     [
         ("''", "expected a command"),
         ("'true \"a'", "no closing quotation"),
-        ("'true && false'", "no shell interprets &&"),
-        ("'true; false'", "no shell interprets ;"),
-        ("'true x>/dev/null'", "no shell interprets >"),
+        ("'true && false'", "no shell interprets '&&'"),
+        ("'true; false'", "no shell interprets ';'"),
+        ("'true x>/dev/null'", "no shell interprets '>'"),
         ("\"no-such-program --if='lag > 0' a\\\\;\"", "is not an executable program"),
+        ("'true\nfalse'", "no shell interprets"),
+        ("true --accept verify=befor", "expected before-NODE, NODE or irreversible"),
         ("'true {node}'", "--verify: unknown placeholder {node}"),
         ("no-such-program", "--verify: 'no-such-program' is not an executable program"),
     ],

@@ -239,6 +239,22 @@ async def test_a_leader_that_loses_its_followers_gets_no_more_and_can_be_stopped
     assert check_stop(facts, FIRST, accept_outage=["orders"]).outcome == "passed"
 
 
+@virtually
+async def test_a_leader_is_not_blamed_for_a_follower_that_other_leaders_have_lost_too(tmp_path):
+    async with serve(tmp_path, TopicSpec("orders", ((2, 3), (1, 3)))) as cluster, trio.open_nursery() as nursery:
+
+        async def drop_follower():
+            await cluster.shrink_isr("orders", 1)
+            await cluster.shrink_isr("orders", 0)
+
+        cluster.on_event = lambda event: "leads partition" in event.message and nursery.start_soon(drop_follower)
+
+        ending = await cluster.apply(accept=["under-min-isr=orders"])
+
+    assert ending.fields["seen"] == ["Out of sync: replicas of topic orders on broker 3."]
+    assert "--accept-outage" not in ending.fields["goOn"]
+
+
 @pytest.mark.parametrize(
     ("options", "rebalances", "reason"),
     [

@@ -17,6 +17,8 @@ from mockcontroller.upgrade.text.wording import format_names
 _INCOMPLETE = "incomplete"
 LISTENER = "listener"
 VERIFY = "verify"
+BEFORE = "before-"
+IRREVERSIBLE = "irreversible"
 NEW_DIRECTORY = "new-directory"
 DATA_LOSS = "data-loss"
 _KINDS_WITH_NODES = (NEW_DIRECTORY, DATA_LOSS)
@@ -44,6 +46,8 @@ class Acceptances:
             kind, _, names = value.partition("=")
             if kind in _KINDS_WITH_NODES and not all(map(str.isdecimal, names.split(","))):
                 raise RolloutError(f"--accept {value!r}: expected node ids, as in {kind}=1,2")
+            if kind == VERIFY and not all(map(_is_occasion, names.split(","))):
+                raise RolloutError(f"--accept {value!r}: expected {BEFORE}NODE, NODE or {IRREVERSIBLE}")
             if kind in self._names and names:
                 # Kafka compares the names of listeners in upper case.
                 self._names[kind].update((names.upper() if kind == LISTENER else names).split(","))
@@ -89,6 +93,10 @@ class Acceptances:
         names = sorted({name for action in actions for name in action.edited_configs} - self._names["edit"])
         if names:
             yield MissingAcceptance(f"edit={','.join(names)}", f"{subject} {format_names('config', names)}.")
+
+
+def _is_occasion(text: str) -> bool:
+    return text == IRREVERSIBLE or text.removeprefix(BEFORE).isdecimal()
 
 
 def list_risks(plan: Assessment) -> list[Finding]:

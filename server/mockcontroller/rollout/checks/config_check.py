@@ -23,7 +23,7 @@ from mockcontroller.rollout.cluster.config_harms import find_harms
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
 from mockcontroller.rollout.events import Event, EventKind
-from mockcontroller.rollout.state.records import PendingRestart, Setting
+from mockcontroller.rollout.state.records import Origin, PendingRestart, Setting
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.planning.restart_steps import SNAPSHOT_INTERVAL_CONFIG
 from mockcontroller.upgrade.text.document import Item, Section
@@ -150,7 +150,12 @@ class ConfigCheck:
         # COMMAND has caused neither a new default nor a change of a dynamic value.
         suspect_names = {change.name for change in unexpected if change.cause is Cause.FILE and not change.is_loss}
         for harm in find_harms(list_values(pending.settings), list_values(settings)):
-            if causes := [name for name in harm.names if name in suspect_names]:
+            causes = [name for name in harm.names if name in suspect_names]
+            # Whoever expects the value in effect also expects the removal of its synonym.
+            set_names = [
+                name for name in harm.names if name in settings and settings[name].origin is not Origin.DEFAULT
+            ]
+            if causes and expected_names.isdisjoint(set_names[:1]):
                 names += causes
                 seen.append(harm.text)
         if not names:

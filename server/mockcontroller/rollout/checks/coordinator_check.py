@@ -25,8 +25,9 @@ from mockcontroller.upgrade.facts.roles import Broker
 from mockcontroller.upgrade.facts.service import OFFSETS_TOPIC, Coordinators
 
 COORDINATORS = "coordinators"
+_MOVED_GROUPS = "the groups that other brokers have taken over"
 _TRANSACTIONS_TOPIC = "__transaction_state"
-_SHOWS_FAILED_LOADS = "4.0"
+_FIRST_RELEASE_WITH_LOAD_ERRORS = "4.0"
 """The first release whose group coordinator returns an error after a failed load."""
 
 
@@ -37,7 +38,9 @@ async def record_coordinators(context: RunContext, broker: Broker, evidence: Evi
     except ClientError:
         return evidence
     return replace(
-        evidence, served_offsets=coordinators.served_partitions, failed_offsets=coordinators.failed_partitions
+        evidence,
+        served_offsets_partitions=coordinators.served_partitions,
+        failed_offsets_partitions=coordinators.failed_partitions,
     )
 
 
@@ -84,7 +87,7 @@ class CoordinatorCheck:
     async def _list_defects(self, broker: Broker) -> list[str]:
         try:
             self._coordinators = own = await _read(self._context, broker)
-            new_failures = own.failed_partitions - self._evidence.failed_offsets
+            new_failures = own.failed_partitions - self._evidence.failed_offsets_partitions
             defects = describe_coordinator_defects(self._node_id, own.loading, new_failures)
             return defects or await self._list_defects_of_successors()
         except ClientError as error:
@@ -93,21 +96,24 @@ class CoordinatorCheck:
     async def _list_defects_of_successors(self) -> list[str]:
         """Ask the brokers that have taken over partitions, about those partitions alone."""
         facts = self._context.last_facts
-        moved = self._evidence.served_offsets - self._coordinators.served_partitions
-        if facts is None or not moved:
+        moved_partitions = self._evidence.served_offsets_partitions - self._coordinators.served_partitions
+        if facts is None or not moved_partitions:
             return []
         states = await read_partitions(self._context.access, facts, [OFFSETS_TOPIC])
-        leaders = {state.partition: state.leader for state in states if state.partition in moved}
+        leaders = {state.partition: state.leader for state in states if state.partition in moved_partitions}
         defects = []
         for leader_id in sorted(set(leaders.values()) - {self._node_id}):
             successor = facts.brokers.get(leader_id)
             if successor is None or successor.address is None:
+                self._coverage.add_gap(_MOVED_GROUPS, "their new coordinator cannot be asked from here")
                 continue
             coordinators = await _read(self._context, successor)
-            taken = {index for index in leaders if leaders[index] == leader_id}
-            is_loading = "group" in coordinators.loading and not taken <= coordinators.served_partitions
+            if coordinators.unseen is not None:
+                self._coverage.add_gap(_MOVED_GROUPS, coordinators.unseen.reason)
+            led_partitions = {index for index in leaders if leaders[index] == leader_id}
+            is_loading = "group" in coordinators.loading and not led_partitions <= coordinators.served_partitions
             loading = ["group"] if is_loading else []
-            defects += describe_coordinator_defects(leader_id, loading, taken & coordinators.failed_partitions)
+            defects += describe_coordinator_defects(leader_id, loading, led_partitions & coordinators.failed_partitions)
         return defects
 
     def _note_results(self, facts: ClusterFacts, member: Member) -> None:
@@ -119,9 +125,12 @@ class CoordinatorCheck:
             coverage.add_gap("the group coordinator", "it did not serve some of its groups before the restart either")
         elif own.served_partitions:
             coverage.add(COORDINATORS)
-            if member.predates(_SHOWS_FAILED_LOADS):
-                coverage.add_gap("the load of groups", f"Kafka shows a failure only from {_SHOWS_FAILED_LOADS} on")
+            if member.predates(_FIRST_RELEASE_WITH_LOAD_ERRORS):
+                coverage.add_gap(
+                    "the loading of group state",
+                    f"Kafka shows a failure only from {_FIRST_RELEASE_WITH_LOAD_ERRORS} on",
+                )
         elif OFFSETS_TOPIC in facts.topic_names:
             coverage.add_gap("the group coordinator", f"the broker leads no partition of {OFFSETS_TOPIC}")
         if _TRANSACTIONS_TOPIC in facts.topic_names:
-            coverage.add_gap("the load of transactions", "Kafka does not show a failure")
+            coverage.add_gap("the loading of transaction state", "Kafka does not show a failure")

@@ -13,7 +13,6 @@ from kafkaproto.client.errors import error_name
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.rollout.checks.coverage import Coverage
 from mockcontroller.rollout.checks.lost_followers import describe_repair, find_lost_followers
-from mockcontroller.rollout.checks.node_states import is_serving
 from mockcontroller.rollout.cluster.partition_requests import (
     PartitionKey,
     PartitionState,
@@ -138,16 +137,17 @@ class LeadershipCheck:
         self._leads_probe = state is not None and state.leader == self._node_id
         if state is None or not self._leads_probe:
             return
-        dropped_ids = self._followers.intersection(state.replicas).difference(state.isr)
-        running_ids = sorted(node_id for node_id in dropped_ids if is_serving(self._context, facts, node_id))
-        if running_ids:
-            followers = format_names("broker", running_ids)
-            shrunk = await find_lost_followers(self._context, facts, self._node_id)
+        if self._followers.intersection(state.replicas) <= set(state.isr):
+            return
+        lost_followers = await find_lost_followers(self._context, facts, self._node_id)
+        # The gate explains a follower that is down, or that has a defect of its own.
+        if lost_ids := self._followers.intersection(lost_followers.get(state.key, ())):
+            followers = format_names("broker", sorted(lost_ids))
             raise StepError(
                 f"Node {self._node_id} cannot lead.",
                 [f"It leads partition {state.key}, and {followers} fell out of sync with it."],
                 node_id=self._node_id,
-                preparation=describe_repair(self._context, self._node_id, {state.key, *shrunk}),
+                preparation=describe_repair(self._context, self._node_id, lost_followers),
                 remedy=f"Then {RESUME}, which runs COMMAND if the node is down. If the followers have caught up by "
                 "themselves, you can go on without this check:",
                 accept=[f"risk={LEADERSHIP}"],

@@ -133,9 +133,9 @@ class ListenerCheck:
             subject = f"the certificate of listener {name}"
             coverage.add_gap(f"the chain of {subject}", "its clients have their own trust stores")
             if ListenerStage.NAMES not in passed:
-                coverage.add_gap(subject, "it does not match the host, which no earlier one was seen to do")
+                coverage.add_gap(subject, "it does not match the host, and no match was recorded before the restart")
             if ListenerStage.DATES not in passed:
-                coverage.add_gap(subject, "it is not valid now, which no earlier one was seen to be")
+                coverage.add_gap(subject, "its dates are invalid, and no valid ones were recorded before the restart")
         if ListenerStage.API_VERSIONS not in passed:
             coverage.add_gap(f"ApiVersions at listener {name}", "it failed before too, as without a client certificate")
         if self._endpoints[name].security_protocol in SASL_PROTOCOLS:
@@ -149,6 +149,8 @@ class ListenerCheck:
             return "a change was accepted"
         if ListenerStage.CONNECTION not in passed:
             return "it was out of reach from here before the restart"
+        if ListenerStage.OWN_ADDRESS not in passed:
+            return "another node advertises the same address, as before the restart"
         if passed <= {ListenerStage.OWN_ADDRESS, ListenerStage.CONNECTION}:
             return "it only accepts a connection, as with required client certificates on TLS 1.2"
         return None

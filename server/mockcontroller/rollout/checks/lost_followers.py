@@ -19,15 +19,24 @@ from mockcontroller.upgrade.text.wording import format_names
 
 
 async def find_lost_followers(context: RunContext, facts: ClusterFacts, node_id: int) -> dict[PartitionKey, set[int]]:
-    """Return the running followers that are out of sync, for each partition that this broker leads."""
+    """Return the running followers that are out of sync, for each partition that this broker leads.
+
+    A follower that is out of sync with another leader too has a defect of its own, and is left out.
+    """
     running_ids = {member.node_id for member in context.list_members(facts).values() if not member.has_down_role}
     try:
         states = await read_partitions(context.access, facts)
     except ClientError:
         return {}
-    led = (state for state in states if state.leader == node_id)
-    lost_ids = {state.key: running_ids.intersection(state.replicas).difference(state.isr) for state in led}
-    return {key: follower_ids for key, follower_ids in lost_ids.items() if follower_ids}
+    lost_ids = {}
+    defective_ids: set[int] = set()
+    for state in states:
+        follower_ids = running_ids.intersection(state.replicas).difference(state.isr)
+        if state.leader == node_id:
+            lost_ids[state.key] = follower_ids
+        else:
+            defective_ids |= follower_ids
+    return {key: follower_ids - defective_ids for key, follower_ids in lost_ids.items() if follower_ids - defective_ids}
 
 
 def describe_repair(context: RunContext, node_id: int, partitions: Iterable[PartitionKey]) -> Item:
@@ -38,6 +47,6 @@ def describe_repair(context: RunContext, node_id: int, partitions: Iterable[Part
     return Item(
         "Check the certificate, the address and the firewall of its inter-broker listener. If the repair needs a "
         f"restart, pass this gate and stop node {node_id}. Until it is back, those partitions of "
-        f"{format_names('topic', topics)} are offline.",
+        f"{format_names('topic', topics)} may be offline.",
         [remedies.run_gate("ok-to-stop", options, context.access.describe_connection())],
     )

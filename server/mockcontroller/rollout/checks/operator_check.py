@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import trio
 
-from mockcontroller.rollout.approval.acceptances import VERIFY
+from mockcontroller.rollout.approval.acceptances import BEFORE, IRREVERSIBLE, VERIFY
 from mockcontroller.rollout.checks.gates import RoundCheck
 from mockcontroller.rollout.checks.retries import retry_check
 from mockcontroller.rollout.context import RunContext
@@ -14,8 +14,6 @@ from mockcontroller.rollout.errors import RESUME, RefusalError, StepError
 from mockcontroller.rollout.events import EventKind
 from mockcontroller.rollout.processes.command_template import KEEP, NodeRestart
 
-_BEFORE = "before"
-_IRREVERSIBLE = "irreversible"
 _ACTIVITY = "Running the check of --verify."
 _SHORTEST_ATTEMPT_S = 30
 """What an attempt gets even if ``--wait`` ends sooner. A client may need that long to start and to time out."""
@@ -37,8 +35,10 @@ class OperatorCheck:
         """Run the check unless this run has already, since one that fails anyway would blame the first node."""
         if self._has_run:
             return
-        if reasons := await self._run(replace(request, release=KEEP), may_fail=self._accepts(_BEFORE)):
-            raise RefusalError(["Your check fails before any restart.", *reasons], accept=[f"{VERIFY}={_BEFORE}"])
+        occasion = f"{BEFORE}{request.node_id}"
+        if reasons := await self._run(replace(request, release=KEEP), may_fail=self._accepts(occasion)):
+            reasons.insert(0, "Your check fails before the first restart of this run.")
+            raise RefusalError(reasons, accept=[f"{VERIFY}={occasion}"])
 
     async def run_after_restart(self, request: NodeRestart, on_round: RoundCheck) -> bool:
         """Run the check for a restarted node, and return whether it has passed."""
@@ -55,12 +55,12 @@ class OperatorCheck:
 
     async def run_before_irreversible_step(self, request: NodeRestart) -> None:
         """Run the check before the step that ends the chance to roll back."""
-        if reasons := await self._run(request, may_fail=self._accepts(_IRREVERSIBLE)):
+        if reasons := await self._run(request, may_fail=self._accepts(IRREVERSIBLE)):
             raise StepError(
                 "Your check fails, so the irreversible step was not taken.",
                 reasons,
                 remedy=f"Repair the cause, and {RESUME}. To take the step nevertheless, add:",
-                accept=[f"{VERIFY}={_IRREVERSIBLE}"],
+                accept=[f"{VERIFY}={IRREVERSIBLE}"],
             )
 
     def _accepts(self, occasion: object) -> bool:
@@ -87,8 +87,9 @@ class OperatorCheck:
         if not may_fail:
             self._is_failing = False
             return await retry_check(context, attempt, _ACTIVITY, node_id, on_round)
-        with context.clock.wait(_ACTIVITY, node_id):
-            reasons = await attempt()
+        # A restart that has repaired the check must be noticed, although its clients need a moment.
+        limit_s = 0 if node_id is None else min(context.options.wait_s, _SHORTEST_ATTEMPT_S)
+        reasons = await retry_check(context, attempt, _ACTIVITY, node_id, on_round, limit_s=limit_s)
         self._is_failing = bool(reasons)
         if reasons:
             context.emit(EventKind.NOTICE, f"Warning: {reasons[0]} That was accepted.", node_id)

@@ -20,13 +20,17 @@ async def retry_check(
     activity: str,
     node_id: int | None,
     on_round: RoundCheck | None = None,
+    *,
+    limit_s: float | None = None,
 ) -> list[str]:
     """Return the reasons of the last attempt, which are none if it has passed.
 
-    With ``on_round``, the cluster is inspected between the attempts, so that a crash is not waited out.
+    With ``on_round``, the cluster is inspected between the attempts, so that a crash is not waited out. ``limit_s``
+    replaces ``--wait``.
     """
     reported_reason = None
-    with context.clock.wait(activity, node_id, limit_s=context.options.wait_s) as wait:
+    limit_s = context.options.wait_s if limit_s is None else limit_s
+    with context.clock.wait(activity, node_id, limit_s=limit_s) as wait:
         while (reasons := await attempt()) and trio.current_time() < wait.deadline:
             if reasons[0] != reported_reason:
                 wait.reason = reported_reason = reasons[0]

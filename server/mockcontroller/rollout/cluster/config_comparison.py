@@ -17,6 +17,7 @@ from kafkaproto.config.effective import find_effective_value
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.constants import ConfigResourceType, ConfigSource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
+from kafkaproto.schema.config_facts import listener_suffix
 from kafkaproto.secrets import HIDDEN, shown
 from mockcontroller.decisions.release_changes import REMOVED_BROKER_CONFIGS
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
@@ -106,7 +107,8 @@ def record_announcements(config: StaticConfig, settings: Mapping[str, Setting]) 
 
 
 def _is_safe_to_remove(name: str) -> bool:
-    return name not in _DIRECTORY_CONFIGS and not can_do_harm(name) and not _may_be_hidden(name)
+    is_for_security = (listener_suffix(name) or name).startswith(("ssl.", "sasl.", "principal."))
+    return name not in _DIRECTORY_CONFIGS and not is_for_security and not can_do_harm(name) and not _may_be_hidden(name)
 
 
 def _may_be_hidden(name: str) -> bool:

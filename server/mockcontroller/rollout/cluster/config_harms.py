@@ -235,10 +235,12 @@ def _compare_endpoints(before: Values, after: Values) -> Iterator[Harm]:
     protocol_names = (node_listeners.PROTOCOLS, node_listeners.LISTENERS)
     had_plaintext = any(old.security_protocol == SecurityProtocol.PLAINTEXT for old in old_endpoints.values())
     for name, new in new_endpoints.items():
+        if new.security_protocol in SASL_PROTOCOLS:
+            old_protocol = old_endpoints[name].security_protocol if name in old_endpoints else None
+            if old_protocol in SASL_PROTOCOLS or not had_plaintext:
+                yield from _compare_mechanisms(name, before, after, had_sasl=old_protocol in SASL_PROTOCOLS)
         if name in old_endpoints:
             yield from _compare_protocols(f"Listener {name}", protocol_names, old_endpoints[name], new, after)
-            if old_endpoints[name].security_protocol in SASL_PROTOCOLS:
-                yield from _compare_mechanisms(name, before, after)
         elif new.security_protocol == SecurityProtocol.PLAINTEXT and not had_plaintext:
             yield Harm(
                 HarmKind.SECURITY, protocol_names, f"It {HarmKind.SECURITY}: listener {name} is new, and PLAINTEXT."
@@ -271,12 +273,17 @@ def _compare_protocols(
         yield Harm(HarmKind.SECURITY, names, f"{subject} {HarmKind.SECURITY}: it was {old_name}, and is {new_name}.")
 
 
-def _compare_mechanisms(listener: str, before: Values, after: Values) -> Iterator[Harm]:
-    """PLAIN sends a password as it is. Without its own handler, OAUTHBEARER accepts tokens that have no signature."""
+def _compare_mechanisms(listener: str, before: Values, after: Values, *, had_sasl: bool) -> Iterator[Harm]:
+    """PLAIN is weaker than other mechanisms. Without a handler, OAUTHBEARER even accepts tokens without a signature."""
     prefix = build_config_prefix(listener)
-    names = (f"{prefix}{_MECHANISMS}", _MECHANISMS)
-    old, new = (_find_value(values, *names).upper() for values in (before, after))
+    override = f"{prefix}{_MECHANISMS}"
+    old, new = (set(split_list(_find_value(values, override, _MECHANISMS).upper())) for values in (before, after))
     has_handler = f"{prefix}oauthbearer.sasl.server.callback.handler.class" in after
-    weak = {"PLAIN"} if has_handler else {"PLAIN", "OAUTHBEARER"}
-    for mechanism in sorted(weak.intersection(split_list(new)).difference(split_list(old))):
+    weak = set() if has_handler else {"OAUTHBEARER"}
+    names: tuple[str, ...] = (override, _MECHANISMS)
+    if had_sasl:
+        weak = (weak | {"PLAIN"}) - old
+    else:
+        names += (node_listeners.PROTOCOLS, node_listeners.LISTENERS)
+    for mechanism in sorted(weak & new):
         yield Harm(HarmKind.SECURITY, names, f"Listener {listener} {HarmKind.SECURITY}: it now accepts {mechanism}.")

@@ -89,8 +89,8 @@ class StoredEvidence(TypedDict):
     offsets_gap: str | None
     listeners: dict[str, list[Literal["own-address", "connection", "names", "dates", "api-versions"]]]
     led_partitions: dict[str, list[int]] | None
-    served_offsets: list[int]
-    failed_offsets: list[int]
+    served_offsets_partitions: list[int]
+    failed_offsets_partitions: list[int]
 
 
 StoredRestartStage = Literal["queued", "launched", "returned", "failed"]

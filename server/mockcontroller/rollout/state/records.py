@@ -122,9 +122,9 @@ class Evidence:
     """The stages that each listener has passed, by its name."""
     led_partitions: Mapping[str, Sequence[int]] | None = None
     """The partitions that it led as their preferred replica, by topic, unless they could not be read."""
-    served_offsets: frozenset[int] = frozenset()
+    served_offsets_partitions: frozenset[int] = frozenset()
     """The partitions of the offsets topic whose groups it served."""
-    failed_offsets: frozenset[int] = frozenset()
+    failed_offsets_partitions: frozenset[int] = frozenset()
     """The partitions of the offsets topic that it led without serving their groups."""
 
 

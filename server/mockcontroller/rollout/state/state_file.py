@@ -292,8 +292,8 @@ def _encode_evidence(evidence: Evidence) -> StoredEvidence:
         "offsets_gap": evidence.offsets_gap,
         "listeners": {name: [stage.value for stage in sorted(stages)] for name, stages in evidence.listeners.items()},
         "led_partitions": None if led is None else {topic: list(indexes) for topic, indexes in led.items()},
-        "served_offsets": sorted(evidence.served_offsets),
-        "failed_offsets": sorted(evidence.failed_offsets),
+        "served_offsets_partitions": sorted(evidence.served_offsets_partitions),
+        "failed_offsets_partitions": sorted(evidence.failed_offsets_partitions),
     }
 
 
@@ -309,8 +309,8 @@ def _decode_evidence(stored: StoredEvidence) -> Evidence:
         offsets_gap=stored["offsets_gap"],
         listeners={name: frozenset(map(ListenerStage, stages)) for name, stages in stored["listeners"].items()},
         led_partitions=stored["led_partitions"],
-        served_offsets=frozenset(stored["served_offsets"]),
-        failed_offsets=frozenset(stored["failed_offsets"]),
+        served_offsets_partitions=frozenset(stored["served_offsets_partitions"]),
+        failed_offsets_partitions=frozenset(stored["failed_offsets_partitions"]),
     )
 
 
