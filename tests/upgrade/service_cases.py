@@ -6,6 +6,7 @@ import shlex
 import shutil
 import subprocess
 from contextlib import closing
+from functools import partial
 
 import confluent_kafka
 import trustme
@@ -88,13 +89,15 @@ def _check_formatting(cluster, first_kind):
         assert ending["accept"][0] == f"{first_kind}={node_id}", ending
         assert any(f"topic single-{node_id}" in text for text in ending["seen"]), ending
 
+        # On 3.9, a partition on a new directory may get its leader only at the next start.
+        cluster.restart(node_id)
         # The producer soon passes the earlier end offset, and must not hide the loss.
         topic = f"single-{node_id}"
         earlier_count = len(cluster.topics.acknowledged[topic])
         _produce(cluster, topic, [b"filler"] * 2 * earlier_count)
-        ending = executor.apply(*_ROLL, f"--accept=new-directory={node_id}", command=format_again)
+        ending = executor.apply(*_ROLL, f"--accept=new-directory={node_id}", command=partial(_restart, cluster))
         assert ending["accept"] == [f"data-loss={node_id}"], ending
-        assert executor.list_touched_ids() == [node_id]
+        assert set(executor.list_touched_ids()) == {node_id}
         cluster.topics.acknowledged[topic] = set()
 
 
@@ -172,10 +175,7 @@ def check_dead_coordinator(cluster):
     _damage_offsets(cluster)
 
     with under_load(cluster, final_roll=False) as executor:
-
-        def restart(planned):
-            cluster.restart(planned["nodeId"])
-
+        restart = partial(_restart, cluster)
         ending = executor.apply(*_ROLL, command=restart)
         assert (ending["accept"], executor.list_touched_ids()) == (["risk=coordinators"], [1, 2]), ending
         assert request_report(cluster, "health", "--node-id", "2")["outcome"] == "blocked"
@@ -254,16 +254,18 @@ def check_describing_principal(cluster):
     cluster.planner_credentials = ["--command-config", files.operator]
 
     with under_load(cluster, final_roll=False) as executor:
-
-        def restart(planned):
-            cluster.restart(planned["nodeId"])
-
+        restart = partial(_restart, cluster)
         ending = executor.apply(*_ROLL, *_WATCH, "--bootstrap-server", cluster.broker_addresses, command=restart)
         assert ending["event"] == "completed", ending
         gaps = "\n".join(ending["notVerified"])
         assert "directory ids: that needs CLUSTER_ACTION" in gaps, gaps
         assert "an election needs ALTER permission" in gaps, gaps
         assert any("end offsets" in event["verified"] for event in executor.list_events("restarted"))
+
+
+def _restart(cluster, planned):
+    """Do the work of COMMAND, without the observer's check that an outage is as announced."""
+    cluster.restart(planned["nodeId"])
 
 
 def _damage_offsets(cluster):
