@@ -15,11 +15,10 @@ import trio
 
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.uuids import random_uuid, uuid_to_text
+from mockcontroller.node.log_directory import change_directory
 from mockcontroller.node.ports import close_listeners, listen_for
 from mockcontroller.node.running_nodes import RunningNodes
 from mockcontroller.options.listener_config import ListenerConfig, loopback_of
-from mockcontroller.options.table import OptionError
-from mockcontroller.state.broker_state import VOLUME_BYTES, LogDirectory
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.requests import RequestContext
@@ -247,7 +246,10 @@ class Cluster:
 
         It leads if it restores the majority. Raises `ClusterStateError` for a running or unknown node.
         """
-        directory = self._plan_directory(node_id, is_new=new_log_directory, free_bytes=free_bytes)
+        directory = self.raft.broker_state.get_directory(node_id)
+        directory = change_directory(directory, is_new=new_log_directory, free_bytes=free_bytes)
+        if (new_log_directory or free_bytes is not None) and node_id not in self.addresses("broker"):
+            raise ClusterStateError(f"node {node_id!r} is not a mock broker, so it has no simulated log directory")
         if node_id in self.real_brokers:
             await self.real_brokers[node_id].start()
             return
@@ -260,20 +262,6 @@ class Cluster:
             listeners = await self._reopen_listeners(node_id)
             self.raft.broker_state.directories[node_id] = directory
             await self._running.start(config, listeners, self.raft)
-
-    def _plan_directory(self, node_id: int, *, is_new: bool, free_bytes: int | None) -> LogDirectory:
-        """Return the log directory with which a node starts. Raises ``ValueError`` for an invalid change."""
-        directory = self.raft.broker_state.get_directory(node_id)
-        if not isinstance(is_new, bool):
-            raise OptionError(f"new_log_directory: expected a boolean, not {is_new!r}")
-        if free_bytes is not None and not (type(free_bytes) is int and 0 <= free_bytes <= VOLUME_BYTES):
-            raise OptionError(f"free_bytes: expected an integer from 0 to {VOLUME_BYTES}, not {free_bytes!r}")
-        is_mock_broker = any(listener.kind == "broker" for listener in self.listeners.get(node_id, ()))
-        if (is_new or free_bytes is not None) and not is_mock_broker:
-            raise ClusterStateError(f"node {node_id!r} is not a mock broker, so it has no simulated log directory")
-        if is_new:
-            directory = LogDirectory(directory_id=random_uuid(random.Random()))
-        return directory if free_bytes is None else directory._replace(free_bytes=free_bytes)
 
     def check_resettable(self) -> None:
         """Raise `ClusterStateError` if part of the state is outside this process."""

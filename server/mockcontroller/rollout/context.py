@@ -15,8 +15,8 @@ from mockcontroller.rollout.events import Event, EventKind, Listener
 from mockcontroller.rollout.processes.interruption import Interruption
 from mockcontroller.rollout.processes.restarters import Restarter
 from mockcontroller.rollout.processes.verifiers import Verifier
+from mockcontroller.rollout.state.journal import Journal
 from mockcontroller.rollout.state.records import Approval, Contact, State
-from mockcontroller.rollout.state.transitions import Journal
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.goal import Goal
 from mockcontroller.upgrade.facts.members import Member

@@ -29,7 +29,7 @@ from mockcontroller.rollout.processes.interruption import Interruption
 from mockcontroller.rollout.processes.locks import StateLocks
 from mockcontroller.rollout.processes.restarters import CommandRestarter, FunctionRestarter, Restarter
 from mockcontroller.rollout.processes.verifiers import CommandVerifier, FunctionVerifier, Verifier
-from mockcontroller.rollout.state.transitions import Journal
+from mockcontroller.rollout.state.journal import Journal
 from mockcontroller.upgrade.facts.gate_terms import LEADER_WAIT_S
 from mockcontroller.upgrade.facts.goal import Goal
 from mockcontroller.upgrade.facts.run_options import LEADER_CHOICES, RunOptions

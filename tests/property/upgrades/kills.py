@@ -31,7 +31,7 @@ class Killer:
     async def advance(self) -> Event | None:
         """Advance the rollout, and return its last event, or ``None`` if it was killed."""
         try:
-            with mock.patch("mockcontroller.rollout.state.transitions.write_state", self._write_state):
+            with mock.patch("mockcontroller.rollout.state.journal.write_state", self._write_state):
                 return await self._rollout.advance()
         except _Killed:
             self._is_dead = False

@@ -16,9 +16,9 @@ from mockcontroller.planner import Goal
 from mockcontroller.rollout.cluster import admin_steps
 from mockcontroller.rollout.errors import LaunchError
 from mockcontroller.rollout.processes.restarters import FunctionRestarter
-from mockcontroller.rollout.state import transitions
+from mockcontroller.rollout.state.journal import Journal
 from mockcontroller.rollout.state.state_file import write_state
-from mockcontroller.rollout.state.transitions import TRANSITIONS, Journal
+from mockcontroller.rollout.state.transitions import TRANSITIONS
 from mockcontroller.upgrade.facts.situation import Situation
 from tests.compatibility.modelled_rollouts import ROLLOUTS, LoggedCluster, Rollout
 from tests.unit.upgrade.clusters import build_cluster, stop, with_topic_configs
@@ -68,7 +68,7 @@ class WatchedCluster(LoggedCluster):
                 raise Killed
 
         monkeypatch.setattr(Journal, "_follow", note_row)
-        monkeypatch.setattr(transitions, "write_state", write)
+        monkeypatch.setattr("mockcontroller.rollout.state.journal.write_state", write)
 
     def apply(self, *arguments, **options):
         with suppress(Killed):

@@ -12,8 +12,8 @@ from mockcontroller.planner import Goal
 from mockcontroller.rollout import Interruption, RolloutError
 from mockcontroller.rollout.cluster import admin_steps
 from mockcontroller.rollout.state import state_file
+from mockcontroller.rollout.state.journal import Journal, TransitionError
 from mockcontroller.rollout.state.records import Origin, RolloutStage, Setting, State
-from mockcontroller.rollout.state.transitions import Journal, TransitionError
 from mockcontroller.upgrade.planning.steps import Restart
 from tests.unit.upgrade.clusters import build_cluster, stop, with_topic_configs
 

@@ -24,8 +24,8 @@ from mockcontroller.rollout.errors import RefusalError, RolloutError
 from mockcontroller.rollout.events import Event, EventKind
 from mockcontroller.rollout.loop.observation import Observation, plan_remainder
 from mockcontroller.rollout.processes.command_template import NodeRestart
+from mockcontroller.rollout.state.journal import Proposal
 from mockcontroller.rollout.state.records import State
-from mockcontroller.rollout.state.transitions import Proposal
 from mockcontroller.upgrade.rendering.headlines import describe_readiness
 
 Confirmation = Callable[[str], bool]

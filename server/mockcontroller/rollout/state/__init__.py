@@ -1,1 +1,1 @@
-"""What a rollout remembers between runs. Only ``transitions`` changes it."""
+"""What a rollout remembers between runs. Only ``journal`` changes it."""
