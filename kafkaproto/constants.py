@@ -22,6 +22,11 @@ METADATA_TOPIC_ID: Final = uuid.UUID(int=1)
 METADATA_PARTITION: Final = f"{METADATA_TOPIC}-0"
 """The name of the directory of the metadata topic's only partition."""
 
+# The topics of the coordinators.
+OFFSETS_TOPIC: Final = "__consumer_offsets"
+TRANSACTIONS_TOPIC: Final = "__transaction_state"
+SHARE_STATE_TOPIC: Final = "__share_group_state"
+
 # The endpoint types of DescribeCluster.
 BROKER_ENDPOINTS: Final = 1
 CONTROLLER_ENDPOINTS: Final = 2

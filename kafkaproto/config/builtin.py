@@ -148,13 +148,13 @@ def _add_broker_bounds(facts: _Facts, validator: Validator | None) -> Validator 
     if validator is not None:
         checks.append(validator)
     if "at_least_config" in facts:
-        minimum = int(_get_broker_default(facts["at_least_config"]))
+        minimum = int(get_broker_default(facts["at_least_config"]))
         checks.append(validators.at_least(minimum))
     if "at_most_config" in facts:
-        maximum = int(_get_broker_default(facts["at_most_config"]))
+        maximum = int(get_broker_default(facts["at_most_config"]))
         checks.append(validators.at_most(maximum))
     if "one_of_config" in facts:
-        choices = _get_broker_default(facts["one_of_config"]).split(",")
+        choices = get_broker_default(facts["one_of_config"]).split(",")
         checks.append(validators.in_list(choices))
 
     if not checks:
@@ -164,7 +164,8 @@ def _add_broker_bounds(facts: _Facts, validator: Validator | None) -> Validator 
     return validators.both(*checks)
 
 
-def _get_broker_default(name: str) -> str:
+def get_broker_default(name: str) -> str:
+    """Return the text of a broker config's default in the bundled release."""
     default: str = config_facts("broker")[name]["default"]
     return default
 

@@ -11,6 +11,7 @@ from functools import partial
 import confluent_kafka
 import trustme
 
+from kafkaproto.constants import OFFSETS_TOPIC
 from tests.certificates import Certificates
 from tests.releases import NEWEST_RELEASE
 
@@ -31,7 +32,6 @@ _SHORT_LAG_TIME = {"replica.lag.time.max.ms": "4000"}
 _WATCH = ("--stable-for", "11")
 """As long as the probe takes with that lag time, so that leaders are restored by default."""
 _RETENTION = "log.retention.hours"
-_OFFSETS_TOPIC = "__consumer_offsets"
 _MIB = 2**20
 
 
@@ -170,7 +170,7 @@ def check_dead_coordinator(cluster):
     cluster.boot("4.1", {1: CONTROLLER, 2: BROKER, 3: BROKER})
     cluster.topics.create("orders", {MIN_ISR: "1"})
     assert request_report(cluster, "health", "--node-id", "2,3", "--wait", "45")["outcome"] == "passed"
-    assert _OFFSETS_TOPIC not in cluster.probe.read_partitions()
+    assert OFFSETS_TOPIC not in cluster.probe.read_partitions()
 
     _damage_offsets(cluster)
 

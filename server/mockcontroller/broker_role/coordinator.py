@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from kafkaproto.constants import AclOperation, AclResourceType
+from kafkaproto.constants import OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC, AclOperation, AclResourceType
 from kafkaproto.messages.base import Struct
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.replicas import is_broker, respond_paced
@@ -20,7 +20,7 @@ from mockcontroller.state.node import NodeState
 
 GROUP, TRANSACTION, SHARE = range(3)
 """The coordinator key types."""
-TOPICS = ("__consumer_offsets", "__transaction_state", "__share_group_state")
+TOPICS = (OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC)
 """The internal topic of each key type."""
 
 _RESOURCES = {

@@ -15,6 +15,7 @@ from kafkaproto.client.address_book import BROKER
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError, UnsupportedByServerError
+from kafkaproto.constants import OFFSETS_TOPIC
 from kafkaproto.messages import (
     DescribeGroupsRequest,
     DescribeGroupsResponse,
@@ -28,7 +29,7 @@ from mockcontroller.metadata.java_hash import hash_coordinator_key
 from mockcontroller.planner.broker_partitions import read_metadata
 from mockcontroller.planner.probing import explain_failure
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
-from mockcontroller.upgrade.facts.service import OFFSETS_TOPIC, Coordinators
+from mockcontroller.upgrade.facts.service import Coordinators
 from mockcontroller.upgrade.facts.unknown import Unknown
 
 GROUP_PREFIX = "kafka-upgrade-probe-"

@@ -22,6 +22,9 @@ FIRST = 2
 """The node that restarts first, since node 1 leads the quorum."""
 BALANCED = ((1, 2, 3), (2, 3, 1), (3, 1, 2), (2, 1, 3))
 ORDERS = TopicSpec("orders", BALANCED)
+OFFSETS = TopicSpec("__consumer_offsets", BALANCED)
+QUICK = {"stable_for_s": 0}
+HIDDEN_LOG = {"through_broker": True, "hides_controllers": True}
 SHORT_LAG_TIME = {"replica.lag.time.max.ms": "2000"}
 WATCH_S = 8
 """The watch of a probe at that lag time. Each further second would cost a round of a gate."""
@@ -116,6 +119,11 @@ async def serve(directory, *topics, properties=SHORT_LAG_TIME, **fields):
     with mock.patch.object(static_configs, "list_controller_settings", return_value=properties):
         async with simulate(spec) as simulated:
             yield ServingCluster(simulated, directory / "state.json")
+
+
+def check_stopped_at_first(cluster, ending, *accept):
+    assert (ending.kind, ending.node_id, ending.fields["accept"]) == ("failed", FIRST, list(accept)), ending
+    assert cluster.restarted_ids == [FIRST]
 
 
 def virtually(test):

@@ -10,6 +10,7 @@ from dataclasses import replace
 from functools import partial
 
 from kafkaproto.client import ClientError
+from kafkaproto.constants import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 from mockcontroller.planner.coordinators import read_coordinators
 from mockcontroller.rollout.checks.coverage import Coverage
 from mockcontroller.rollout.checks.gates import RoundCheck
@@ -22,21 +23,19 @@ from mockcontroller.upgrade.checks.rules.service import describe_coordinator_def
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.roles import Broker
-from mockcontroller.upgrade.facts.service import OFFSETS_TOPIC, Coordinators
+from mockcontroller.upgrade.facts.service import Coordinators
 
 COORDINATORS = "coordinators"
-_MOVED_GROUPS = "the groups that other brokers have taken over"
-_TRANSACTIONS_TOPIC = "__transaction_state"
 _FIRST_RELEASE_WITH_LOAD_ERRORS = "4.0"
 """The first release whose group coordinator returns an error after a failed load."""
 
 
 async def record_coordinators(context: RunContext, broker: Broker, evidence: Evidence) -> Evidence:
-    """Return the evidence with the groups that a broker serves and fails to serve, if it can be asked."""
+    """Return the evidence with the groups that a broker serves and fails to serve."""
     try:
         coordinators = await _read(context, broker)
     except ClientError:
-        return evidence
+        return replace(evidence, served_offsets_partitions=None)
     return replace(
         evidence,
         served_offsets_partitions=coordinators.served_partitions,
@@ -60,6 +59,8 @@ class CoordinatorCheck:
         self._evidence = evidence
         self._coverage = coverage
         self._coordinators = Coordinators()
+        self._successor_gaps: list[str] = []
+        """Why the last attempt has not asked about all the groups that have moved."""
 
     async def run(self, facts: ClusterFacts, member: Member, on_round: RoundCheck) -> None:
         """Wait until the coordinators have loaded their partitions. Raises ``StepError``."""
@@ -96,6 +97,10 @@ class CoordinatorCheck:
     async def _list_defects_of_successors(self) -> list[str]:
         """Ask the brokers that have taken over partitions, about those partitions alone."""
         facts = self._context.last_facts
+        self._successor_gaps = []
+        if self._evidence.served_offsets_partitions is None:
+            self._successor_gaps.append("the broker could not be asked before the restart")
+            return []
         moved_partitions = self._evidence.served_offsets_partitions - self._coordinators.served_partitions
         if facts is None or not moved_partitions:
             return []
@@ -105,11 +110,11 @@ class CoordinatorCheck:
         for leader_id in sorted(set(leaders.values()) - {self._node_id}):
             successor = facts.brokers.get(leader_id)
             if successor is None or successor.address is None:
-                self._coverage.add_gap(_MOVED_GROUPS, "their new coordinator cannot be asked from here")
+                self._successor_gaps.append("their new coordinator cannot be asked from here")
                 continue
             coordinators = await _read(self._context, successor)
             if coordinators.unseen is not None:
-                self._coverage.add_gap(_MOVED_GROUPS, coordinators.unseen.reason)
+                self._successor_gaps.append(coordinators.unseen.reason)
             led_partitions = {index for index in leaders if leaders[index] == leader_id}
             is_loading = "group" in coordinators.loading and not led_partitions <= coordinators.served_partitions
             loading = ["group"] if is_loading else []
@@ -132,5 +137,7 @@ class CoordinatorCheck:
                 )
         elif OFFSETS_TOPIC in facts.topic_names:
             coverage.add_gap("the group coordinator", f"the broker leads no partition of {OFFSETS_TOPIC}")
-        if _TRANSACTIONS_TOPIC in facts.topic_names:
+        for reason in self._successor_gaps:
+            coverage.add_gap("the groups that other brokers have taken over", reason)
+        if TRANSACTIONS_TOPIC in facts.topic_names:
             coverage.add_gap("the loading of transaction state", "Kafka does not show a failure")

@@ -113,6 +113,14 @@ class DataCheck:
                 remedy=f"Repair the cause, and {RESUME}. To go on without that check, add:",
                 accept=[f"{DATA_LOSS}={self._node_id}"],
             )
+        if self._evidence.directory_ids and not broker.directory_ids and not self._accepts(NEW_DIRECTORY):
+            raise StepError(
+                f"The log directories of node {self._node_id} cannot be verified.",
+                ["Its directory ids could be read before the restart, but no longer."],
+                node_id=self._node_id,
+                remedy=f"Restore the access to the metadata log, and {RESUME}. To go on without that check, add:",
+                accept=[f"{NEW_DIRECTORY}={self._node_id}"],
+            )
         self._reject_full_volumes(broker)
         if self._has_evidence:
             self._note_directories(broker)

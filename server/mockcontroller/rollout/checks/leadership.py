@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from kafkaproto.client import AdminError, ClientError
 from kafkaproto.client.errors import error_name
+from kafkaproto.config.builtin import get_broker_default
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.rollout.checks.coverage import Coverage
 from mockcontroller.rollout.checks.lost_followers import describe_repair, find_lost_followers
@@ -33,7 +34,6 @@ from mockcontroller.upgrade.text.wording import format_count, format_names
 LEADERSHIP = "leadership"
 _AUTO_REBALANCE = "auto.leader.rebalance.enable"
 _LAG_TIME = "replica.lag.time.max.ms"
-_DEFAULT_LAG_TIME_MS = 30_000
 _LAG_TIMES_TO_SHRINK = 1.5
 """A leader looks for lagging followers at each half of the lag time."""
 _MARGIN_S = 5
@@ -45,11 +45,9 @@ def list_led_partitions(node_id: int, partitions: Iterable[PartitionState]) -> d
     return group_by_topic(state.key for state in partitions if state.leader == state.replicas[0] == node_id)
 
 
-def find_watch_time(settings: Mapping[str, Setting] | None) -> float:
-    """Return the seconds after which a leader with these configs has dropped each follower that cannot reach it."""
-    setting = (settings or {}).get(_LAG_TIME)
-    lag_time_ms = int(setting.value) if setting is not None and setting.value.isdecimal() else _DEFAULT_LAG_TIME_MS
-    return _LAG_TIMES_TO_SHRINK * lag_time_ms / 1000 + _MARGIN_S
+def _find_watch_time(lag_time_ms: str) -> float:
+    """Return the seconds after which a leader has dropped each follower that cannot reach it."""
+    return _LAG_TIMES_TO_SHRINK * int(lag_time_ms) / 1000 + _MARGIN_S
 
 
 class LeadershipCheck:
@@ -65,9 +63,13 @@ class LeadershipCheck:
         self._probe: PartitionKey | None = None
         self._followers: set[int] = set()
         self._leads_probe = False
+        self._knows_lag_time = False
 
-    async def begin(self, facts: ClusterFacts, watch_s: float) -> bool:
-        """Give the broker its probe, and return whether that must now be watched."""
+    async def begin(self, facts: ClusterFacts, settings: Mapping[str, Setting] | None) -> float:
+        """Give a broker with these configs its probe. Return for how many seconds that must be watched, or 0."""
+        lag_time_ms = settings[_LAG_TIME].value if settings is not None and _LAG_TIME in settings else ""
+        self._knows_lag_time = lag_time_ms.isdecimal()
+        watch_s = _find_watch_time(lag_time_ms if self._knows_lag_time else get_broker_default(_LAG_TIME))
         reason = self._find_reason_to_keep(facts, watch_s)
         if reason is None:
             try:
@@ -76,7 +78,7 @@ class LeadershipCheck:
                 reason = _explain(error)
         if reason is not None:
             self._coverage.add_gap(LEADERSHIP, reason)
-        return reason is None
+        return watch_s if reason is None else 0
 
     def _find_reason_to_keep(self, facts: ClusterFacts, watch_s: float) -> str | None:
         context = self._context
@@ -161,7 +163,10 @@ class LeadershipCheck:
         if not self._leads_probe:
             self._coverage.add_gap(LEADERSHIP, "its partition was moved or deleted during the watch")
             return False
-        self._coverage.add(LEADERSHIP)
+        if self._knows_lag_time:
+            self._coverage.add(LEADERSHIP)
+        else:
+            self._coverage.add_gap(LEADERSHIP, f"the watch may have been too short, since {_LAG_TIME} is unknown")
         try:
             keys = [state.key for state in await self._list_earlier_partitions(facts) if state.leader != self._node_id]
             errors = await elect_preferred(self._context.access, facts, keys) if keys else {}

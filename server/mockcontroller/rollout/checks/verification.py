@@ -16,7 +16,7 @@ from mockcontroller.rollout.checks.coordinator_check import CoordinatorCheck, re
 from mockcontroller.rollout.checks.coverage import Coverage
 from mockcontroller.rollout.checks.data_check import DataCheck, record_data
 from mockcontroller.rollout.checks.gates import pass_start_gate
-from mockcontroller.rollout.checks.leadership import LeadershipCheck, find_watch_time, list_led_partitions
+from mockcontroller.rollout.checks.leadership import LeadershipCheck, list_led_partitions
 from mockcontroller.rollout.checks.listener_check import ListenerCheck
 from mockcontroller.rollout.checks.node_requests import build_request
 from mockcontroller.rollout.checks.operator_check import OperatorCheck
@@ -44,7 +44,7 @@ async def record_broker(context: RunContext, facts: ClusterFacts, broker: Broker
 
 
 class Verification:
-    """The checks after one restart. Each method raises ``StepError``, and records nothing in the state."""
+    """The checks after one restart. Each method raises ``StepError``, and leaves the restart's stage as it is."""
 
     def __init__(
         self, context: RunContext, pending: PendingRestart, watch: ProcessWatch, config_check: ConfigCheck
@@ -108,24 +108,20 @@ class Verification:
             old_process is not None and process.narrow().differs_from(old_process)
         )
 
-    def _find_broker(self, facts: ClusterFacts) -> Broker | None:
+    def _is_broker(self, facts: ClusterFacts) -> bool:
         member = self._context.find_member(facts, self._pending.node_id)
-        return None if member is None else member.broker
+        return member is not None and member.broker is not None
 
     async def _compare_data_and_listeners(self, facts: ClusterFacts) -> None:
         pending = self._pending
         self._config_check.note_coverage(pending, self.coverage)
-        if pending.evidence is None:
-            self.coverage.add_gap(
-                "its data and listeners", "they were not recorded before, as for a node that was down"
-            )
-        if self._find_broker(facts) is not None:
+        if self._is_broker(facts):
             await self._data.compare(facts, self._check_round)
         else:
-            # A dynamic quorum has the directory ids of its voters, which the gates compare.
-            subject = "free space" if facts.quorum.is_dynamic is True else "directory id and free space"
-            self.coverage.add_gap(subject, "a controller does not show that")
+            # The gates compare the directory ids of a dynamic quorum, but --initial-controllers repeats them.
+            self.coverage.add_gap("its volume", "a controller shows neither its free space nor each loss of its log")
         if pending.evidence is None:
+            self.coverage.add_gap("its data and listeners", "they were not recorded, as for a node that was down")
             return
         expected_names = self._config_check.list_expected(pending)
         may_lack_listeners = not expected_names.isdisjoint([node_listeners.LISTENERS, node_listeners.ADVERTISED])
@@ -135,8 +131,8 @@ class Verification:
         """Watch the cluster while a broker leads its probe, give it the rest, and return the latest facts."""
         context = self._context
         pending = self._pending
-        watch_s = find_watch_time(self._config_check.get_settings(pending.node_id))
-        if self._find_broker(facts) is not None and await self._leadership.begin(facts, watch_s):
+        if self._is_broker(facts):
+            watch_s = await self._leadership.begin(facts, self._config_check.get_settings(pending.node_id))
             stable_for_s = max(stable_for_s, watch_s)
         if stable_for_s:
             facts = await pass_start_gate(context, pending, stable_for_s=stable_for_s, on_round=self._check_round)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from typing import NamedTuple
 
 from kafkaproto.client import ClientError
@@ -10,6 +9,8 @@ from mockcontroller.planner.command_options import PLACEHOLDER
 from mockcontroller.rollout.cluster.partition_requests import read_partitions
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.unknown import Unknown
+from mockcontroller.upgrade.text import remedies
 
 
 class Imbalance(NamedTuple):
@@ -21,15 +22,14 @@ class Imbalance(NamedTuple):
     """``None`` if the leaders are balanced."""
 
 
-async def find_imbalance(context: RunContext) -> Imbalance | None:
-    """Return the imbalance in the latest facts, or ``None`` if the partitions cannot be read."""
+async def find_imbalance(context: RunContext) -> Imbalance | Unknown:
+    """Return the imbalance in the latest facts."""
     facts = context.last_facts
-    if facts is None:
-        return None
+    assert facts is not None
     try:
         partitions = await read_partitions(context.access, facts)
-    except ClientError:
-        return None
+    except ClientError as error:
+        return Unknown(str(error))
     preferred_ids = [
         state.replicas[0]
         for state in partitions
@@ -40,14 +40,7 @@ async def find_imbalance(context: RunContext) -> Imbalance | None:
 
 
 def _format_election(context: RunContext, facts: ClusterFacts) -> str:
-    """Kafka's tool needs a broker, and has none of the further options of this project's tools."""
     inputs = context.inputs
     addresses = [str(broker.address) for broker in facts.brokers.values() if broker.address is not None]
-    command = [
-        "kafka-leader-election.sh",
-        "--bootstrap-server",
-        inputs.bootstrap_servers or next(iter(addresses), PLACEHOLDER),
-    ]
-    if config_file := inputs.broker_config_file or inputs.config_file:
-        command += ["--admin.config", config_file]
-    return shlex.join([*command, "--election-type", "preferred", "--all-topic-partitions"])
+    bootstrap_servers = inputs.bootstrap_servers or next(iter(addresses), PLACEHOLDER)
+    return remedies.elect_leaders(bootstrap_servers, inputs.broker_config_file or inputs.config_file)

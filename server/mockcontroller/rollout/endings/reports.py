@@ -20,6 +20,7 @@ from mockcontroller.rollout.endings.rollback import Rollback, plan_rollback
 from mockcontroller.rollout.errors import RESUME, CommandError, RefusalError, RolloutError, StepError
 from mockcontroller.rollout.events import Event, EventKind
 from mockcontroller.upgrade.assessment import Assessment
+from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.planning.restart_steps import NEEDS_SNAPSHOT
 from mockcontroller.upgrade.planning.steps import Step
 from mockcontroller.upgrade.rendering.step_items import build_step_item
@@ -34,7 +35,7 @@ _MAX_CLOSING_HOSTS = 3
 
 
 def report_completion(
-    context: RunContext, plan: Assessment, unfinished_goals: Sequence[str], imbalance: Imbalance | None
+    context: RunContext, plan: Assessment, unfinished_goals: Sequence[str], imbalance: Imbalance | Unknown
 ) -> Event:
     """Report that no step remains of this plan, and what it has left out. Those goals were replaced by it."""
     limit = "" if plan.is_complete else ", as far as it could be checked"
@@ -65,7 +66,7 @@ def report_readiness(context: RunContext, outlook: str) -> Event:
     return _build(context, EventKind.READY, f"A run could begin, and nothing was changed. {outlook}")
 
 
-def report_hold(context: RunContext, action: Action, imbalance: Imbalance | None) -> Event:
+def report_hold(context: RunContext, action: Action, imbalance: Imbalance | Unknown) -> Event:
     """Report the hold before this action's step."""
     text = f"Watch the cluster and its clients for as long as you need. Then {RESUME} with --finalize."
     if context.options.finalize:
@@ -201,7 +202,7 @@ def _build(
     closing: Section | None = None,
     shows_seen: bool = True,
     can_go_back: bool = True,
-    imbalance: Imbalance | None = None,
+    imbalance: Imbalance | Unknown | None = None,
     **fields: Any,
 ) -> Event:
     state = context.state
@@ -221,7 +222,7 @@ def _build(
     sections = [
         Section("Restarts", list(map(Item, describe_progress(context))) if has_begun else []),
         Section("Not verified", list(map(Item, gaps))),
-        Section("Leaders", _describe_imbalance(imbalance)),
+        Section("Leaders", _describe_imbalance(imbalance, has_restarted=bool(state.restarted))),
         Section("To go back", go_back),
         Section("Reasons" if kind is EventKind.REFUSED else "Seen", reasons if shows_seen else []),
         Section("To go on", go_on),
@@ -232,8 +233,8 @@ def _build(
         "doneNodeIds": state.restarted_ids,
         "pendingNodeIds": state.begun_ids,
         "notVerified": gaps,
-        "misplacedLeaders": None if imbalance is None else imbalance.partition_count,
-        "electLeaders": None if imbalance is None else imbalance.command,
+        "misplacedLeaders": imbalance.partition_count if isinstance(imbalance, Imbalance) else None,
+        "electLeaders": imbalance.command if isinstance(imbalance, Imbalance) else None,
         "goOn": _join(go_on),
         "goBack": _join(go_back),
         "goBackRestarts": [node.restart.as_json() for node in rollback.nodes],
@@ -253,7 +254,9 @@ def _list_gaps(context: RunContext) -> list[str]:
     return [f"On {format_names('node', node_ids)}, {gap}." for gap, node_ids in ids_by_gap.items()]
 
 
-def _describe_imbalance(imbalance: Imbalance | None) -> list[Item]:
+def _describe_imbalance(imbalance: Imbalance | Unknown | None, *, has_restarted: bool) -> list[Item]:
+    if isinstance(imbalance, Unknown):
+        return [Item(f"Their balance is unknown: {imbalance.reason.rstrip('.')}.")] if has_restarted else []
     if imbalance is None or imbalance.command is None:
         return []
     partitions = format_count(imbalance.partition_count, "partition")

@@ -89,7 +89,7 @@ class StoredEvidence(TypedDict):
     offsets_gap: str | None
     listeners: dict[str, list[Literal["own-address", "connection", "names", "dates", "api-versions"]]]
     led_partitions: dict[str, list[int]] | None
-    served_offsets_partitions: list[int]
+    served_offsets_partitions: list[int] | None
     failed_offsets_partitions: list[int]
 
 

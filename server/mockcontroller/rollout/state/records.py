@@ -1,6 +1,6 @@
 """What a rollout must remember because the cluster cannot show it.
 
-These records are immutable. ``transitions`` replaces them, and explains their stages.
+These records are immutable. ``journal`` replaces them, and ``transitions`` explains their stages.
 ``mockcontroller.rollout`` defines the terms *rollout*, *permit*, *approval* and *hold*.
 """
 
@@ -122,8 +122,8 @@ class Evidence:
     """The stages that each listener has passed, by its name."""
     led_partitions: Mapping[str, Sequence[int]] | None = None
     """The partitions that it led as their preferred replica, by topic, unless they could not be read."""
-    served_offsets_partitions: frozenset[int] = frozenset()
-    """The partitions of the offsets topic whose groups it served."""
+    served_offsets_partitions: frozenset[int] | None = frozenset()
+    """The partitions of the offsets topic whose groups it served, unless it could not be asked."""
     failed_offsets_partitions: frozenset[int] = frozenset()
     """The partitions of the offsets topic that it led without serving their groups."""
 

@@ -281,6 +281,7 @@ def _decode_setting(stored: StoredSetting) -> Setting:
 
 def _encode_evidence(evidence: Evidence) -> StoredEvidence:
     led = evidence.led_partitions
+    served = evidence.served_offsets_partitions
     return {
         "announced_configs": dict(evidence.announced_configs),
         "directory_ids": sorted(evidence.directory_ids),
@@ -292,12 +293,13 @@ def _encode_evidence(evidence: Evidence) -> StoredEvidence:
         "offsets_gap": evidence.offsets_gap,
         "listeners": {name: [stage.value for stage in sorted(stages)] for name, stages in evidence.listeners.items()},
         "led_partitions": None if led is None else {topic: list(indexes) for topic, indexes in led.items()},
-        "served_offsets_partitions": sorted(evidence.served_offsets_partitions),
+        "served_offsets_partitions": None if served is None else sorted(served),
         "failed_offsets_partitions": sorted(evidence.failed_offsets_partitions),
     }
 
 
 def _decode_evidence(stored: StoredEvidence) -> Evidence:
+    served = stored["served_offsets_partitions"]
     return Evidence(
         announced_configs=stored["announced_configs"],
         directory_ids=frozenset(stored["directory_ids"]),
@@ -309,7 +311,7 @@ def _decode_evidence(stored: StoredEvidence) -> Evidence:
         offsets_gap=stored["offsets_gap"],
         listeners={name: frozenset(map(ListenerStage, stages)) for name, stages in stored["listeners"].items()},
         led_partitions=stored["led_partitions"],
-        served_offsets_partitions=frozenset(stored["served_offsets_partitions"]),
+        served_offsets_partitions=None if served is None else frozenset(served),
         failed_offsets_partitions=frozenset(stored["failed_offsets_partitions"]),
     )
 

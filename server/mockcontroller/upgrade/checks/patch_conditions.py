@@ -9,13 +9,12 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from kafkaproto.config.values import whole_number
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.constants import OFFSETS_TOPIC, ConfigResourceType
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.upgrade.checks.static_validation import is_whole_file
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.node_settings import read_setting
-from mockcontroller.upgrade.facts.service import OFFSETS_TOPIC
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 

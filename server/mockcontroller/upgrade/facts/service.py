@@ -6,8 +6,6 @@ from typing import NamedTuple
 
 from mockcontroller.upgrade.facts.unknown import Unknown
 
-OFFSETS_TOPIC = "__consumer_offsets"
-
 _MIB = 2**20
 _FULL_SHARE = 0.01
 _FULL_MIN_BYTES = 10 * _MIB
@@ -50,7 +48,7 @@ class Coordinators(NamedTuple):
     loading: tuple[str, ...] = ()
     """The coordinators that are loading a partition: ``group`` or ``transaction``."""
     served_partitions: frozenset[int] = frozenset()
-    """The partitions of `OFFSETS_TOPIC` that it leads, and whose groups it serves."""
+    """The partitions of the offsets topic that it leads, and whose groups it serves."""
     failed_partitions: frozenset[int] = frozenset()
     """The partitions that it leads and is not loading, but for whose groups it returns an error."""
     unseen: Unknown | None = None

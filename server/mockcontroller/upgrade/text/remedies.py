@@ -76,6 +76,14 @@ def run_gate(subcommand: str, options: Sequence[str], at: Connection) -> str:
     return shlex.join(["kafka-upgrade", subcommand, *at.planner_options, *options])
 
 
+def elect_leaders(bootstrap_servers: str, config_file: str | None) -> str:
+    """Return the command that lets the preferred replicas lead. It is Kafka's own tool, which takes no `Connection`."""
+    command = ["kafka-leader-election.sh", "--bootstrap-server", bootstrap_servers]
+    if config_file is not None:
+        command += ["--admin.config", config_file]
+    return shlex.join([*command, "--election-type", "preferred", "--all-topic-partitions"])
+
+
 def unregister_broker(broker_id: int | None, at: Connection = _NO_OPTIONS) -> str:
     """Return the command that deletes a broker's registration."""
     return shlex.join(["kafka-cluster", "unregister", *at.options, "--id", str(broker_id)])

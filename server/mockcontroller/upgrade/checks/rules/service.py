@@ -9,9 +9,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from kafkaproto.constants import OFFSETS_TOPIC
 from mockcontroller.upgrade.checks.findings import Finding, Severity, report_unknown, rule
 from mockcontroller.upgrade.facts.roles import Broker
-from mockcontroller.upgrade.facts.service import OFFSETS_TOPIC, Volume
+from mockcontroller.upgrade.facts.service import Volume
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.text.advice import Advice
