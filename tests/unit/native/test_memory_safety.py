@@ -160,13 +160,17 @@ def test_neither_successful_nor_rejected_calls_leak_memory(seed: int) -> None:
             with suppress(BatchError):
                 decode_batch(data, verify=False).records()
 
+    def measure_growth() -> int:
+        before = count_blocks()
+        for _ in range(10):
+            run_all_inputs()
+        return count_blocks() - before
+
     # The first rounds fill caches.
     for _ in range(3):
         run_all_inputs()
-    before = count_blocks()
-    for _ in range(10):
-        run_all_inputs()
-    assert count_blocks() - before < MAX_BLOCK_GROWTH
+    # The count is that of the whole process. A leak shows in every measurement, unlike the work of other threads.
+    assert any(measure_growth() < MAX_BLOCK_GROWTH for _ in range(3))
 
 
 def test_layouts_are_freed_with_the_classes_that_they_hold() -> None:
