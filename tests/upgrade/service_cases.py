@@ -274,7 +274,7 @@ def _damage_offsets(cluster):
         consumer.committed([confluent_kafka.TopicPartition("orders", 0)], timeout=TIMEOUT_S)
     # The key of an offset commit, cut short. A coordinator reads its log only when it becomes the leader.
     for partition in range(4):
-        _produce(cluster, _OFFSETS_TOPIC, [b"\0\3"], key=b"\0\1\0\5g", partition=partition)
+        _produce(cluster, OFFSETS_TOPIC, [b"\0\3"], key=b"\0\1\0\5g", partition=partition)
 
 
 def _make_authority(cluster, name):

@@ -15,7 +15,6 @@ import trio
 
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.uuids import random_uuid, uuid_to_text
-from mockcontroller.node.log_directory import change_directory
 from mockcontroller.node.ports import close_listeners, listen_for
 from mockcontroller.node.running_nodes import RunningNodes
 from mockcontroller.options.listener_config import ListenerConfig, loopback_of
@@ -52,7 +51,7 @@ class Cluster:
 
     ``on_request`` receives the id of the receiving node and each request, before the controller does.
 
-    Most mocks need no faults, notifications or brokers, so those modules are imported on first use.
+    Most mocks need no faults, notifications, restarts or brokers, so those modules are imported on first use.
     """
 
     def __init__(self, plan: Plan, *, on_request: Callable[[int, RequestContext], None] | None = None) -> None:
@@ -246,6 +245,8 @@ class Cluster:
 
         It leads if it restores the majority. Raises `ClusterStateError` for a running or unknown node.
         """
+        from mockcontroller.node.log_directory import change_directory
+
         directory = self.raft.broker_state.get_directory(node_id)
         directory = change_directory(directory, is_new=new_log_directory, free_bytes=free_bytes)
         if (new_log_directory or free_bytes is not None) and node_id not in self.addresses("broker"):

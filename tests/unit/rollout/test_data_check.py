@@ -68,6 +68,7 @@ async def test_a_new_directory_is_accepted_for_one_node_at_a_time(tmp_path):
 
 @pytest.mark.parametrize("access", [{}, HIDDEN_LOG])
 @pytest.mark.parametrize(("after", "end_of_epoch"), [(0, 0), (99, -1), (500, 0)])
+@pytest.mark.extended
 @virtually
 async def test_an_accepted_outage_accepts_no_loss_even_if_a_producer_hides_it(tmp_path, access, after, end_of_epoch):
     async with serve(tmp_path, SINGLE, **access) as cluster:
@@ -81,6 +82,7 @@ async def test_an_accepted_outage_accepts_no_loss_even_if_a_producer_hides_it(tm
 
 
 @pytest.mark.parametrize(("after", "end_of_epoch"), [(100, 100), (500, 120), (100, -1)])
+@pytest.mark.extended
 @virtually
 async def test_an_end_offset_that_stays_or_grows_is_verified(tmp_path, after, end_of_epoch):
     async with serve(tmp_path, SINGLE) as cluster:
@@ -136,6 +138,7 @@ async def test_a_volume_that_has_become_full_stops_the_run_without_waiting(tmp_p
 
 
 @pytest.mark.parametrize("is_repaired", [False, True])
+@pytest.mark.extended
 @virtually
 async def test_a_volume_that_was_full_before_blocks_no_restart(tmp_path, is_repaired):
     async with serve(tmp_path) as cluster:
@@ -163,6 +166,7 @@ async def test_the_evidence_survives_the_state_file(tmp_path):
     assert json.loads(cluster.state_file.read_text()) == json.loads(text)
 
 
+@pytest.mark.extended
 @virtually
 async def test_directory_ids_that_can_no_longer_be_read_stop_the_run(tmp_path):
     async with serve(tmp_path, **HIDDEN_LOG) as cluster:

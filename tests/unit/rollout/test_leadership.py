@@ -74,6 +74,7 @@ async def test_a_leader_is_not_blamed_for_a_follower_that_other_leaders_have_los
         ({"leaders": "keep"}, "true", "--leaders keep"),
     ],
 )
+@pytest.mark.extended
 @virtually
 async def test_leaders_are_elected_only_where_kafka_or_the_operator_wants_that(tmp_path, options, rebalances, reason):
     async with serve(tmp_path, properties={**SHORT_LAG_TIME, "auto.leader.rebalance.enable": rebalances}) as cluster:
@@ -87,6 +88,7 @@ async def test_leaders_are_elected_only_where_kafka_or_the_operator_wants_that(t
         assert ending.fields["electLeaders"].endswith("--election-type preferred --all-topic-partitions")
 
 
+@pytest.mark.extended
 @virtually
 async def test_by_default_the_probe_is_watched_for_50_seconds_which_include_the_stable_time(tmp_path):
     times = {}
@@ -98,6 +100,7 @@ async def test_by_default_the_probe_is_watched_for_50_seconds_which_include_the_
 
 
 @pytest.mark.parametrize("topic", [OFFSETS, TopicSpec("followed", ((1, 2, 3),))])
+@pytest.mark.extended
 @virtually
 async def test_a_broker_without_a_suitable_partition_is_not_elected(tmp_path, topic):
     async with serve(tmp_path, topic) as cluster:
@@ -107,6 +110,7 @@ async def test_a_broker_without_a_suitable_partition_is_not_elected(tmp_path, to
     assert gap == "leadership: it led no partition that has a follower and is not internal"
 
 
+@pytest.mark.extended
 @virtually
 async def test_a_denied_election_stops_nothing(tmp_path):
     async with serve(tmp_path) as cluster:
@@ -127,6 +131,7 @@ async def test_a_dry_run_elects_no_leader_for_a_pending_node(tmp_path):
         assert FIRST not in cluster.list_leaders()
 
 
+@pytest.mark.extended
 @virtually
 async def test_leadership_is_not_called_verified_without_the_lag_time(tmp_path):
     def hide_lag_time(_, response):

@@ -1,5 +1,6 @@
 """A run stops at the first node with a listener that responds worse than before."""
 
+import pytest
 import trio
 
 from mockcontroller.metadata.registrations import Endpoint
@@ -41,6 +42,7 @@ async def test_a_load_balancer_that_lags_is_waited_for(tmp_path):
     assert "Listener PLAINTEXT fails" in cluster.list_events("waiting")[0].message
 
 
+@pytest.mark.extended
 @virtually
 async def test_a_listener_that_was_out_of_reach_is_named_by_the_ending_of_a_later_run_too(tmp_path):
     async with serve(tmp_path) as cluster:
