@@ -5,7 +5,7 @@ import re
 MAX_WORDS = 250
 """The limit for the plan of a healthy cluster, as `count_words` counts."""
 
-_COMMAND = re.compile(r" +(kafka-[a-z-]+ (\S+ )?--bootstrap|printf |# (re)?start node )")
+_COMMAND = re.compile(r" +(kafka-[a-z-]+ (\S+ )?--(bootstrap|alter)|printf |# (re)?start node )")
 
 
 def unwrap(text):

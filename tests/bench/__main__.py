@@ -27,6 +27,7 @@ from tests.bench import (
     planner,
     proxy,
     real_brokers,
+    request_log,
     rollout,
     rollout_bytes,
     scale,
@@ -47,6 +48,7 @@ _PARTS = (
     planner.PART,
     gates.PART,
     real_brokers.PART,
+    request_log.PART,
     rollout.PART,
     rollout_bytes.PART,
 )
@@ -73,6 +75,7 @@ def main() -> int:
         *gates.TARGETS,
         *real_brokers.TARGETS,
         *proxy.TARGETS,
+        *request_log.TARGETS,
         *rollout.TARGETS,
         *rollout_bytes.TARGETS,
     )
@@ -112,6 +115,8 @@ def _measure_parts(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[
     if real_brokers.PART in parts:
         yield from real_brokers.measure_rows()
         yield from proxy.measure_rows()
+    if request_log.PART in parts:
+        yield from request_log.measure_rows()
     if rollout.PART in parts:
         yield from rollout.measure_rows()
     if rollout_bytes.PART in parts:

@@ -14,6 +14,7 @@ import pytest
 
 from .cases import CASES
 from .claims import HAZARD_CHECKS
+from .client_cases import CLIENT_CHECKS
 from .cluster import Cluster
 from .fallback import FALLBACK_CHECKS
 from .gates import GATE_CHECKS
@@ -32,6 +33,7 @@ def list_checks(seed, random_count):
     return (
         REPORT_CHECKS
         | TICKET_CHECKS
+        | CLIENT_CHECKS
         | GATE_CHECKS
         | ROLLOUT_CHECKS
         | SABOTAGE_CHECKS

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import OneLineParser
 from kafkaproto.tools.runner import run_printing
-from mockcontroller.command import apply_command, gate_commands, upgrade_options
+from mockcontroller.command import apply_command, clients_command, gate_commands, upgrade_options
 from mockcontroller.upgrade.facts import gate_terms
 
 if TYPE_CHECKING:
@@ -24,6 +24,7 @@ Checks a KRaft cluster (Kafka 3.3 or later) and plans its upgrade. Only apply ch
 
   kafka-upgrade plan --bootstrap-controller HOST:9093 --release-version 4.4
   kafka-upgrade apply --bootstrap-controller HOST:9093 --release-version 4.4 -- ./restart-node {{host}} {{release}}
+  kafka-upgrade clients --release-version 4.4 kafka-request.log*
   kafka-upgrade ok-to-stop --bootstrap-server HOST:9092 --node-id 1 --wait 600
   kafka-upgrade health --bootstrap-server HOST:9092 --wait 600
 
@@ -36,6 +37,7 @@ _COMMAND_SUMMARIES = {
     "check": "report what endangers the cluster, or blocks its upgrade",
     "plan": "the report, and the steps in a safe order",
     "apply": "carry out the plan, with your command to restart a node",
+    "clients": "name the clients in request logs or packet captures that a release will reject",
     "ok-to-stop": "say whether a node can be stopped now without losing the majority or a partition",
     "health": "say whether every voter, broker, log directory and replica is up and caught up",
 }
@@ -56,6 +58,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     options = build_parser().parse_args(arguments)
     if options.command == "apply":
         return run_printing(lambda: apply_command.run(options, restart_command, command_line))
+    if options.command == "clients":
+        return run_printing(lambda: clients_command.run(options))
     return run_printing(lambda: _run(options))
 
 
@@ -73,6 +77,7 @@ def build_parser() -> argparse.ArgumentParser:
     _add_check_options(commands["check"])
     _add_plan_options(commands["plan"])
     apply_command.add_options(commands["apply"])
+    clients_command.add_options(commands["clients"])
     gate_commands.add_stop_options(commands["ok-to-stop"])
     gate_commands.add_health_options(commands["health"])
     return parser

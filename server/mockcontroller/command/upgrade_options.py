@@ -20,8 +20,11 @@ from mockcontroller.options.table import OPTIONS
 
 if TYPE_CHECKING:
     from mockcontroller.upgrade.assessment import Assessment
+    from mockcontroller.upgrade.facts.client_evidence import ClientEvidence
     from mockcontroller.upgrade.facts.cluster import ClusterFacts
     from mockcontroller.upgrade.facts.goal import Goal
+
+EVIDENCE_HELP = "brokers' request logs or packet captures, plain, compressed or in an archive"
 
 
 def add_source_options(parser: argparse.ArgumentParser, *, directory: bool = True, has_events: bool = False) -> None:
@@ -32,6 +35,11 @@ def add_source_options(parser: argparse.ArgumentParser, *, directory: bool = Tru
     """
     _add_cluster_options(parser, directory=directory)
     _add_supplementary_options(parser)
+    add_format_option(parser, has_events=has_events)
+
+
+def add_format_option(parser: argparse.ArgumentParser, *, has_events: bool = False) -> None:
+    """Add ``--format``."""
     formats = ("text", "json") if has_events else ("text", "json", "markdown")
     summary = "json has one event per line" if has_events else "markdown is for a ticket"
     parser.add_argument("--format", choices=formats, default="text", help=f"{summary}; default: %(default)s")
@@ -88,12 +96,17 @@ def _add_supplementary_options(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def add_goal_options(parser: argparse.ArgumentParser, *, needs_target: bool) -> None:
-    """Add the options that describe the upgrade. ``needs_target`` makes ``--release-version`` required."""
+def add_target_option(parser: argparse.ArgumentParser, *, needs_target: bool) -> None:
+    """Add ``--release-version``."""
     target_help = "the target version: 4.2, or 4.2-IV1"
     if not needs_target:
         target_help += "; without it, the cluster is judged as it is, and apply needs --restart-all"
     parser.add_argument("--release-version", metavar="VERSION", required=needs_target, help=target_help)
+
+
+def add_goal_options(parser: argparse.ArgumentParser, *, needs_target: bool) -> None:
+    """Add the options that describe the upgrade. ``needs_target`` makes ``--release-version`` required."""
+    add_target_option(parser, needs_target=needs_target)
     add_gone_option(parser)
     parser.add_argument(
         "--dynamic-quorum",
@@ -111,6 +124,13 @@ def add_report_options(parser: argparse.ArgumentParser) -> None:
         metavar="DIR",
         help="let the target's own binaries validate the configs and the metadata log, which needs a JDK: a Kafka "
         "installation, a directory of its jars, or auto to download them",
+    )
+    parser.add_argument(
+        "--client-evidence",
+        metavar="FILE",
+        action="extend",
+        nargs="+",
+        help=f"{EVIDENCE_HELP}; a client in them that the target will reject needs a decision",
     )
     parser.add_argument("--verbose", action="store_true", help="also list the assumptions and the sources")
 
@@ -176,7 +196,21 @@ def build_goal(options: argparse.Namespace, *, predicts_kafka: bool = False) -> 
         restart_all=getattr(options, "restart_all", False),
         config_rules=rules,
         predicts_kafka=predicts_kafka,
+        client_evidence=_read_evidence(getattr(options, "client_evidence", None), options.release_version),
     )
+
+
+def _read_evidence(paths: list[str] | None, release_version: str | None) -> ClientEvidence | None:
+    if paths is None:
+        return None
+    if release_version is None:
+        raise ToolError("--client-evidence needs --release-version")
+    from mockcontroller.client_evidence import read_client_evidence
+
+    try:
+        return read_client_evidence(paths, release_version)
+    except ToolError as error:
+        raise ToolError(f"--client-evidence {error}") from None
 
 
 def build_inputs(options: argparse.Namespace, program: str, *, leader_wait_s: float = math.inf) -> dict[str, Any]:

@@ -8,6 +8,7 @@ This package is the inspect stage, the only one that does I/O. The check, plan a
 ``mockcontroller.upgrade``.
 """
 
+from mockcontroller.client_evidence import read_client_evidence
 from mockcontroller.planner.directory import inspect_directory
 from mockcontroller.planner.live import inspect_cluster, inspect_cluster_async
 from mockcontroller.planner.waiting import wait_until_passed, wait_until_passed_async
@@ -35,6 +36,7 @@ __all__ = [
     "inspect_cluster_async",
     "inspect_directory",
     "plan_upgrade",
+    "read_client_evidence",
     "render_json",
     "render_markdown",
     "render_text",

@@ -61,8 +61,8 @@ def add_connection(
 ) -> ClusterFacts:
     """Return the facts with the options that the commands of a report need to reach the cluster.
 
-    There are three sets of options: for tools that work only at controllers, for the other tools, which use brokers if
-    the operator did or metadata.version requires it, and for ``kafka-upgrade`` itself.
+    There are four sets of options: for commands that work only at controllers, or only at brokers; for the other tools,
+    which use brokers if the operator did or metadata.version requires it; and for ``kafka-upgrade`` itself.
 
     The discovered ``controllers`` and ``brokers`` are used where the operator gave no address of that kind.
     ``needed_files`` are the node files that ``ok-to-stop`` requires.
@@ -79,13 +79,11 @@ def add_connection(
         *_format_file_option("--command-config", inputs.controller_config_file or inputs.config_file),
         *_format_shared_options(facts, inputs, is_discovered=inputs.bootstrap_controllers is None),
     )
-    tool_options = controller_options
-    if broker_list is not None:
-        tool_options = (
-            *format_option("--bootstrap-server", broker_list),
-            *_format_file_option("--command-config", inputs.broker_config_file or inputs.config_file),
-            *_format_shared_options(facts, inputs, is_discovered=inputs.bootstrap_servers is None),
-        )
+    broker_options = (
+        *format_option("--bootstrap-server", broker_list or _format_addresses(brokers)),
+        *_format_file_option("--command-config", inputs.broker_config_file or inputs.config_file),
+        *_format_shared_options(facts, inputs, is_discovered=inputs.bootstrap_servers is None),
+    )
     planner_options = (
         *_format_planner_bootstrap(inputs, controller_list, broker_list),
         *_format_file_option("--command-config", inputs.config_file),
@@ -95,7 +93,10 @@ def add_connection(
         *_format_shared_options(facts, inputs, is_discovered=True),
     )
     connection = Connection(
-        options=tool_options, controller_options=controller_options, planner_options=planner_options
+        options=controller_options if broker_list is None else broker_options,
+        controller_options=controller_options,
+        planner_options=planner_options,
+        broker_options=broker_options,
     )
     return replace(facts, connection=connection, assumptions=assumptions)
 

@@ -30,8 +30,10 @@ from mockcontroller.planner.log_inspection import LogInspection
 from mockcontroller.planner.partial_client import PartialClient, is_transient
 from mockcontroller.planner.partial_inspection import PartialInspection
 from mockcontroller.planner.probing import explain_failure
+from mockcontroller.planner.timestamps import TimestampSurvey, needs_timestamps
 from mockcontroller.storage.replay import pause_gc
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.timestamps import FutureTimestamps
 from mockcontroller.upgrade.facts.unknown import Unknown
 
 _CONTROLLER_WAIT_S = 1.0
@@ -128,6 +130,8 @@ class ClusterInspector:
         """The readers of the log, by their initial addresses. Through a broker, the first is that of the leader."""
         self._broker_client: PartialClient | None = None
         """A client of the brokers that an unreadable log names."""
+        self._timestamps: FutureTimestamps | None = None
+        """The result of the only survey, since each one makes the brokers read their disks."""
 
     async def aclose(self) -> None:
         """Close all connections."""
@@ -142,11 +146,16 @@ class ClusterInspector:
             # A node looks dead until it has found the new leader.
             await trio.sleep(liveness.WATCH_S)
             facts = await self._observe()
-        if not self._inputs.coordinator_ids:
-            return facts
-        cluster_id = facts.cluster_id if isinstance(facts.cluster_id, str) else None
-        discovery = self._state.get_broker_discovery(cluster_id)
-        return await add_coordinators(facts, discovery, self._inputs.coordinator_ids)
+        if self._inputs.coordinator_ids:
+            facts = await add_coordinators(facts, self._get_broker_discovery(facts), self._inputs.coordinator_ids)
+        if not self._inputs.for_gate and needs_timestamps(facts, self._inputs.release_version):
+            if self._timestamps is None:
+                self._timestamps = await TimestampSurvey(facts, self._get_broker_discovery(facts)).run()
+            facts = replace(facts, future_timestamps=self._timestamps)
+        return facts
+
+    def _get_broker_discovery(self, facts: ClusterFacts) -> Discovery:
+        return self._state.get_broker_discovery(facts.cluster_id if isinstance(facts.cluster_id, str) else None)
 
     async def _observe(self) -> ClusterFacts:
         await self._state.refresh_connections()

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, replace
-from enum import StrEnum
 from functools import cached_property
 
 from kafkaproto.config.node_rules import reuse_validations
@@ -16,22 +15,13 @@ from mockcontroller.upgrade.checks.findings import Finding, Outage, OutageKind, 
 from mockcontroller.upgrade.checks.rules.partitions import describe_outage
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.goal import Goal
+from mockcontroller.upgrade.facts.outcome import EXIT_CODES
+from mockcontroller.upgrade.facts.outcome import Outcome as Outcome  # noqa: PLC0414 - a re-export
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.planning.readiness import Readiness, Triage, sort_findings
 from mockcontroller.upgrade.planning.sequence import plan_steps
 from mockcontroller.upgrade.planning.steps import Step
 from mockcontroller.upgrade.text.wording import format_names
-
-
-class Outcome(StrEnum):
-    """The overall verdict of an assessment."""
-
-    PASSED = "passed"
-    BLOCKED = "blocked"
-    INCOMPLETE = "incomplete"
-
-
-_EXIT_CODES = {Outcome.PASSED: 0, Outcome.BLOCKED: 1, Outcome.INCOMPLETE: 3}
 
 
 @dataclass(frozen=True)
@@ -101,7 +91,7 @@ class Assessment:
     @property
     def exit_code(self) -> int:
         """The exit code of ``kafka-upgrade``: 0 if passed, 1 if blocked, 3 if incomplete."""
-        return _EXIT_CODES[self.outcome]
+        return EXIT_CODES[self.outcome]
 
     @property
     def outages(self) -> list[Outage]:

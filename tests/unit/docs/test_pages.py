@@ -8,6 +8,7 @@ import pytest
 
 from mockcontroller import running, running_cluster
 from tests.golden.captures import load_capture
+from tests.unit.client_evidence.logs import RECORDED_LOG
 
 from .console import ROOT, Session
 from .pages import Reader, has_examples, read_manual
@@ -43,8 +44,9 @@ READERS_CLUSTERS = {
 """The pages that use the reader's own cluster, each with the options of a mock that stands in for it."""
 
 TRAFFIC_PAGE = "docs/guides/libraries/traffic.md"
+CLIENTS_PAGE = "docs/guides/upgrades/clients.md"
 PAGES_WITH_EXAMPLES = {name for name, text in read_manual().items() if has_examples(text)}
-SELF_CONTAINED_PAGES = sorted(PAGES_WITH_EXAMPLES - {*TESTED_ELSEWHERE, *READERS_CLUSTERS, TRAFFIC_PAGE})
+SELF_CONTAINED_PAGES = sorted(PAGES_WITH_EXAMPLES - {*TESTED_ELSEWHERE, *READERS_CLUSTERS, TRAFFIC_PAGE, CLIENTS_PAGE})
 
 
 @pytest.fixture
@@ -73,6 +75,14 @@ def test_operator_examples_work_with_a_mock_as_the_readers_cluster(name: str, op
     page = (ROOT / name).read_text("utf-8")
     (tmp_path / "admin.properties").touch()
     with running_cluster(**options) as cluster, Session(tmp_path) as session:
+        Reader(tmp_path, session).read(page.replace("kafka1:9093", cluster.bootstrap))
+
+
+def test_examples_on_old_clients_work_with_a_recorded_log(tmp_path: Path) -> None:
+    (tmp_path / "kafka-request.log").write_bytes(RECORDED_LOG.read_bytes())
+    (tmp_path / "admin.properties").touch()
+    page = (ROOT / CLIENTS_PAGE).read_text("utf-8")
+    with running_cluster(nodes="1=3.9", broker_listen="127.0.0.1:0") as cluster, Session(tmp_path) as session:
         Reader(tmp_path, session).read(page.replace("kafka1:9093", cluster.bootstrap))
 
 

@@ -54,7 +54,7 @@ def run_in_shell(line):
 @pytest.mark.process
 def test_printed_command_writes_only_the_corrected_value(mock, output_format, value, corrected):
     set_cluster_config(mock, REPORTERS, value)
-    (command,) = [line for line in print_plan(mock, output_format).splitlines() if "--add-config" in line]
+    (command,) = [line for line in print_plan(mock, output_format).splitlines() if "--entity-default" in line]
     record_count = len(mock.records)
 
     run_in_shell(command)

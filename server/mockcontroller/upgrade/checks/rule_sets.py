@@ -12,6 +12,7 @@ from mockcontroller.upgrade.checks.findings import Finding, Rule, RuleResult, ch
 from mockcontroller.upgrade.checks.rules import (
     addresses,
     binaries,
+    clients,
     completeness,
     configs,
     conversion,
@@ -123,6 +124,8 @@ _UPGRADE_RULES = (
     conversion.conversion_is_requested,
     conversion.conversion_is_safe,
     startup.older_binaries_can_read_log,
+    clients.clients_are_accepted,
+    clients.timestamps_are_accepted,
     release_notes.release_notes_are_heeded,
     patch_fixes.patch_has_known_fixes,
     binaries.binaries_accept_their_inputs,

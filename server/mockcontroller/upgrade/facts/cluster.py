@@ -26,6 +26,7 @@ from mockcontroller.upgrade.facts.config_files import ConfigFile
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts.partitions import Partitions
 from mockcontroller.upgrade.facts.roles import Broker, Controller
+from mockcontroller.upgrade.facts.timestamps import FutureTimestamps
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.facts.verdicts import BinaryVerdicts
 from mockcontroller.upgrade.text.remedies import Connection
@@ -160,6 +161,8 @@ class ClusterFacts:
     """Kafka's own validation of the target, or ``None`` if it was not requested."""
     verdicts: BinaryVerdicts | None = None
     """The verdicts of the target's own binaries, or ``None`` if those were not run."""
+    future_timestamps: FutureTimestamps | None = None
+    """The topics with records from the future, or ``None`` if the brokers were not asked."""
     restarted_ids: frozenset[int] = frozenset()
     """The nodes that have registered again since the previous inspection, while the cluster had to be stable."""
     gaps: tuple[Gap, ...] = ()

@@ -15,6 +15,7 @@ from mockcontroller.decisions.features.validation import Update
 
 if TYPE_CHECKING:
     from mockcontroller.decisions.configs.rules import ConfigRules
+    from mockcontroller.upgrade.facts.client_evidence import ClientEvidence
 
 
 class GoalError(KafkaProtoError):
@@ -43,20 +44,17 @@ class Goal:
     """Whether each node restarts even if the target does not need that, as for a patch release or a certificate."""
     restarted: AbstractSet[int] = frozenset()
     """The nodes for which ``restart_all`` has been carried out."""
+    client_evidence: ClientEvidence | None = None
+    """The clients that the target will reject, as `read_client_evidence` has found them."""
 
     def __post_init__(self) -> None:
         # The sets are copied, so that a later change to the caller's sets does not change the goal.
         object.__setattr__(self, "gone", frozenset(self.gone))
         object.__setattr__(self, "restarted", frozenset(self.restarted))
-        if self.release_version is None or self.explicit_updates is not None:
-            return
-
-        try:
-            version = metadata_version(self.release_version)
-        except ToolError as error:
-            raise GoalError(f"--release-version: {error}") from None
-        if not version.production:
-            raise GoalError(f"--release-version {self.release_version}: this metadata.version is not production-ready")
+        if self.release_version is not None and self.explicit_updates is None:
+            _validate_version(self.release_version)
+        if self.client_evidence is not None and self.client_evidence.release != self.release:
+            raise GoalError(f"client_evidence: it was read for Kafka {self.client_evidence.release}, not the target")
 
     def demands_restart(self, node_id: int) -> bool:
         """Return whether ``restart_all`` still applies to the node."""
@@ -90,3 +88,12 @@ class Goal:
             return None
         version = known_metadata_versions().get(self.level)
         return RELEASES[-1] if version is None else version.release
+
+
+def _validate_version(release_version: str) -> None:
+    try:
+        version = metadata_version(release_version)
+    except ToolError as error:
+        raise GoalError(f"--release-version: {error}") from None
+    if not version.production:
+        raise GoalError(f"--release-version {release_version}: this metadata.version is not production-ready")

@@ -30,6 +30,8 @@ class Connection(NamedTuple):
     """The options for commands that work only at controllers."""
     planner_options: tuple[str, ...] = ()
     """The options for ``kafka-upgrade``, which needs both brokers and controllers."""
+    broker_options: tuple[str, ...] = ()
+    """The options for commands that work only at brokers."""
 
     def pin(self, cluster_id: str, *, every_command: bool) -> Connection:
         """Return a connection whose commands fail at a cluster with another id.
@@ -42,6 +44,7 @@ class Connection(NamedTuple):
         return pinned._replace(
             options=_add_expected_cluster_id(self.options, cluster_id),
             controller_options=_add_expected_cluster_id(self.controller_options, cluster_id),
+            broker_options=_add_expected_cluster_id(self.broker_options, cluster_id),
         )
 
     def as_fallback(self) -> Connection:
@@ -192,6 +195,12 @@ def alter_configs(resource: Resource, changes: Mapping[str, str | None], at: Con
     entity_type = "topics" if resource.type == ConfigResourceType.TOPIC else "brokers"
     entity_options = format_option("--entity-name", resource.name) if resource.name else ("--entity-default",)
     return _format_alter_command(entity_type, entity_options, changes, at)
+
+
+def set_log_level(broker_id: str, logger: str, level: str, at: Connection) -> str:
+    """Return the command that sets the level of a broker's logger until its next restart."""
+    at_broker = at._replace(options=at.broker_options)
+    return _format_alter_command("broker-loggers", ["--entity-name", broker_id], {logger: level}, at_broker)
 
 
 def split_topics(topics: Sequence[str]) -> list[list[str]]:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
+from datetime import datetime
 
 from kafkaproto.protocol.releases import METADATA_VERSION, format_level, known_metadata_versions
 
@@ -13,10 +14,32 @@ def format_names(noun: str, names: Iterable[object], limit: int = 20) -> str:
     Names beyond the first ``limit`` are only counted.
     """
     distinct_names = list(dict.fromkeys(map(str, names)))
-    name_list = ", ".join(distinct_names[:limit])
-    if len(distinct_names) > limit:
-        name_list += f" and {len(distinct_names) - limit} more"
-    return f"{pluralize(noun, len(distinct_names))} {name_list}"
+    return f"{pluralize(noun, len(distinct_names))} {format_list(distinct_names, limit)}"
+
+
+def format_list(names: Sequence[str], limit: int) -> str:
+    """Join the names with commas. Those beyond the first ``limit`` are only counted."""
+    name_list = ", ".join(names[:limit])
+    if len(names) > limit:
+        name_list += f" and {len(names) - limit} more"
+    return name_list
+
+
+def format_client_id(client_id: str | None) -> str:
+    """Format the id of a rejected client, which may be empty, or ``None`` for all further clients."""
+    if client_id is None:
+        return "(others)"
+    return client_id or "(empty)"
+
+
+def format_time(time: datetime) -> str:
+    """Format a time to the second, with its zone if it has one."""
+    return f"{time:%Y-%m-%d %H:%M:%S %Z}".rstrip()
+
+
+def format_period(start: datetime, end: datetime) -> str:
+    """Format a period as ``from … to …``."""
+    return f"from {format_time(start)} to {format_time(end)}"
 
 
 def format_all_nodes(node_ids: Collection[int]) -> str:

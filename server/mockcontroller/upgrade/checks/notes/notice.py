@@ -15,6 +15,7 @@ from mockcontroller.upgrade.checks.findings import Finding, Severity
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
+from mockcontroller.upgrade.text.advice import Advice
 from mockcontroller.upgrade.text.wording import format_names
 
 NODE = "node"
@@ -76,6 +77,7 @@ class Notice:
     """A condition on the whole cluster."""
     affects: Sequence[Callable[[Scope], Iterable[Subject]]] = ()
     """The conditions that find the subjects to name. If there are any, one of them must find a subject."""
+    advice: Callable[[Scope], Advice] | None = None
     is_critical: bool = False
     """Whether data or the quorum is at risk, so that the subjects that could not be read are named too."""
     is_choice: bool = False
@@ -111,6 +113,7 @@ class Notice:
         return Finding(
             Severity.WARNING,
             f"{release}: {mark}{self.text}{_describe_subjects(situation, subjects)}",
+            advice=None if self.advice is None else self.advice(scope),
             node_ids=tuple(sorted({int(subject.name) for subject in subjects if subject.noun == NODE})),
             topics=tuple(subject.name for subject in subjects if subject.noun == TOPIC),
             is_choice=self.is_choice and any(subject.evidence is not Evidence.UNREAD for subject in subjects),

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from mockcontroller.decisions.release_changes import JWKS_URL
-from mockcontroller.upgrade.checks.notes import auto_join, conditions
+from mockcontroller.upgrade.checks.notes import auto_join, conditions, request_logging
 from mockcontroller.upgrade.checks.notes.conditions import NodeConfig, TopicConfig, equals
 from mockcontroller.upgrade.checks.notes.notice import Notice, Role
 from mockcontroller.upgrade.checks.patch_conditions import QUOTA_CALLBACK
@@ -91,23 +91,11 @@ NOTICES: Mapping[str, Notice] = {
     "log4j": Notice("4.0", "Convert the logging configuration to Log4j 2. KafkaLog4jAppender is removed."),
     "old-clients": Notice(
         "4.0",
-        "Clients before 2.1 fail. Find them first with the broker metric DeprecatedRequestsPerSec.",
+        "Some clients fail, even recent ones. `kafka-upgrade clients` finds them in request logs.",
         source="KIP-896",
         role=Role.BROKER,
-    ),
-    "old-client-metric": Notice(
-        "4.0",
-        "Brokers before 3.7 lack DeprecatedRequestsPerSec. To use it, upgrade to 3.9 first.",
-        source="KIP-896",
-        role=Role.BROKER,
-        only_if=conditions.has_node_before("3.7"),
-    ),
-    "old-client-log": Notice(
-        "4.0",
-        "To log who the old clients are, set kafka.request.logger to INFO (needs 3.9.1 or later).",
-        source="apache/kafka pull request 18333",
-        role=Role.BROKER,
-        only_if=conditions.has_node_on("3.9"),
+        only_if=request_logging.lacks_evidence,
+        advice=request_logging.advise,
     ),
     "future-timestamps": Notice(
         "4.0",

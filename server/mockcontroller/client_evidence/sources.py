@@ -1,0 +1,185 @@
+"""Opens a file as streams of its uncompressed contents, one for each member if it is an archive."""
+
+from __future__ import annotations
+
+import bz2
+import gzip
+import io
+import lzma
+import re
+import shutil
+import subprocess
+import sys
+import tarfile
+import zipfile
+import zlib
+from collections.abc import Callable, Iterator, Mapping
+from pathlib import Path
+from typing import IO, Any, NamedTuple
+
+from kafkaproto.tools.runner import ToolError
+
+STDIN = "-"
+
+_HEAD_BYTES = 512
+"""Enough for the header of a tar archive."""
+_MAX_NESTING = 4
+"""Allows a compressed archive of compressed logs, and ends a file that contains itself."""
+_DECOMPRESSORS: Mapping[bytes, Callable[[IO[bytes]], Any]] = {
+    rb"\x1f\x8b\x08": gzip.open,
+    rb"BZh[1-9]": bz2.open,
+    rb"\xfd7zXZ": lzma.open,
+}
+_PROGRAMS = {rb"\x28\xb5\x2f\xfd": "zstd", rb"\x04\x22\x4d\x18": "lz4"}
+"""The compressions that Python cannot read as a stream."""
+_TAR = rb"(?s).{257}ustar"
+_ZIP = rb"PK(\x03\x04|\x05\x06)"
+_DAMAGE_ERRORS = (OSError, EOFError, zlib.error, lzma.LZMAError, tarfile.TarError, zipfile.BadZipFile)
+_DAMAGED = "it is damaged or truncated, so its end was not read"
+
+
+class Source(NamedTuple):
+    """One uncompressed file. ``stream`` begins with ``head``, and is valid until the next source is taken."""
+
+    name: str
+    head: bytes
+    stream: IO[bytes]
+    damage: list[str]
+    """Gets the reason if the stream ends early."""
+
+
+class _TolerantStream(io.RawIOBase):
+    """Reads ahead from a stream, and turns damage into an early end, since the part before it is still evidence."""
+
+    def __init__(self, stream: Any, damage: list[str]) -> None:
+        self._stream = stream
+        self._damage = damage
+        self._unread = b""
+        self._has_failed = False
+
+    def look_ahead(self) -> bytes:
+        """Return the first bytes, which remain to be read."""
+        head = b""
+        while len(head) < _HEAD_BYTES and (data := self.read(_HEAD_BYTES - len(head))):
+            head += data
+        self._unread = head
+        return head
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        if self._unread:
+            data, self._unread = self._unread[: len(buffer)], self._unread[len(buffer) :]
+            buffer[: len(data)] = data
+            return len(data)
+        try:
+            return 0 if self._has_failed else int(self._stream.readinto1(buffer))
+        except _DAMAGE_ERRORS:
+            self._has_failed = True
+            self._damage[:] = [_DAMAGED]
+            return 0
+
+
+def iter_sources(name: str) -> Iterator[Source]:
+    """Yield at least one source for a file, or for stdin. Raises ``ToolError`` if it cannot be opened."""
+    if name == STDIN:
+        yield from _unpack(_open_source("stdin", sys.stdin.buffer, []), path=None)
+        return
+    path = Path(name)
+    try:
+        file = path.open("rb")
+    except IsADirectoryError:
+        raise ToolError(f"{name}: is a directory; pass its request logs, as in {path / 'kafka-request.log*'}") from None
+    except OSError as error:
+        raise ToolError(f"{name}: {error.strerror}") from None
+    with file:
+        yield from _unpack(_open_source(name, file, []), path if path.is_file() else None)
+
+
+def _open_source(name: str, stream: Any, damage: list[str]) -> Source:
+    raw = _TolerantStream(stream, damage)
+    return Source(name, raw.look_ahead(), io.BufferedReader(raw), damage)
+
+
+def _unpack(source: Source, path: Path | None, depth: int = 0) -> Iterator[Source]:
+    """Remove the outermost layer, and go on with what is inside. ``path`` is set if the source is that whole file."""
+    if depth > _MAX_NESTING:
+        raise ToolError(f"{source.name}: has too many layers of archives; unpack it first")
+    contents = _open_contents(source, path)
+    if contents is None:
+        yield source
+        return
+    for content in contents:
+        yield from _unpack(content, None, depth + 1)
+
+
+def _open_contents(source: Source, path: Path | None) -> Iterator[Source] | None:
+    for magic, decompress in _DECOMPRESSORS.items():
+        if re.match(magic, source.head):
+            return iter([_open_source(source.name, decompress(source.stream), source.damage)])
+    for magic, program in _PROGRAMS.items():
+        if re.match(magic, source.head):
+            return _run_decompressor(program, source, path)
+    if re.match(_TAR, source.head):
+        return _guard_archive(source, _iter_tar_members(source))
+    if re.match(_ZIP, source.head):
+        if path is None:
+            raise ToolError(f"{source.name}: is a zip archive in a pipe or another archive; unpack it first")
+        return _guard_archive(source, _iter_zip_members(source, path))
+    return None
+
+
+class _ProgramOutput:
+    """The stdout of a decompressor, which raises at its end if the program has failed."""
+
+    def __init__(self, process: subprocess.Popen[bytes]) -> None:
+        self._process = process
+
+    def readinto1(self, buffer: Any) -> int:
+        assert isinstance(self._process.stdout, io.BufferedReader)
+        size = self._process.stdout.readinto1(buffer)
+        if not size and self._process.wait():
+            raise EOFError
+        return size
+
+
+def _run_decompressor(program: str, source: Source, path: Path | None) -> Iterator[Source]:
+    executable = shutil.which(program)
+    if executable is None or path is None:
+        advice = "decompress it first" if executable else f"install the program {program}, or decompress it first"
+        raise ToolError(f"{source.name}: is compressed with {program}; {advice}")
+    with (
+        path.open("rb") as file,
+        subprocess.Popen([executable, "-dc"], stdin=file, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as process,
+    ):
+        yield _open_source(source.name, _ProgramOutput(process), source.damage)
+
+
+def _guard_archive(archive: Source, members: Iterator[Source]) -> Iterator[Source]:
+    """Yield the members. If there are none, or some may be missing, an empty source stands for the archive."""
+    is_empty = True
+    try:
+        for member in members:
+            is_empty = False
+            yield member
+    # zipfile raises RuntimeError for an encrypted member, or one with an unknown compression.
+    except (*_DAMAGE_ERRORS, RuntimeError):
+        archive.damage[:] = ["it is damaged, truncated or encrypted, so some of its files were not read"]
+    if is_empty or archive.damage:
+        yield archive._replace(head=b"", stream=io.BytesIO())
+
+
+def _iter_tar_members(source: Source) -> Iterator[Source]:
+    with tarfile.open(fileobj=source.stream, mode="r|") as archive:
+        for member in archive:
+            if member.isfile():
+                yield _open_source(f"{source.name}:{member.name}", archive.extractfile(member), [])
+
+
+def _iter_zip_members(source: Source, path: Path) -> Iterator[Source]:
+    with zipfile.ZipFile(path) as archive:
+        for member in archive.infolist():
+            if not member.is_dir():
+                with archive.open(member) as stream:
+                    yield _open_source(f"{source.name}:{member.filename}", stream, [])

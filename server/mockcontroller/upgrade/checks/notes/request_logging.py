@@ -1,0 +1,33 @@
+"""How an operator collects evidence about old clients, which depends on the brokers' release."""
+
+from __future__ import annotations
+
+from mockcontroller.upgrade.checks.notes.notice import Scope
+from mockcontroller.upgrade.text import remedies
+from mockcontroller.upgrade.text.advice import Advice
+
+_LOGGER = "kafka.request.logger"
+_QUIET_LEVEL = "WARN"
+"""The level in Kafka's own log4j.properties. Deleting the level instead would give the logger that of the root."""
+_SELECTIVE_RELEASE = "3.9"
+"""From 3.9.1 on, INFO logs only the deprecated requests. No API shows whether a broker runs 3.9.0."""
+
+
+def lacks_evidence(scope: Scope) -> bool:
+    """Return whether the operator has passed no ``--client-evidence``."""
+    return scope.situation.goal.client_evidence is None
+
+
+def advise(scope: Scope) -> Advice:
+    """Return the commands that begin and end the logging of requests at one broker that is yet to be upgraded."""
+    members = sorted(scope.members, key=lambda member: (member.has_down_role, not member.predates(_SELECTIVE_RELEASE)))
+    if members and not members[0].predates(_SELECTIVE_RELEASE):
+        level = "INFO"
+        how = "at each broker (3.9.0 needs DEBUG, for minutes only)"
+    else:
+        level = "DEBUG"
+        how = "at one broker, for minutes only"
+    broker_id = str(members[0].node_id) if members else "ID"
+    connection = scope.situation.facts.connection
+    commands = [remedies.set_log_level(broker_id, _LOGGER, value, connection) for value in (level, _QUIET_LEVEL)]
+    return Advice.of(f"such logs and captures hold credentials. These commands start and end the log {how}", *commands)
