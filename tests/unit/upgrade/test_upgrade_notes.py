@@ -5,8 +5,8 @@ from typing import NamedTuple
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
-from kafkaproto.protocol.releases import REGISTERING_RELEASES
+from kafkaproto.constants import TRANSACTIONS_TOPIC, ConfigResourceType
+from kafkaproto.protocol.releases import LAST_TESTED_PATCHES
 from mockcontroller.decisions import release_changes
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.upgrade.checks.findings import Severity
@@ -37,11 +37,16 @@ from tests.unit.upgrade.situations import (
 )
 
 NOTES = read_notes()
+RELEASES = list(LAST_TESTED_PATCHES)
 UNCLEAN = "unclean.leader.election.enable"
 JMX_REPORTER = "org.apache.kafka.common.metrics.JmxReporter"
 LINE_WIDTH = 96
+PROTOCOL_MAP = "listener.security.protocol.map"
+OAUTH_HANDLER = "listener.name.client.oauthbearer.sasl.server.callback.handler.class"
+OAUTH_VALIDATOR = "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"
 BROKER_ID = 4
 STANDBY_ID = 5
+OLDEST = build_cluster("3.3", brokers=[BROKER_ID], dynamic=False)
 OLD = build_cluster("3.6", brokers=[BROKER_ID])
 PLAIN = build_cluster("3.9", brokers=[BROKER_ID])
 STRIMZI = build_cluster("3.6", brokers=[BROKER_ID], listener=STRIMZI_LISTENER)
@@ -85,9 +90,12 @@ EXAMPLES = {
     ),
     "provider-allowlist": vary_config("config.providers", UNREADABLE, ""),
     "auto-join": Example(build_standby_cluster("true"), build_standby_cluster("false")),
+    "jndi-login-module": vary_config(PROTOCOL_MAP, "CONTROLLER:SASL_SSL", "CONTROLLER:SSL", OLDEST),
     "multiple-log-directories": vary_config("log.dirs", "/a,/b", "/a", OLD),
     "provider-allowlist-at-start": vary_config("config.providers", "file", "", OLD),
     "noexec-tmp": Example(OLD, STRIMZI),
+    "ldap-login-module": vary_config(PROTOCOL_MAP, "CONTROLLER:SASL_SSL", "CONTROLLER:SSL,SASL_SSL:SASL_SSL", OLD),
+    "transaction-log-rollback": Example(replace(OLD, topic_names=(TRANSACTIONS_TOPIC,)), OLD),
     "java": Example(PLAIN, STRIMZI),
     "log4j": Example(PLAIN, CURRENT),
     "old-clients": Example(PLAIN, replace(PLAIN, brokers=CURRENT.brokers)),
@@ -105,10 +113,13 @@ EXAMPLES = {
     "auto-join-after-removal": Example(
         hide_configs(stop(configure(PLAIN, 1, {AUTO_JOIN: "true"}), 3), 3), hide_configs(stop(PLAIN, 3), 3), gone=(3,)
     ),
+    "oauth-validator": vary_config(OAUTH_HANDLER, OAUTH_VALIDATOR, "a.Validator", CURRENT),
+    "provider-symlinks": Example(configure_broker("config.providers.file.param.allowed.paths", "/secrets")),
     "remote-metadata-min-isr": Example(replace(PLAIN, topic_names=("__remote_log_metadata",))),
     "telemetry-size-4.3": Example(SUBSCRIBED),
     "telemetry-size": Example(SUBSCRIBED),
     "storage-format": Example(PLAIN, STRIMZI),
+    "misrouted-clients": Example(build_cluster("3.9", brokers=[BROKER_ID, 6])),
     "assignor-names": vary_config("group.consumer.assignors", "range,a.Assignor", "range,uniform"),
     "pem-store-type": vary_config("listener.name.client.ssl.keystore.type", "PEM", "JKS"),
     "local-retention": Example(with_topic_configs(PLAIN, tiered={"remote.storage.enable": "true"})),
@@ -126,7 +137,7 @@ def test_each_imported_release_has_notes():
         f"add the upgrade notes of Kafka {NEWEST} to scripts/upgrade_notes.toml, "
         "and its known defects to upgrade/checks/patches.py"
     )
-    assert {note.release for note in NOTES} == set(REGISTERING_RELEASES)
+    assert {note.release for note in NOTES} == set(RELEASES[1:])
 
 
 def test_feature_of_a_note_has_a_stated_effect():
@@ -147,7 +158,7 @@ def test_notice_reaches_only_an_affected_cluster(name):
     assert notice.affects or len(finding.text) <= LINE_WIDTH
     assert evaluate(name, unaffected, notice.release, gone=gone) is None
 
-    previous_release = ("3.6", *REGISTERING_RELEASES)[REGISTERING_RELEASES.index(notice.release)]
+    previous_release = RELEASES[RELEASES.index(notice.release) - 1]
     assert evaluate(name, affected, previous_release, gone=gone) is None
     if notice.until is not None:
         assert evaluate(name, affected, notice.until) is None
@@ -158,6 +169,25 @@ def test_change_of_a_patch_release_is_mentioned_while_a_node_may_lack_it(release
     facts = configure(build_cluster(release), 2, {"config.providers": "file"})
     assert evaluate("provider-allowlist", facts, target).node_ids == (2,)
     assert evaluate("provider-allowlist", facts, release) is None
+
+
+@pytest.mark.parametrize(
+    "facts",
+    [
+        pytest.param(configure_broker("listeners", "SASL_PLAINTEXT://:9092"), id="named after its protocol"),
+        pytest.param(configure_broker(PROTOCOL_MAP, UNREADABLE), id="hidden map"),
+        pytest.param(hide_configs(PLAIN, BROKER_ID), id="unreadable configs"),
+    ],
+)
+def test_login_module_notice_reaches_a_node_that_may_use_sasl(facts):
+    assert evaluate("ldap-login-module", facts) is not None
+
+
+def test_oauth_validator_that_has_a_jwks_endpoint_is_not_mentioned():
+    facts = configure_broker(OAUTH_HANDLER, OAUTH_VALIDATOR, CURRENT)
+    assert evaluate("oauth-validator", configure_broker(release_changes.JWKS_URL, "file:/keys", facts)) is None
+    # Before 4.1, a node could not have started with Kafka's validator and without an endpoint.
+    assert evaluate("oauth-validator", configure_broker(OAUTH_HANDLER, UNREADABLE)) is None
 
 
 def test_critical_notices_come_first():

@@ -5,6 +5,7 @@ Some find the affected nodes and topics, some test a config's value, and some te
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cache
@@ -25,6 +26,7 @@ from mockcontroller.upgrade.facts.unknown import Unknown
 ValueTest = Callable[[str], bool]
 ClusterTest = Callable[[Scope], bool]
 
+_ALLOWED_PATHS = re.compile(r"config\.providers\..+\.param\.allowed\.paths")
 _UNREAD_DYNAMIC_CONFIGS = Subject("the dynamic broker configs", evidence=Evidence.UNREAD)
 
 
@@ -136,6 +138,14 @@ def find_metrics_subscriptions(scope: Scope) -> Iterator[Subject]:
             yield Subject("subscription", owner.name)
 
 
+def find_restricted_providers(scope: Scope) -> Iterator[Subject]:
+    """Yield the nodes with a config provider that may read only certain paths."""
+    for member in scope.members:
+        properties = member.config.next
+        if not isinstance(properties, Unknown) and any(map(_ALLOWED_PATHS.fullmatch, properties)):
+            yield Subject(NODE, str(member.node_id))
+
+
 def equals(expected: str) -> ValueTest:
     """Return a test for this value, in any letter case."""
     return lambda value: value.strip(TRIMMED).lower() == expected.lower()
@@ -164,6 +174,11 @@ def has_custom_class(value: str) -> bool:
 def is_self_managed(scope: Scope) -> bool:
     """Return whether the operator installs and formats the nodes, which Strimzi's images do otherwise."""
     return not scope.situation.is_strimzi
+
+
+def may_have_several_brokers(scope: Scope) -> bool:
+    """Return whether the cluster may have more than one broker. Only the metadata log shows them all."""
+    return len(scope.situation.broker_members) > 1 or isinstance(scope.situation.facts.log, Unknown)
 
 
 def has_topic(name: str) -> ClusterTest:

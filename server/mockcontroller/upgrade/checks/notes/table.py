@@ -7,8 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from kafkaproto.constants import TRANSACTIONS_TOPIC
 from mockcontroller.decisions.release_changes import JWKS_URL
-from mockcontroller.upgrade.checks.notes import auto_join, conditions, request_logging
+from mockcontroller.upgrade.checks.notes import authentication, auto_join, conditions, request_logging
 from mockcontroller.upgrade.checks.notes.conditions import NodeConfig, TopicConfig, equals
 from mockcontroller.upgrade.checks.notes.notice import Notice, Role
 from mockcontroller.upgrade.checks.patch_conditions import QUOTA_CALLBACK
@@ -63,6 +64,11 @@ NOTICES: Mapping[str, Notice] = {
         is_critical=True,
         is_lasting=True,
     ),
+    "jndi-login-module": Notice(
+        "3.4",
+        "By default, a node does not start with JndiLoginModule in its JAAS configuration.",
+        only_if=authentication.may_use_sasl,
+    ),
     "multiple-log-directories": Notice(
         "3.7",
         "A broker with several log.dirs logs an error until metadata.version is 3.7-IV2. Until then, the partitions "
@@ -84,6 +90,21 @@ NOTICES: Mapping[str, Notice] = {
         source="Measured on 3.8.1",
         affects=[NodeConfig(CONFIG_PROVIDERS)],
         until="3.9",
+    ),
+    "ldap-login-module": Notice(
+        "3.9",
+        "From 3.9.1 on, LdapLoginModule in its JAAS configuration stops a node by default.",
+        source="JaasUtils of 3.9.0 and 3.9.1",
+        only_if=authentication.may_use_sasl,
+        in_all_patches="4.0",
+    ),
+    "transaction-log-rollback": Notice(
+        "3.9",
+        "A rollback from 3.9.2 or later to before 3.9.2 can hang a transaction coordinator.",
+        source="KAFKA-17076, KAFKA-17941",
+        role=Role.BROKER,
+        only_if=conditions.has_topic(TRANSACTIONS_TOPIC),
+        in_all_patches="4.0",
     ),
     "java": Notice(
         "4.0", "Nodes and Kafka's tools need Java 17.", source="KIP-1013", only_if=conditions.is_self_managed
@@ -155,6 +176,22 @@ NOTICES: Mapping[str, Notice] = {
         affects=[auto_join.find_returning_voters],
         is_lasting=True,
     ),
+    "oauth-validator": Notice(
+        "4.2",
+        f"From 4.2.2 and 4.3.1 on, a node with {authentication.OAUTH_VALIDATOR} does not start without "
+        f"{JWKS_URL} or a custom JWT validator.",
+        source="The classes of 4.2.1 to 4.4.0",
+        affects=[authentication.find_validators_without_keys],
+        in_all_patches="4.4",
+    ),
+    "provider-symlinks": Notice(
+        "4.3",
+        "From 4.3.2 on, a config provider ignores a file that is a symlink to a place outside its allowed.paths. "
+        "Add the targets of such links.",
+        source="The classes of 4.3.1 to 4.4.0",
+        affects=[conditions.find_restricted_providers],
+        in_all_patches="4.4",
+    ),
     "remote-metadata-min-isr": Notice(
         "4.3",
         "Check min.insync.replicas of __remote_log_metadata: only a new topic gets the default of 2.",
@@ -183,6 +220,13 @@ NOTICES: Mapping[str, Notice] = {
         "Never format a node's directory with a kafka-storage that is newer than the node.",
         source="KIP-1170",
         only_if=conditions.is_self_managed,
+    ),
+    "misrouted-clients": Notice(
+        "4.4",
+        "Brokers reject connections of 4.4 clients that a proxy or DNS routes to the wrong broker.",
+        source="KIP-1242",
+        role=Role.BROKER,
+        only_if=conditions.may_have_several_brokers,
     ),
     "assignor-names": Notice(
         "4.4",
