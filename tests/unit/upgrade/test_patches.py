@@ -91,7 +91,7 @@ def test_reasons_are_the_defects_that_may_affect_the_cluster(facts, target, tick
 
 @pytest.mark.parametrize(
     ("target", "ticket", "patches"),
-    [("4.0", "20115", "4.0.1"), ("4.1", "20115", "Kafka 4.1.0 to 4.1.1"), ("4.1", "19716", "4.1.0")],
+    [("4.0", "20115", "Kafka 4.0.1"), ("4.1", "20115", "Kafka 4.1.0 to 4.1.1"), ("4.1", "19716", "Kafka 4.1.0")],
 )
 def test_reason_names_only_the_patches_with_the_defect(target, ticket, patches):
     reasons = choose_patch(build_situation(WITH_GROUPS, target), target).reasons

@@ -142,7 +142,7 @@ def name_defective_patches(defect: PatchDefect, release: str) -> str:
         )
     fix_number = int(fix.rpartition(".")[2])
     last = f"{release}.{fix_number - 1}"
-    return first if first == last else f"Kafka {first} to {last}"
+    return f"Kafka {first}" if first == last else f"Kafka {first} to {last}"
 
 
 def _find_patch(versions: Iterable[str], release: str) -> str | None:

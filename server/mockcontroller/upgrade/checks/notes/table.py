@@ -100,7 +100,7 @@ NOTICES: Mapping[str, Notice] = {
     ),
     "transaction-log-rollback": Notice(
         "3.9",
-        "A rollback from 3.9.2 or later to before 3.9.2 can hang a transaction coordinator.",
+        "Once 3.9.2 or later has run, a rollback below 3.9.2 can hang a transaction coordinator.",
         source="KAFKA-17076, KAFKA-17941",
         role=Role.BROKER,
         only_if=conditions.has_topic(TRANSACTIONS_TOPIC),
