@@ -1,8 +1,11 @@
 """Under Strimzi, each step is a change of a resource, and none finalizes early."""
 
+from dataclasses import replace
+
 import pytest
 
 from mockcontroller.metadata.configs import ALL_BROKERS
+from mockcontroller.metadata.features import MIGRATION
 from mockcontroller.planner import render_json, render_text
 from mockcontroller.upgrade.facts.situation import STRIMZI_LISTENER
 from mockcontroller.upgrade.planning.transitions import alter_configs
@@ -29,7 +32,7 @@ def test_level_is_held_until_the_operator_and_the_nodes_are_upgraded_and_verifie
         plan(build_strimzi_cluster(), "4.4"),
         HOLD,
         "Upgrade the Cluster Operator",
-        'version: "4.4.0"',
+        "spec.kafka.version in the Kafka resource to the newest 4.4.x",
         'min.insync.replicas: "2"',
         "IRREVERSIBLE",
         "kafka-upgrade health",
@@ -37,6 +40,48 @@ def test_level_is_held_until_the_operator_and_the_nodes_are_upgraded_and_verifie
         'metadataVersion: "4.4-IV2"',
         "For the other features",
     )
+
+
+def describe_steps(facts, target):
+    return unwrap(render_text(plan(facts, target)).partition("\nSteps")[2])
+
+
+def test_operator_decides_the_patch_release_above_the_minimum():
+    text = describe_steps(build_strimzi_cluster(), "4.0")
+    assert "supports Kafka 4.0, in 4.0.1 or later. If there is none, plan for another Kafka release" in text
+    assert "4.0.2" not in text
+
+
+def test_no_operator_has_to_support_both_versions():
+    text = describe_steps(build_strimzi_cluster(), "4.1")
+    assert "it reports an error until you change spec.kafka.version" in text
+
+
+@pytest.mark.parametrize(
+    ("release", "target", "is_named"), [("3.8", "3.9", True), ("3.9", "4.1", True), ("4.0", "4.1", False)]
+)
+def test_patch_that_later_operators_reject_is_named_to_clusters_that_may_run_it(release, target, is_named):
+    assert (
+        "reject a cluster that runs Kafka 3.9.2" in describe_steps(build_strimzi_cluster(release), target)
+    ) is is_named
+
+
+def test_migration_ends_before_the_operator_is_upgraded():
+    facts = build_strimzi_cluster()
+    facts = replace(facts, log=replace(facts.log, migration_state=MIGRATION))
+    assert_in_order(plan(facts), "strimzi.io/kraft", "before you upgrade the Cluster Operator to 0.46")
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "place"),
+    [
+        ("sasl.enabled.mechanisms", "PLAIN,", "(not spec.kafka.config)"),
+        ("ssl.enabled.protocols", "TLSv1.3,", "In spec.kafka.config of the Kafka resource"),
+    ],
+)
+def test_config_is_edited_where_strimzi_reads_it(name, value, place):
+    text = describe_steps(configure(build_strimzi_cluster(), 4, {name: value}), "4.4")
+    assert f"{place}, set: {name}" in text
 
 
 def test_level_is_held_before_the_last_blocker_is_removed():

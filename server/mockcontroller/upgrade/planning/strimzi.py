@@ -16,6 +16,7 @@ from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.upgrade.facts.node_settings import read_setting
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
+from mockcontroller.upgrade.planning import strimzi_operators
 from mockcontroller.upgrade.planning.restart_steps import ENDS_MIGRATION, NEEDS_SNAPSHOT
 from mockcontroller.upgrade.planning.restart_text import iter_edits, list_patch_cautions
 from mockcontroller.upgrade.planning.steps import ConfigChange, Phase, Restart, Step
@@ -23,6 +24,7 @@ from mockcontroller.upgrade.text.document import Detail
 from mockcontroller.upgrade.text.wording import format_all_nodes, format_names, format_version_name
 
 _NODE_CONFIGS = "spec.kafka.config of the Kafka resource"
+_GENERATING_FIELDS = "the listener or other field of the Kafka resource that generates it (not spec.kafka.config)"
 
 
 def describe_as_resource_changes(situation: Situation, steps: Sequence[Step]) -> list[Step]:
@@ -53,7 +55,8 @@ def _describe_step(situation: Situation, step: Step) -> Step:
         return step
     if not step.has_way_back:
         annotation = Detail("Annotate the Kafka resource:", [_format_field("strimzi.io/kraft", "enabled")])
-        return replace(step, is_managed=True, headline=ENDS_MIGRATION, details=(*_list_checks(step), annotation))
+        migration_details = (*_list_checks(step), annotation, Detail(strimzi_operators.MIGRATION_LIMIT))
+        return replace(step, is_managed=True, headline=ENDS_MIGRATION, details=migration_details)
     details = _list_restart_details(situation, step.restarts)
     return replace(step, is_managed=True, headline=_describe_restarts(step.restarts), details=details)
 
@@ -67,7 +70,7 @@ def _list_config_details(step: Step, change: ConfigChange) -> tuple[Detail, ...]
     else:
         # The resource applies to all brokers, so a value that was set past it must not replace one that works.
         restriction = "" if step.phase is Phase.FINALIZE else ", only if it has the value that this report objects to"
-        edits = _list_edits(_NODE_CONFIGS + restriction, change.values)
+        edits = _list_node_edits(change.values, restriction)
         condition = "Then, for the dynamic value"
     if not step.command:
         return (*edits, Detail(f"{condition}, make the change yourself."), *step.details)
@@ -108,20 +111,17 @@ def _list_restart_details(situation: Situation, restarts: Sequence[Restart]) -> 
         controllers = format_names("controller", sorted(dropped_ids))
         details.append(Detail(f"Remove {controllers} from the KafkaNodePool, which defines {STATIC_VOTERS}."))
 
-    version = next((restart.recommended_version for restart in restarts if restart.release), None)
-    if version is not None:
-        text = (
-            f"Upgrade the Cluster Operator to a release that supports Kafka {version}, with spec.kafka.version set to "
-            "the running version. If no release supports both, go through a Kafka release in between, with a plan "
-            "for each."
-        )
-        details.append(Detail(text))
+    release = next((restart.release for restart in restarts if restart.release), None)
+    if release is not None:
+        details += strimzi_operators.list_operator_details(situation, release)
     edits = _list_static_edits(situation, restarts)
     details += edits
-    if version is not None:
-        timing = ", in the same edit" if edits else ""
-        text = f"Set spec.kafka.version in the Kafka resource{timing}:"
-        details += [Detail(text, [_format_field("version", version)]), *list_patch_cautions(situation, restarts)]
+    if release is not None:
+        # An operator supports few patch releases, and often not the one that other plans recommend.
+        timing = ", in the same edit," if edits else ""
+        version = f"the newest {release}.x that the operator supports"
+        text = f"Set spec.kafka.version in the Kafka resource{timing} to {version}."
+        details += [Detail(text), *list_patch_cautions(situation, restarts)]
     elif not edits and len(down_ids) < len(restarts):
         annotation = _format_field("strimzi.io/manual-rolling-update", "true")
         details.append(Detail("Annotate the running pods of those nodes:", [annotation]))
@@ -138,11 +138,11 @@ def _list_static_edits(situation: Situation, restarts: Sequence[Restart]) -> lis
             if name != STATIC_VOTERS:
                 ids_by_setting.setdefault((name, value), []).append(restart.node_id)
     differing_names = {name for name, _ in ids_by_setting if _may_differ_between_nodes(situation, name)}
-    edits = _list_edits(_NODE_CONFIGS, {name: value for name, value in ids_by_setting if name not in differing_names})
+    edits = _list_node_edits({name: value for name, value in ids_by_setting if name not in differing_names})
     for (name, value), node_ids in ids_by_setting.items():
         if name in differing_names:
-            place = f"{_NODE_CONFIGS}, only if it has the present value of {format_all_nodes(node_ids)}"
-            edits += _list_edits(place, {name: value})
+            restriction = f", only if it has the present value of {format_all_nodes(node_ids)}"
+            edits += _list_node_edits({name: value}, restriction)
     return edits
 
 
@@ -150,6 +150,14 @@ def _may_differ_between_nodes(situation: Situation, name: str) -> bool:
     values = {read_setting(member.config.next, name) for member in situation.members.values()}
     # Strimzi passes only some configs on to controllers, so a missing value is no difference. An unknown one may be.
     return len(values - {""}) > 1
+
+
+def _list_node_edits(changes: Mapping[str, str | None], restriction: str = "") -> list[Detail]:
+    """Return the edits of node configs, each for the part of the Kafka resource that decides it."""
+    generated = {name: value for name, value in changes.items() if strimzi_operators.is_generated(name)}
+    settable = {name: value for name, value in changes.items() if name not in generated}
+    settable_edits = _list_edits(_NODE_CONFIGS + restriction, settable)
+    return settable_edits + _list_edits(_GENERATING_FIELDS + restriction, generated)
 
 
 def _list_edits(place: str, changes: Mapping[str, str | None]) -> list[Detail]:
