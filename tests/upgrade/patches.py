@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import zipfile
+from pathlib import PurePosixPath
+
 import pytest
 
-from kafkaproto.protocol.releases import REGISTERING_RELEASES
+from kafkaproto.protocol.releases import REGISTERING_RELEASES, is_since
 from mockcontroller.real_kafka.distribution import KafkaDistribution
 from mockcontroller.real_kafka.input_validator import InputValidator
+from mockcontroller.upgrade.checks.patches import PATCH_DEFECTS
 from scripts.import_release import facts
 from tests.interop.real_kafka import NodeFailedError
 
@@ -15,6 +19,34 @@ from .node import COMBINED, SNAPSHOT_BYTES, VERSIONS
 from .planner import request_plan
 
 _FIXED = VERSIONS["4.0"]
+_FIX_MARKERS = {
+    "KAFKA-18723": ("UnifiedLog", b"hasHigherPartitionLeaderEpoch"),
+    "KAFKA-19716": ("CoordinatorLoaderImpl", b"commitIntervalOffsets"),
+    "KAFKA-20634": ("ListenerAdapter", b"AtomicBoolean"),
+    "KAFKA-20640": ("GroupMetadataManager", b"throwIfClassicMemberCannotJoinConsumerGroup"),
+    "KAFKA-20732": ("RemoteLogManager$RLMExpirationTask", b"maybeSeedHighestOffsetInRemoteStorage"),
+}
+"""For the fixes that add a name to a class: the class, and that name."""
+
+
+def check_fixes_in_classes(_cluster):
+    """From 4.0 on, a recommended patch lacks a fix exactly if the table of defects says so."""
+    releases = [release for release in REGISTERING_RELEASES if is_since(release, "4.0")]
+    for ticket, (class_name, marker) in _FIX_MARKERS.items():
+        [defect] = [defect for defect in PATCH_DEFECTS if ticket in defect.effect]
+        for release in releases:
+            has_fix = marker in _read_classes(VERSIONS[release], class_name)
+            assert has_fix is (release not in defect.unfixed_in), (ticket, release)
+
+
+def _read_classes(version, class_name):
+    """Return the bytes of Kafka's classes with this name, whose package differs between releases."""
+    contents = []
+    for jar in KafkaDistribution.fetch(version).folder.rglob("kafka*.jar"):
+        with zipfile.ZipFile(jar) as archive:
+            contents += [archive.read(name) for name in archive.namelist() if PurePosixPath(name).stem == class_name]
+    assert contents, (version, class_name)
+    return b"".join(contents)
 
 
 def check_join_group_versions(_cluster):
@@ -60,6 +92,7 @@ def _check_each_release_reads_bootstrap(intact_directory, damaged_directory):
 
 
 PATCH_CHECKS = {
+    "patch-fixes": check_fixes_in_classes,
     "patch-join-group": check_join_group_versions,
     "patch-old-bootstrap-checkpoint": check_old_bootstrap_checkpoint,
 }
