@@ -6,7 +6,7 @@ import pytest
 
 from mockcontroller.metadata.configs import ALL_BROKERS
 from mockcontroller.metadata.features import MIGRATION
-from mockcontroller.planner import render_json, render_text
+from mockcontroller.planner import Goal, check_cluster, render_json, render_text
 from mockcontroller.upgrade.facts.situation import STRIMZI_LISTENER
 from mockcontroller.upgrade.planning.transitions import alter_configs
 from tests.plan_texts import unwrap
@@ -50,6 +50,11 @@ def test_operator_decides_the_patch_release_above_the_minimum():
     text = describe_steps(build_strimzi_cluster(), "4.0")
     assert "supports Kafka 4.0, in 4.0.1 or later. If there is none, plan for another Kafka release" in text
     assert "4.0.2" not in text
+
+
+def test_check_names_no_patch_release():
+    assessment = check_cluster(build_strimzi_cluster(), Goal(release_version="4.0"))
+    assert "Install Kafka 4.0 on nodes" in render_text(assessment)
 
 
 def test_no_operator_has_to_support_both_versions():

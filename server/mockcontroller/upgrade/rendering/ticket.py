@@ -83,7 +83,9 @@ def _list_work(assessment: Assessment) -> list[Item]:
         else:
             items.append(build_item(finding))
     if outdated_ids and situation.goal.release is not None and not has_whole_plan:
-        version = choose_patch(situation, situation.goal.release).recommended
+        release = situation.goal.release
+        # Strimzi's operator decides the patch release.
+        version = release if situation.is_strimzi else choose_patch(situation, release).recommended
         nodes = format_names("node", sorted(outdated_ids))
         items.append(Item(f"Install Kafka {version} on {nodes}, in the order of a plan."))
     return items
