@@ -109,7 +109,7 @@ def test_invalid_input_is_named(line, message):
 
 
 def test_a_plan_needs_a_decision_only_for_a_rejected_client_or_a_file_without_evidence(cluster, log):
-    [advice] = [text for text in plan(cluster).report["warnings"] if "finds them in request logs" in text]
+    [advice] = [text for text in plan(cluster).report["warnings"] if "hold credentials" in text]
     assert re.search(r"--bootstrap-server 127\S+ .*--entity-name 1 --add-config kafka.request.logger=INFO;", advice)
 
     for content, readiness, sentence in [

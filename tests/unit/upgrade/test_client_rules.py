@@ -17,11 +17,10 @@ AHEAD = replace(build_cluster("3.9", brokers=[4]), future_timestamps=FutureTimes
 
 @pytest.mark.parametrize(("release", "level"), [("3.6", "DEBUG"), ("3.8", "DEBUG"), ("3.9", "INFO")])
 def test_the_advice_has_the_level_of_the_brokers_release_and_the_command_that_ends_it(release, level):
-    advice = NOTICES["old-clients"].evaluate(build_situation(build_cluster(release, brokers=[4]), "4.4")).advice
+    advice = NOTICES["old-client-log"].evaluate(build_situation(build_cluster(release, brokers=[4]), "4.4")).advice
 
     assert [command.rpartition("=")[2] for command in advice.commands] == [level, "WARN"]
-    assert "hold credentials" in advice.text
-    assert ("at one broker, for minutes" in advice.text) == (level == "DEBUG")
+    assert ("one broker's log" in advice.text) == (level == "DEBUG")
 
 
 def test_evidence_asks_for_no_decision_once_all_brokers_are_upgraded():

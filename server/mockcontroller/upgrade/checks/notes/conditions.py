@@ -13,7 +13,6 @@ from functools import cache
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.config.values import TRIMMED
 from kafkaproto.constants import ConfigResourceType
-from kafkaproto.protocol.releases import is_since
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.upgrade.checks.config_hazards import list_prefixes
 from mockcontroller.upgrade.checks.notes.notice import NODE, TOPIC, Evidence, Role, Scope, Subject
@@ -184,18 +183,6 @@ def may_have_several_brokers(scope: Scope) -> bool:
 def has_topic(name: str) -> ClusterTest:
     """Return a test for a cluster with this topic."""
     return lambda scope: name in scope.situation.facts.topic_names
-
-
-def has_node_before(release: str) -> ClusterTest:
-    """Return a test for a node that is known to run an earlier release."""
-    return lambda scope: any(
-        isinstance(member.release, str) and not is_since(member.release, release) for member in scope.members
-    )
-
-
-def has_node_on(release: str) -> ClusterTest:
-    """Return a test for a node that is known to run this release."""
-    return lambda scope: any(member.release == release for member in scope.members)
 
 
 def may_use_default(name: str) -> ClusterTest:

@@ -23,11 +23,11 @@ def advise(scope: Scope) -> Advice:
     members = sorted(scope.members, key=lambda member: (member.has_down_role, not member.predates(_SELECTIVE_RELEASE)))
     if members and not members[0].predates(_SELECTIVE_RELEASE):
         level = "INFO"
-        how = "at each broker (3.9.0 needs DEBUG, for minutes only)"
+        text = "start and end each broker's log with these (on 3.9.0, DEBUG for minutes)"
     else:
         level = "DEBUG"
-        how = "at one broker, for minutes only"
+        text = "start one broker's log with these, and end it within minutes"
     broker_id = str(members[0].node_id) if members else "ID"
     connection = scope.situation.facts.connection
     commands = [remedies.set_log_level(broker_id, _LOGGER, value, connection) for value in (level, _QUIET_LEVEL)]
-    return Advice.of(f"such logs and captures hold credentials. These commands start and end the log {how}", *commands)
+    return Advice.of(text, *commands)

@@ -116,6 +116,13 @@ NOTICES: Mapping[str, Notice] = {
         source="KIP-896",
         role=Role.BROKER,
         only_if=request_logging.lacks_evidence,
+    ),
+    "old-client-log": Notice(
+        "4.0",
+        "Request logs and captures hold credentials.",
+        source="apache/kafka pull request 18333",
+        role=Role.BROKER,
+        only_if=request_logging.lacks_evidence,
         advice=request_logging.advise,
     ),
     "future-timestamps": Notice(
