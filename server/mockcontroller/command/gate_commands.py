@@ -50,7 +50,9 @@ def add_stop_options(parser: argparse.ArgumentParser) -> None:
         help="pass any outage of these topics, as when followers cannot reach the leader that you must repair",
     )
     parser.add_argument(
-        "--accept-recovering", action="store_true", help="pass although the node has a replica that is ending an outage"
+        "--accept-recovering",
+        action="store_true",
+        help="pass although the broker is still starting, or has a replica that is ending an outage",
     )
     _add_common_options(parser)
 

@@ -82,6 +82,7 @@ def check_stop(
     announced: Collection[str] | None = None,
     accept_outage: Collection[str] = (),
     accept_recovering: bool = False,
+    has_failed_start: bool = False,
     require_healthy: bool = False,
     expected_ids: Collection[int] = (),
     tolerances: Tolerances = _NO_TOLERANCES,
@@ -91,7 +92,8 @@ def check_stop(
     * ``accept_unavoidable`` accepts an outage that no waiting could prevent. ``announced`` limits that to the given
       values of ``--announced``.
     * ``accept_outage`` accepts any outage of these topics, as for a leader that its followers cannot reach.
-    * ``accept_recovering`` accepts stopping a replica that is ending an outage.
+    * ``accept_recovering`` accepts stopping a broker that is starting, or has a replica that is ending an outage.
+    * ``has_failed_start`` says that the caller saw the broker's start fail. That accepts only the first of those.
     * With ``require_healthy``, the other nodes must pass `check_health`, with ``expected_ids`` and ``tolerances``.
       Otherwise their defects are warnings.
 
@@ -110,7 +112,8 @@ def check_stop(
     announcements = None if announced is None else _read_announcements(situation, announced)
 
     def judge(finding: Finding) -> Finding:
-        if accept_recovering and finding.rule == no_recovery_is_interrupted.name:
+        accepts_interruption = accept_recovering or (has_failed_start and not finding.topics)
+        if accepts_interruption and finding.is_from(no_recovery_is_interrupted):
             return replace(finding, severity=Severity.WARNING, advice=None)
         if finding.outage is not None and finding.outage.topics and set(finding.outage.topics) <= set(accept_outage):
             return replace(finding, severity=Severity.WARNING, advice=None)

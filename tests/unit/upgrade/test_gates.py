@@ -72,7 +72,7 @@ def test_defect_of_another_node_blocks_a_stop_only_if_health_is_required(facts, 
     assert plain.exit_code == PASSED
     assert text in plain.warnings[0].text
     assert check_stop(facts, 4, require_healthy=True).exit_code == BLOCKED
-    assert check_stop(facts, node_id, require_healthy=True).exit_code == PASSED
+    assert check_stop(facts, node_id, require_healthy=True, accept_recovering=True).exit_code == PASSED
 
 
 def test_gone_broker_and_its_replicas_are_tolerated():
@@ -150,6 +150,25 @@ def test_outage_of_nodes_that_stop_together_is_not_unavoidable(node_ids, exit_co
 def test_replica_that_is_ending_an_outage_stops_only_if_that_is_accepted(facts):
     assert list_failed_rules(check_stop(facts, 4, accept_unavoidable=True)) == {"no_recovery_is_interrupted"}
     assert check_stop(facts, 4, accept_recovering=True).exit_code == PASSED
+
+
+@pytest.mark.parametrize("voters", [(1, 2, 3), (1, 2, 4)], ids=["broker", "combined node"])
+def test_starting_broker_on_which_no_partition_depends_stops_only_if_that_is_accepted(voters):
+    facts = with_layout(build_cluster(voters=voters, brokers=BROKERS), BROKERS, isr={5, 6})
+    fenced = change_broker(facts, 4, fenced=True, running=False)
+    starting = change_broker(fenced, 4, is_fetching=True)
+
+    assert list_failed_rules(check_stop(starting, 4, require_healthy=True)) == {"no_recovery_is_interrupted"}
+    assert check_stop(starting, 4, accept_recovering=True).exit_code == PASSED
+    assert check_stop(fenced, 4).exit_code == PASSED
+    assert "may be recovering" in " ".join(render_text(check_cluster(starting)).split())
+
+
+def test_failed_start_does_not_accept_stopping_a_replica_that_is_ending_an_outage():
+    starting = change_broker(stop(HEALTHY, 4), 4, is_fetching=True)
+
+    assert check_stop(with_layout(starting, BROKERS, isr={5, 6}), 4, has_failed_start=True).exit_code == PASSED
+    assert check_stop(with_layout(starting, {4}, has_leader=False), 4, has_failed_start=True).exit_code == BLOCKED
 
 
 def test_accepting_a_recovery_accepts_no_outage():

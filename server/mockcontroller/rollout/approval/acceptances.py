@@ -10,7 +10,8 @@ from mockcontroller.rollout.errors import RolloutError
 from mockcontroller.upgrade.assessment import Assessment
 from mockcontroller.upgrade.checks.findings import Finding, OutageKind
 from mockcontroller.upgrade.checks.rule_sets import DEFECT_RULES
-from mockcontroller.upgrade.facts.run_options import ACCEPT_FORMS
+from mockcontroller.upgrade.checks.rules.replicas import no_recovery_is_interrupted
+from mockcontroller.upgrade.facts.run_options import ACCEPT_FORMS, RECOVERING
 from mockcontroller.upgrade.planning.announcements import Announcements, format_announcement
 from mockcontroller.upgrade.text.wording import format_names
 
@@ -21,7 +22,7 @@ BEFORE = "before-"
 IRREVERSIBLE = "irreversible"
 NEW_DIRECTORY = "new-directory"
 DATA_LOSS = "data-loss"
-_KINDS_WITH_NODES = (NEW_DIRECTORY, DATA_LOSS)
+_KINDS_WITH_NODES = (NEW_DIRECTORY, DATA_LOSS, RECOVERING)
 """These name nodes, so that accepting one node's loss does not let the next node lose its data too."""
 
 
@@ -85,6 +86,14 @@ class Acceptances:
         for finding in list_risks(plan):
             if name_risk(finding) not in self.risks:
                 yield MissingAcceptance(f"risk={name_risk(finding)}", finding.text)
+
+        restarted_ids = {action.restart.node_id for action in actions if action.restart is not None}
+        for finding in plan.findings:
+            if finding.is_from(no_recovery_is_interrupted):
+                for node_id in restarted_ids.intersection(finding.node_ids):
+                    if not self.includes(RECOVERING, node_id):
+                        reason = f"{finding.text} Wait until it serves, since a restart begins its recovery again."
+                        yield MissingAcceptance(f"{RECOVERING}={node_id}", reason)
 
         yield from self._iter_edits("COMMAND must edit the static", [action for action in actions if action.restart])
         yield from self._iter_edits("The run alters the dynamic", [action for action in actions if not action.restart])

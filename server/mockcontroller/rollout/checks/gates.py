@@ -9,17 +9,22 @@ from typing import NamedTuple
 
 from kafkaproto.client.errors import ClientError, ClusterIdError
 from mockcontroller.planner.waiting import describe_stable_time, list_failures, repeat_check
+from mockcontroller.rollout.checks.node_states import has_seen_start_fail
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import REPAIR, RESUME, StepError
 from mockcontroller.rollout.events import EventKind
 from mockcontroller.rollout.state.records import PendingRestart
 from mockcontroller.upgrade.assessment import Assessment, Outcome
+from mockcontroller.upgrade.checks.rules.replicas import no_recovery_is_interrupted
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.run_options import RECOVERING
 from mockcontroller.upgrade.gates import check_health, check_stop
 from mockcontroller.upgrade.text.wording import format_all_nodes
 
 RoundCheck = Callable[[ClusterFacts], Awaitable[None]]
 """Receives the facts of each round, and raises ``StepError`` at a failure that a gate must not wait out."""
+
+_AWAIT_RECOVERY = f"Wait until the broker has recovered, and {RESUME}. If it is stuck, add this to apply instead:"
 
 
 class _Gate(NamedTuple):
@@ -35,15 +40,20 @@ async def pass_stop_gate(context: RunContext, node_id: int) -> ClusterFacts:
     """Wait until the node can be stopped and all others are healthy."""
     approval = context.approval
     announced = approval.announced.get(node_id, [])
-    check = partial(
-        check_stop,
-        node_id=node_id,
-        accept_unavoidable=bool(announced),
-        announced=announced,
-        require_healthy=True,
-        expected_ids=approval.expected_ids,
-        tolerances=approval.tolerances,
-    )
+
+    def check(facts: ClusterFacts) -> Assessment:
+        return check_stop(
+            facts,
+            node_id,
+            accept_unavoidable=bool(announced),
+            announced=announced,
+            accept_recovering=context.acceptances.includes(RECOVERING, node_id),
+            has_failed_start=has_seen_start_fail(context, facts, node_id),
+            require_healthy=True,
+            expected_ids=approval.expected_ids,
+            tolerances=approval.tolerances,
+        )
+
     gate = _Gate("ok-to-stop", "Checking that it can be stopped.", f"Node {node_id} cannot be stopped.", node_id)
     return await _pass(context, gate, check)
 
@@ -136,11 +146,13 @@ async def _pass(
         raise StepError(gate.failure, [str(error)], node_id=node_id) from None
     if result.outcome is not Outcome.PASSED:
         suspect_ids = dict.fromkeys(suspect_id for finding in result.blockers for suspect_id in finding.node_ids)
+        is_recovering = any(finding.is_from(no_recovery_is_interrupted) for finding in result.blockers)
         raise StepError(
             gate.failure,
             list_failures(result),
             node_id=next(iter(suspect_ids), None) if node_id is None else node_id,
-            remedy=_choose_remedy(context, result),
+            remedy=_AWAIT_RECOVERY if is_recovering else _choose_remedy(context, result),
+            accept=[f"{RECOVERING}={node_id}"] if is_recovering else [],
             suspect_ids=suspect_ids,
         )
     return result.situation.facts

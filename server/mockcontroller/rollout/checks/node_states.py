@@ -8,7 +8,7 @@ from kafkaproto.client.errors import DeadlineError, NodeUnreachableError
 from mockcontroller.planner.partial_client import is_transient
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
-from mockcontroller.rollout.state.records import PendingRestart
+from mockcontroller.rollout.state.records import PendingRestart, RestartStage
 from mockcontroller.upgrade.checks.findings import OutageKind
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 
@@ -87,6 +87,16 @@ def is_unseen(context: RunContext, facts: ClusterFacts, node_id: int) -> bool:
 def _responds(context: RunContext, facts: ClusterFacts | None, node_id: int) -> bool:
     member = None if facts is None else context.find_member(facts, node_id)
     return member is not None and any(role.address is not None for role in member.roles)
+
+
+def has_seen_start_fail(context: RunContext, facts: ClusterFacts, node_id: int) -> bool:
+    """Return whether the node's restart has failed, and nothing shows that it has been started again since."""
+    pending = context.state.pending.get(node_id)
+    if pending is None or pending.stage is not RestartStage.FAILED:
+        return False
+    # A failed COMMAND leaves no process on record.
+    failed_process = pending.failed_process
+    return failed_process is None or not failed_process.differs_from(context.identify_process(facts, node_id))
 
 
 def is_serving(context: RunContext, facts: ClusterFacts | None, node_id: int) -> bool:

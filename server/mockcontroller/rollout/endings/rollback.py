@@ -8,6 +8,7 @@ from typing import NamedTuple
 from kafkaproto.protocol.releases import METADATA_VERSION, is_since
 from mockcontroller.decisions.features.validation import Update
 from mockcontroller.rollout.actions import Hold
+from mockcontroller.rollout.checks.node_states import has_seen_start_fail
 from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.state.records import ChangedNode, StepStage, merge_changes
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
@@ -102,6 +103,18 @@ def _find_down_ids(context: RunContext, facts: ClusterFacts | None, nodes: Seque
     return {node_id for node_id in node_ids if (members[node_id].is_down if node_id in members else is_unlisted_down)}
 
 
+def _may_be_stuck_starting(context: RunContext, node_id: int) -> bool:
+    """Return whether ``ok-to-stop`` would wait for a broker's start that the run has given up on."""
+    facts = context.last_facts
+    member = None if facts is None else context.find_member(facts, node_id)
+    if facts is None or member is None or member.broker is None:
+        return False
+    if node_id in context.state.pending:
+        # A broker that keeps crashing is seen to fetch only now and then. An unfinished start may yet succeed.
+        return member.has_down_role and has_seen_start_fail(context, facts, node_id)
+    return member.is_starting_broker
+
+
 def _plan_restarts(context: RunContext, nodes: Sequence[ChangedNode]) -> list[NodeRollback]:
     approval = context.approval
     gates = PlanGates(context.access.describe_connection(), approval.expected_ids, approval.tolerances)
@@ -111,6 +124,8 @@ def _plan_restarts(context: RunContext, nodes: Sequence[ChangedNode]) -> list[No
         awaiting_repair.discard(node.node_id)
         announced = approval.announced.get(node.node_id, [])
         ok_to_stop = gates.format_before_stop(node.node_id, announced, awaiting_repair)
+        if _may_be_stuck_starting(context, node.node_id):
+            ok_to_stop += " --accept-recovering"
         # A full volume or a failed coordinator may predate the rollout, and must not strand the other nodes.
         health = f"{gates.format_after_start(node.node_id, None, awaiting_repair)} --accept-impaired"
         restart = Restart(node.node_id, node.previous_release, ok_to_stop=ok_to_stop, health=health)

@@ -102,6 +102,7 @@ INVARIANTS = (
 _STATE_RULES = (
     quorum.voters_have_their_directories,
     nodes.nodes_are_running,
+    replicas.no_recovery_is_interrupted,
     nodes.voters_are_registered,
     quorum.static_voter_lists_agree,
     voter_lists.observers_list_all_voters,

@@ -10,8 +10,10 @@ from mockcontroller.upgrade.facts.gate_terms import DEFAULT_WAIT_S
 
 ACCEPT_FORMS = (
     "incomplete, quorum, offline=TOPICS, under-min-isr=TOPICS, edit=CONFIGS, change=CONFIGS, risk=NAMES, "
-    "listener=NAMES, verify=WHEN, new-directory=NODES or data-loss=NODES"
+    "listener=NAMES, verify=WHEN, recovering=NODES, new-directory=NODES or data-loss=NODES"
 )
+RECOVERING = "recovering"
+"""The kind of ``--accept`` that lets a run restart a broker which may be recovering."""
 RESTORE_LEADERS = "restore"
 KEEP_LEADERS = "keep"
 LEADER_CHOICES = (RESTORE_LEADERS, KEEP_LEADERS)

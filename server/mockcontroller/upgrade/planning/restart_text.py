@@ -28,7 +28,8 @@ def describe_restarts(situation: Situation, restarts: Sequence[Restart]) -> str:
 
 def _describe_order(situation: Situation, restarts: Sequence[Restart]) -> str:
     node_ids = [restart.node_id for restart in restarts]
-    down_ids = [node_id for node_id in node_ids if situation.members[node_id].is_down]
+    members = [situation.members[node_id] for node_id in node_ids]
+    down_ids = [member.node_id for member in members if member.is_down and not member.is_starting_broker]
     running_ids = [node_id for node_id in node_ids if node_id not in down_ids]
 
     actions = []

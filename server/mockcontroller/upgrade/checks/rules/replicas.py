@@ -17,6 +17,7 @@ from mockcontroller.upgrade.checks.rules.partitions import format_topics, report
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.node_settings import read_setting
 from mockcontroller.upgrade.facts.partitions import Layout
+from mockcontroller.upgrade.facts.run_options import RECOVERING
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown, require
 from mockcontroller.upgrade.text.advice import Advice
@@ -24,6 +25,7 @@ from mockcontroller.upgrade.text.wording import format_names
 
 _CONTROLLED_SHUTDOWN = "controlled.shutdown.enable"
 _THROTTLE_RATES = ("leader.replication.throttled.rate", "follower.replication.throttled.rate")
+_AWAIT_RECOVERY = Advice.of("wait until it has recovered; if it is stuck, pass --accept-recovering")
 
 
 @rule(source="KIP-112, KIP-858; measured on 3.9.1")
@@ -172,10 +174,11 @@ def _list_possible_leaders(layout: Layout) -> frozenset[int]:
     return layout.complete_copies or layout.replicas
 
 
-@rule(source="min.insync.replicas, KIP-631")
+@rule(source="min.insync.replicas, KIP-631; measured on 3.9.2")
 def no_recovery_is_interrupted(situation: Situation) -> Iterator[Finding]:
-    """Stopping a replica that catches up or recovers its log prolongs the outage that it is about to end."""
-    if isinstance(situation.facts.partitions, Unknown):
+    """Stopping a broker repeats its log recovery, and prolongs any outage that its replicas are about to end."""
+    yield from _report_starting_brokers(situation)
+    if not situation.stopped_ids or isinstance(situation.facts.partitions, Unknown):
         # partitions_are_available reports that.
         return
     availability = Availability(situation)
@@ -188,8 +191,24 @@ def no_recovery_is_interrupted(situation: Situation) -> Iterator[Finding]:
         if layouts:
             topics = situation.partitions.list_topics(layouts)
             text = f"Broker {member.node_id} is needed to end an outage of {format_names('topic', topics)}."
-            advice = Advice.of("wait until it has recovered; if it is stuck, pass --accept-recovering")
-            yield Finding(Severity.HAZARD, text, advice, node_ids=(member.node_id,), topics=topics)
+            yield Finding(Severity.HAZARD, text, _AWAIT_RECOVERY, node_ids=(member.node_id,), topics=topics)
+
+
+def _report_starting_brokers(situation: Situation) -> Iterator[Finding]:
+    """Block the stop of a starting broker, or warn of it in a plan. No request shows whether its recovery advances."""
+    for member in situation.broker_members:
+        if not member.is_starting_broker:
+            continue
+        node_id = member.node_id
+        text = f"Broker {node_id} is fenced but fetches metadata, so it is starting and may be recovering its logs."
+        if node_id in situation.stopped_ids:
+            yield Finding(Severity.HAZARD, text, _AWAIT_RECOVERY, node_ids=(node_id,))
+        elif not situation.stopped_ids:
+            advice = Advice.of(
+                "wait, and make a new plan; if it is stuck, add --accept-recovering to its ok-to-stop, "
+                f"or --accept {RECOVERING}={node_id} to apply"
+            )
+            yield Finding(Severity.WARNING, text, advice, node_ids=(node_id,))
 
 
 def _may_end_outage(member: Member, layout: Layout, availability: Availability) -> bool:
