@@ -89,6 +89,11 @@ def name_start_permit(node_id: int) -> str:
     return f"start:{node_id}"
 
 
+def name_restart_permit(node_id: int) -> str:
+    """Return the permit to restart a node without changing it."""
+    return f"restart:{node_id}"
+
+
 def list_actions(plan: Assessment, used_permits: AbstractSet[str]) -> list[Action]:
     """Return the actions that remain, in order."""
     situation = plan.situation
@@ -116,7 +121,7 @@ def _split_restarts(
         if restart.node_id in down_ids:
             permits.add(name_start_permit(restart.node_id))
         elif not restart.changes_node:
-            permits.add(f"restart:{restart.node_id}")
+            permits.add(name_restart_permit(restart.node_id))
         actions.append(Action(step, frozenset(permits), restart))
     if step.has_way_back:
         return actions

@@ -68,6 +68,15 @@ def test_a_dynamic_value_that_someone_has_deleted_is_no_loss():
     assert [change.is_loss for change in compare_settings(before, after, earlier, 1)] == LOSS
 
 
+def test_a_stored_value_that_takes_effect_again_is_no_loss():
+    facts = replace(FACTS, dynamic_configs=DynamicConfigs({ALL_BROKERS: {"num.io.threads": "32"}}))
+    dropped = record("num.io.threads", DYNAMIC, "8", facts)
+    applied = record("num.io.threads", DYNAMIC, "32", facts)
+
+    assert [change.is_loss for change in compare_settings(dropped, applied, facts, 1)] == CHANGE
+    assert [change.is_loss for change in compare_settings(applied, dropped, facts, 1)] == LOSS
+
+
 def test_a_record_reveals_neither_a_url_nor_anything_about_a_password():
     def record_password(value):
         facts = replace(FACTS, dynamic_configs=DynamicConfigs({ALL_BROKERS: {"ssl.key.password": value}}))

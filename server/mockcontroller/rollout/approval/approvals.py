@@ -12,7 +12,7 @@ from dataclasses import replace
 
 from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.planner.inputs import Inputs
-from mockcontroller.rollout.actions import Action, Hold
+from mockcontroller.rollout.actions import Action, Hold, name_restart_permit
 from mockcontroller.rollout.approval.acceptances import list_risks, name_risk
 from mockcontroller.rollout.approval.hosts import choose_hosts
 from mockcontroller.rollout.cluster.access import get_bootstrap, list_contacts, list_spare_addresses
@@ -58,6 +58,9 @@ def build_approval(plan: Assessment, actions: Sequence[Action], inputs: Inputs) 
     """Return the approval of this plan."""
     situation = plan.situation
     permits = {permit for action in actions for permit in action.permits}
+    # An edit may become unnecessary, as once a broker's snapshot has its dynamic configs. The restart remains.
+    restart_ids = [action.restart.node_id for action in actions if action.restart and action.restart.properties]
+    permits.update(name_restart_permit(node_id) for node_id in restart_ids if situation.goal.demands_restart(node_id))
     permits.update(map(_name_permit, [*list_risks(plan), *plan.triage.unchecked]))
     # A snapshot may hide the log's history at any time. This plan has either seen that history, or says so.
     permits.add(f"unchecked:{log_has_no_legacy_level.name}")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 
 import trio
 
@@ -24,7 +25,9 @@ from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import RESUME, StepError
 from mockcontroller.rollout.events import Event, EventKind
 from mockcontroller.rollout.state.records import Origin, PendingRestart, Setting
+from mockcontroller.upgrade.checks.start_replay import StartResult, simulate_start
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.unknown import UnknownFactError, require
 from mockcontroller.upgrade.planning.restart_steps import SNAPSHOT_INTERVAL_CONFIG
 from mockcontroller.upgrade.text.document import Item, Section
 from mockcontroller.upgrade.text.wording import format_names
@@ -161,10 +164,15 @@ class ConfigCheck:
         if not names:
             return changes
 
+        repair = "Restore the values"
+        is_dynamic_loss = any(pending.settings[loss.name].origin is Origin.DYNAMIC for loss in losses)
+        if is_dynamic_loss:
+            causes, repair = _explain_dropped_configs(self._context, facts, node_id)
+            seen[:0] = causes
         remedy = (
             f"Act now: node {node_id} is still running. If a broker now has a shorter retention, stop it "
             "at once, since it deletes records, and as a leader also those of the other replicas. "
-            f"Restore the values, restart it, and only then {RESUME}. "
+            f"{repair}, restart it, and only then {RESUME}. "
             "If the changes are intended, add:"
         )
         problem = "has lost configs in its restart" if losses else "has harmful configs after its restart"
@@ -192,3 +200,24 @@ class ConfigCheck:
         new_lines = [line for line in lines if line not in self._reported]
         self._reported.update(new_lines)
         return new_lines
+
+
+def _explain_dropped_configs(context: RunContext, facts: ClusterFacts, node_id: int) -> tuple[list[str], str]:
+    """Return why a restarted node has dropped dynamic values that are still stored, and how to repair that."""
+    member = context.find_member(facts, node_id)
+    result = StartResult()
+    if member is not None:
+        with suppress(UnknownFactError):
+            file = require("the static configs", member.config.current)
+            release = require("the release", member.release)
+            result = simulate_start(member, file, release, require("the dynamic configs", facts.dynamic_configs))
+
+    causes = [f"Kafka drops all dynamic configs if {rejection.problem}." for rejection in result.rejections]
+    if not result.fix:
+        return causes, (
+            "A node drops all its dynamic configs if one does not fit its file, or if it cannot load a config "
+            "provider. Correct what its log names"
+        )
+    config_file = facts.get_config_file(node_id)
+    settings = " and ".join(config_file.format_setting(name, value) for name, value in result.fix.items())
+    return causes, f"Set {settings} in its file"

@@ -23,6 +23,7 @@ from mockcontroller.decisions.release_changes import REMOVED_BROKER_CONFIGS
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.rollout.cluster.config_harms import can_do_harm, is_judged_by_value
 from mockcontroller.rollout.state.records import Origin, Setting
+from mockcontroller.upgrade.checks.start_replay import StoredConfigs
 from mockcontroller.upgrade.checks.static_validation import is_whole_file
 from mockcontroller.upgrade.facts.cluster import ClusterFacts, StaticConfig
 from mockcontroller.upgrade.facts.unknown import Unknown
@@ -160,6 +161,11 @@ def compare_settings(
             stored = _digest_stored(facts, node_id, name)
             was_altered = None not in (old.stored, stored) and old.stored != stored
             change = _compare(name, old, new, was_altered=was_altered)
+            if change is not None and change.is_loss and new is not None and _is_stored(facts, node_id, name, new):
+                # The node had dropped the value before. Only on a broker can its return do harm.
+                text = f"The dynamic value of {name} now takes effect{_format_values(old.value, new.value)}."
+                cause = Cause.FILE if node_id in facts.brokers else Cause.ALTERATION
+                change = Change(name, text, is_loss=False, cause=cause)
             if change is not None and change.is_loss and _is_replaced_by_synonym(name, before, after):
                 change = change._replace(is_loss=False)
             changes += [] if change is None else [change]
@@ -167,6 +173,15 @@ def compare_settings(
             cause = Cause.ALTERATION if new.origin is Origin.DYNAMIC else Cause.FILE
             changes.append(Change(name, f"{name} is now set.", is_loss=False, cause=cause))
     return changes
+
+
+def _is_stored(facts: ClusterFacts, node_id: int, name: str, setting: Setting) -> bool:
+    """Return whether a node runs with the dynamic value that the cluster stores for it."""
+    if isinstance(facts.dynamic_configs, Unknown):
+        return False
+    stored = StoredConfigs.of(facts.dynamic_configs, node_id)
+    text = stored.own.get(name, stored.cluster_wide.get(name))
+    return text is not None and setting.origin is Origin.DYNAMIC and setting.value == _record_text(name, text)
 
 
 def _is_replaced_by_synonym(name: str, before: Mapping[str, Setting], after: Mapping[str, Setting]) -> bool:

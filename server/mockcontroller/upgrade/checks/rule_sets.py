@@ -27,6 +27,7 @@ from mockcontroller.upgrade.checks.rules import (
     replicas,
     service,
     startup,
+    stored_configs,
     voter_lists,
 )
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
@@ -49,6 +50,7 @@ STOP_EVIDENCE = (
     addresses.next_leader_is_reachable,
     replicas.no_recovery_is_interrupted,
     replicas.shutdown_is_controlled,
+    stored_configs.dynamic_configs_survive_start,
 )
 """The additional rules of ``ok-to-stop``. A plan assumes them, since that command precedes each of its stops."""
 
@@ -80,6 +82,7 @@ START_INVARIANTS = (
     startup.log_has_no_legacy_level,
     configs.topic_configs_are_accepted,
     configs.static_configs_are_accepted,
+    stored_configs.dynamic_configs_survive_start,
     configs.voter_list_may_change,
     startup.nodes_support_finalized_levels,
 )

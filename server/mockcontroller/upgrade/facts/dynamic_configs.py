@@ -17,7 +17,11 @@ from mockcontroller.upgrade.facts.node_settings import parse_min_isr
 class DynamicConfigs(Mapping[Resource, Mapping[str, str]]):
     """The configs in the metadata log, by resource."""
 
-    def __init__(self, values: Mapping[Resource, Mapping[str, str]]) -> None:
+    def __init__(
+        self, values: Mapping[Resource, Mapping[str, str]], *, unchanged_ms: Mapping[int, int] | None = None
+    ) -> None:
+        self.unchanged_ms = MappingProxyType(dict(unchanged_ms or {}))
+        """The least time for which a broker has been registered with its present configs, by id, if that is known."""
         self._values = {resource: MappingProxyType(dict(configs)) for resource, configs in values.items()}
         self._invalid_by_release: dict[str, list[tuple[Resource, Violation]]] = {}
 

@@ -21,6 +21,7 @@ from mockcontroller.upgrade.checks.rules import (
     release_notes,
     replicas,
     startup,
+    stored_configs,
 )
 from mockcontroller.upgrade.planning.steps import Step
 
@@ -31,6 +32,7 @@ _PLANNED_RULES = (
     configs.static_configs_are_accepted,
     configs.topic_configs_are_accepted,
     configs.dynamic_configs_keep_their_effect,
+    stored_configs.dynamic_configs_survive_start,
     startup.migration_is_finalized,
     startup.log_has_no_legacy_level,
     binaries.binaries_accept_their_inputs,

@@ -18,6 +18,7 @@ from mockcontroller.upgrade.checks.patches import choose_patch
 from mockcontroller.upgrade.checks.rules.conversion import converts_quorum
 from mockcontroller.upgrade.checks.rules.nodes import lacks_registration
 from mockcontroller.upgrade.checks.rules.startup import SNAPSHOT_FILES
+from mockcontroller.upgrade.checks.rules.stored_configs import find_start_edits
 from mockcontroller.upgrade.checks.rules.voter_lists import complete_voter_list, list_missing_voters
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.node_settings import read_bootstrap_servers, read_setting, read_voter_list
@@ -39,7 +40,6 @@ SNAPSHOT_INTERVAL_CONFIG = "metadata.log.max.record.bytes.between.snapshots"
 _FORCED_SNAPSHOT_INTERVAL_BYTES = "1024"
 """An interval that is small enough to make a node write a snapshot soon after it starts."""
 _MIGRATION_CONFIGS = ("zookeeper.metadata.migration.enable", "zookeeper.connect")
-_IS_DOWN = "It is down."
 _VOTER_REPORT_S = 10
 """The time that the voters get to report their kraft.version ranges, without which a leader rejects the conversion."""
 
@@ -108,8 +108,12 @@ def plan_starts(situation: Situation) -> Step | None:
     The nodes keep their present binaries, which the preparation for the upgrade needs.
     """
     members = [member for member in situation.members.values() if member.has_down_role]
-    restarts = [replace(_plan_early_restart(situation, member), reason=_IS_DOWN) for member in members]
+    restarts = [replace(_plan_early_restart(situation, member), reason=_describe_absence(member)) for member in members]
     return _build_step(situation, restarts, Phase.PREPARE)
+
+
+def _describe_absence(member: Member) -> str:
+    return "Its broker has not finished starting." if member.is_starting_broker else "It is down."
 
 
 def plan_voter_list_restarts(situation: Situation) -> Step | None:
@@ -141,7 +145,7 @@ def plan_rolling_restart(situation: Situation, edits: Edits, *, only_down: bool 
 def _iter_reasons(situation: Situation, member: Member, restart: Restart, *, has_edits: bool) -> Iterator[str]:
     """Yield a sentence on each reason why the rolling restart includes the node."""
     if member.has_down_role:
-        yield _IS_DOWN
+        yield _describe_absence(member)
     if restart.release is not None:
         runs = "Its release is unknown" if isinstance(member.release, Unknown) else f"It runs Kafka {member.release}"
         yield f"{runs}, and the target needs {restart.release}."
@@ -253,7 +257,17 @@ def _build_step(situation: Situation, restarts: Sequence[Restart], phase: Phase,
     return step
 
 
+def _keep_dynamic_configs(situation: Situation, restart: Restart) -> Restart:
+    """Add the edits without which the node would drop its dynamic configs. They never justify a restart."""
+    edits = find_start_edits(situation, situation.members[restart.node_id], restart.release, restart.properties)
+    if not edits:
+        return restart
+    reason = f"{restart.reason} Without {', '.join(edits)} in its file, it can drop its dynamic configs."
+    return replace(restart, properties={**restart.properties, **edits}, reason=reason.lstrip())
+
+
 def _order_and_describe(situation: Situation, restarts: Sequence[Restart], reason: str) -> Step:
     restarts = [replace(restart, reason=restart.reason or reason) for restart in order_restarts(situation, restarts)]
+    restarts = [_keep_dynamic_configs(situation, restart) for restart in restarts]
     about = f"{reason} {describe_restarts(situation, restarts)}".lstrip()
     return Step(command="", about=about, restarts=tuple(restarts), details=list_details(situation, restarts))

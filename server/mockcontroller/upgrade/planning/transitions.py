@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import TypedDict, Unpack
 
-from kafkaproto.constants import STATIC_VOTERS
+from kafkaproto.constants import STATIC_VOTERS, ConfigResourceType
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, is_since
 from mockcontroller.decisions.features.validation import Update
@@ -231,7 +231,9 @@ def alter_configs(facts: ClusterFacts, changes: Mapping[Resource, Mapping[str, s
     for resource, resource_changes in changes.items():
         merged = {**configs.get(resource, {}), **resource_changes}
         configs[resource] = {name: value for name, value in merged.items() if value is not None}
-    return replace(facts, dynamic_configs=DynamicConfigs(configs))
+    changes_brokers = any(resource.type == ConfigResourceType.BROKER for resource in changes)
+    unchanged_ms = None if changes_brokers else facts.dynamic_configs.unchanged_ms
+    return replace(facts, dynamic_configs=DynamicConfigs(configs, unchanged_ms=unchanged_ms))
 
 
 class _LogChanges(TypedDict, total=False):

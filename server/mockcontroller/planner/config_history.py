@@ -1,0 +1,97 @@
+"""Finds out for how long each broker has run with the present dynamic broker configs.
+
+A read of the metadata log begins at the leader's latest snapshot, which does not show when a value was set. So this
+module reads the last records of the log once more, also those that the snapshot covers.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import cast
+
+from kafkaproto.client.errors import ClientError
+from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.constants import ConfigResourceType
+from kafkaproto.messages import ConfigRecord, RegisterBrokerRecord
+from kafkaproto.records import BatchCutShortError, iter_batches
+from kafkaproto.records.errors import BatchError
+from mockcontroller.metadata.log import Batch
+from mockcontroller.planner.inputs import Inputs
+from mockcontroller.storage.batches import BatchReader
+from mockcontroller.storage.errors import LoadError
+from mockcontroller.storage.replay import LoadResult
+from mockcontroller.upgrade.checks.reconfiguration import is_compared_with_file
+from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
+from mockcontroller.upgrade.facts.unknown import Unknown
+
+_RECORD_COUNTS = (50_000, 10_000)
+"""How far to look back. An idle leader writes 7,200 records an hour. The second count is for a log that is trimmed."""
+
+
+async def add_config_ages(
+    facts: ClusterFacts, observer: MetadataObserver, log: LoadResult, inputs: Inputs
+) -> ClusterFacts:
+    """Return the facts with `DynamicConfigs.unchanged_ms`, if a start may depend on it and the log shows it."""
+    configs = facts.dynamic_configs
+    # A gate only warns either way, and must stay quick.
+    if inputs.for_gate or isinstance(configs, Unknown):
+        return facts
+    names = [name for resource in configs if resource.type == ConfigResourceType.BROKER for name in configs[resource]]
+    if not any(map(is_compared_with_file, names)):
+        return facts
+
+    reader = BatchReader(inputs.make_codec(), inputs.make_unknown_records())
+    for count in _RECORD_COUNTS:
+        # Without the ages, the rules take each value to be newer than the snapshots.
+        with suppress(ClientError, LoadError, BatchError):
+            if batches := await _read_last_batches(observer, reader, log, count):
+                ages = {node_id: _measure_age_ms(batches, node_id) for node_id in facts.brokers}
+                return replace(facts, dynamic_configs=DynamicConfigs(configs, unchanged_ms=ages))
+    return facts
+
+
+async def _read_last_batches(
+    observer: MetadataObserver, reader: BatchReader, log: LoadResult, record_count: int
+) -> list[Batch]:
+    """Return the first and last batch of these records, and each with a change. The list is empty if they are gone."""
+    # A fetch from offset 0 returns the snapshot.
+    offset = max(log.end_offset - record_count, 1)
+    selected: list[Batch] = []
+    while offset < log.end_offset:
+        # The leader accepts the latest epoch for any earlier offset.
+        fetched = await observer.fetch(offset, log.epoch)
+        start_offset = offset
+        with suppress(BatchCutShortError):
+            for encoded_batch in iter_batches(fetched.records):
+                batch = reader.read(encoded_batch, Path())
+                offset = encoded_batch.last_offset + 1
+                if not selected or offset >= log.end_offset or _has_change(batch):
+                    selected.append(batch)
+                if offset >= log.end_offset:
+                    break
+        if offset == start_offset:
+            return []
+    return selected
+
+
+def _has_change(batch: Batch, node_id: int | None = None) -> bool:
+    """Return whether a batch registers a broker or changes its configs. By default, any broker counts."""
+    for record in batch.records:
+        # A codec with an overlay has its own classes, so the records are told apart by name.
+        if record.message.NAME == RegisterBrokerRecord.NAME:
+            if node_id in (None, cast("RegisterBrokerRecord", record.message).broker_id):
+                return True
+        elif record.message.NAME == ConfigRecord.NAME:
+            config = cast("ConfigRecord", record.message)
+            is_selected = node_id is None or config.resource_name in ("", str(node_id))
+            if config.resource_type == ConfigResourceType.BROKER and is_selected:
+                return True
+    return False
+
+
+def _measure_age_ms(batches: list[Batch], node_id: int) -> int:
+    last_change = next((batch for batch in reversed(batches) if _has_change(batch, node_id)), batches[0])
+    return batches[-1].timestamp - last_change.timestamp
