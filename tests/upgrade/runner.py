@@ -24,6 +24,7 @@ from .rollouts import ROLLOUT_CHECKS
 from .sabotage import SABOTAGE_CHECKS
 from .scenario_pages import PAGE_CHECKS
 from .service_cases import SERVICE_CHECKS
+from .start_cases import START_CHECKS
 from .tickets import TICKET_CHECKS
 
 
@@ -38,6 +39,7 @@ def list_checks(seed, random_count):
         | ROLLOUT_CHECKS
         | SABOTAGE_CHECKS
         | SERVICE_CHECKS
+        | START_CHECKS
         | random_cases
         | CASES
         | HAZARD_CHECKS
