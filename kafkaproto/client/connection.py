@@ -1,7 +1,8 @@
 """A connection to one node: version negotiation (KIP-511), authentication, and one request at a time.
 
-Shortly before a SASL session expires, the next request is preceded by reauthentication (KIP-368). A response's length
-is checked first, and memory is allocated only for bytes that have arrived.
+Shortly before a SASL session expires, the next request is preceded by reauthentication (KIP-368). If it is too early
+for another, the connection closes instead. A response's length is checked first, and memory is allocated only for bytes
+that have arrived.
 
 An error, timeout or cancellation during an exchange closes the connection, since the next bytes might belong to an
 earlier response. The caller reconnects and retries.
@@ -33,6 +34,7 @@ from kafkaproto.client.write_journal import record_request
 from kafkaproto.errors import DecodeError, KafkaProtoError, UnsupportedVersionError
 from kafkaproto.messages import ApiVersionsRequest, ApiVersionsResponse
 from kafkaproto.messages.base import Message
+from kafkaproto.protocol import reauthentication
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -86,6 +88,7 @@ class Connection:
         self._lock = trio.Lock()
         # On trio's clock. Authentication is never due without credentials, and due immediately with them.
         self._reauthenticate_at = float("inf") if self._config.login is None else float("-inf")
+        self._may_reauthenticate_at = float("-inf")
         self.has_answered = False
         """Whether the node has responded to a request after the handshake."""
 
@@ -204,19 +207,26 @@ class Connection:
         """Authenticate, unless the session is still valid."""
         if self._config.login is None or trio.current_time() < self._reauthenticate_at:
             return
+        if trio.current_time() < self._may_reauthenticate_at:
+            # The caller's request has not been sent, and a new connection may authenticate at once.
+            await self.aclose()
+            raise ConnectionClosedError(self.address)
         from kafkaproto.client.sasl_handshake import authenticate
 
+        is_reauthentication = self._reauthenticate_at > float("-inf")
         send = partial(self._send_sasl_request, deadline=deadline)
         try:
             lifetime_s = await authenticate(self._config.login, self.address, send, deadline)
         except BaseException as error:
             await self.aclose()
-            is_reauthentication = self._reauthenticate_at > float("-inf")
             if is_reauthentication and isinstance(error, AuthenticationError) and error.has_stale_credential:
                 # The caller's request has not been sent, and a new connection gets a new credential.
                 raise ConnectionClosedError(self.address) from error
             raise
         self._reauthenticate_at = trio.current_time() + lifetime_s * _REAUTHENTICATION_FRACTION
+        if is_reauthentication:
+            # The server counts from the arrival of the handshake, which was no later than now.
+            self._may_reauthenticate_at = trio.current_time() + reauthentication.MIN_INTERVAL_S
 
     async def _send_sasl_request(self, message: Message, response_class: type[R], deadline: float) -> R:
         response = await self._exchange(message, self.version_of(type(message)), deadline)

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 import trio
 
+from kafkaproto.protocol import reauthentication
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import with_length
@@ -30,8 +31,6 @@ if TYPE_CHECKING:
     from mockcontroller.security.listener_security import ListenerSecurity
 
 _RECEIVE_BYTES = 65_536
-_REAUTHENTICATION_INTERVAL_S = 1.0
-"""The minimum time between two re-authentications."""
 _MAX_SESSION_S = 2**63 / 10**9
 """About 292 years. Kafka holds the end of a session as nanoseconds in an int64."""
 
@@ -182,7 +181,7 @@ class LimitedSession:
             return self._continue_reauthentication(self._sasl_server, request)
 
         now = trio.current_time()
-        may_reauthenticate = now >= self._last_reauthentication_time + _REAUTHENTICATION_INTERVAL_S
+        may_reauthenticate = now >= self._last_reauthentication_time + reauthentication.MIN_INTERVAL_S
         if request.api_key == ApiKey.SASL_HANDSHAKE and may_reauthenticate:
             mechanisms = self._security.mechanisms(self._handler.scram_keys)
             self._last_reauthentication_time = now

@@ -4,8 +4,10 @@ import pytest
 import trio
 
 from kafkaproto.client import (
+    AdminClient,
     AdminError,
     AuthenticationError,
+    ClientConfig,
     Connection,
     ConnectionLostError,
     ErrorCode,
@@ -105,6 +107,20 @@ async def test_limited_session_is_renewed_at_85_percent_of_its_lifetime(
     mock_clock.jump(elapsed_s)
     await send_request(connection)
     assert len(cluster.list_requests(LEADER, ApiKey.SASL_AUTHENTICATE)) == authentications
+
+
+@pytest.mark.parametrize(("interval_s", "connection_count"), [(0.9, 2), (1, 1)])
+async def test_second_reauthentication_within_a_second_is_replaced_by_a_new_connection(
+    cluster, mock_clock, interval_s, connection_count
+):
+    cluster.script(LEADER, ApiKey.SASL_AUTHENTICATE, SaslAuthenticateResponse(session_lifetime_ms=1000))
+    config = ClientConfig(login=LOGIN)
+    async with AdminClient(bootstrap_controllers=[LEADER], config=config, connect=cluster.connect) as admin:
+        for _ in range(3):
+            await admin.describe_cluster()
+            mock_clock.jump(interval_s)
+    assert cluster.attempts == [LEADER] * connection_count
+    assert len(cluster.list_requests(LEADER, ApiKey.SASL_HANDSHAKE)) == 3
 
 
 async def test_failed_reauthentication_closes_the_connection(cluster, mock_clock):

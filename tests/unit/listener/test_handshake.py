@@ -240,6 +240,20 @@ async def test_expired_session_is_closed_unless_it_reauthenticates(
     assert caplog.messages == [f"{PEER_NAME}: closed: the session of User:alice expired without re-authentication"]
 
 
+async def test_second_reauthentication_within_a_second_does_not_renew_the_session(
+    autojump_clock: trio.testing.MockClock,
+) -> None:
+    async with open_client(build_server(PrincipalRecorder(), connections_max_reauth_ms="500")) as client:
+        accepted = HANDSHAKE_RESPONSE + encode_auth_response(session_lifetime_ms=500)
+        for _ in range(2):
+            await client.send(encode_handshake() + encode_authenticate(VALID_TOKEN))
+            await client.expect(accepted)
+
+        await trio.sleep(0.9)
+        await client.send(encode_handshake())
+        assert await client.receive_rest() == b""
+
+
 async def test_failed_reauthentication_closes_the_connection(autojump_clock: trio.testing.MockClock) -> None:
     controller = PrincipalRecorder()
     async with open_client(build_server(controller, connections_max_reauth_ms=str(SESSION_LIFETIME_MS))) as client:
