@@ -12,7 +12,7 @@ from contextlib import closing, suppress
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import TYPE_CHECKING, NamedTuple
-from urllib.parse import SplitResult, urlencode
+from urllib.parse import SplitResult
 
 from kafkaproto.client.credential_cache import Issued
 from kafkaproto.client.errors import SaslError
@@ -76,6 +76,8 @@ class TokenEndpoint:
 
             # As in Kafka, the endpoint's TLS settings are JAAS options, and not the settings for Kafka's own servers.
             tls_options = {name: options[name] for name in options if name.startswith("ssl.")}
+            # Java's HTTP client checks the endpoint's host name whatever this option says.
+            tls_options.pop("ssl.endpoint.identification.algorithm", None)
             tls = ssl_context(tls_options, server_side=False)
 
         return cls(
@@ -134,7 +136,7 @@ class TokenEndpoint:
         with closing(self._create_connection()) as connection:
             connection.connect()
             connection.sock.settimeout(self.read_timeout_s or None)
-            connection.request("POST", target, urlencode(form), headers)
+            connection.request("POST", target, self.grant.encode_form(form), headers)
             with connection.getresponse() as response:
                 return _HttpResponse(response.status, response.reason, body=response.read(_MAX_RESPONSE_BYTES))
 

@@ -95,6 +95,13 @@ def test_signed_assertion_has_the_same_header_and_claims(compare, tmp_path, gran
     assert compare(grant | settings).authorization is None
 
 
+@pytest.mark.parametrize(("urlencode", "decoded_scope"), [("false", "a b"), ("true", "a%20b")])
+def test_scope_is_url_encoded_only_on_request(compare, urlencode, decoded_scope):
+    request = compare({"sasl.oauthbearer.scope": "a%20b", "sasl.oauthbearer.header.urlencode": urlencode})
+
+    assert request.form["scope"] == decoded_scope
+
+
 def test_secret_goes_through_the_proxy(compare, provider):
     url = f"http://127.0.0.1:{reserve_port()}/token?realm=a"
     proxy = ["-Dhttp.proxyHost=127.0.0.1", f"-Dhttp.proxyPort={provider.server_port}", "-Dhttp.nonProxyHosts="]

@@ -181,3 +181,24 @@ def test_backoff_doubles_until_the_time_limit(endpoint, monkeypatch):
         retrieve_token({"sasl.login.retry.backoff.ms": "1000", "sasl.login.retry.backoff.max.ms": "10000"})
     # The last delay is cut from 8 s to what remains of the 10 s.
     assert delays == [1, 2, 4, 3]
+
+
+@pytest.mark.parametrize(
+    ("scope", "urlencode", "sent"),
+    [("a%20b", "false", "a%20b"), ("a%20b", "true", "a%2520b"), (" a b ", "false", "a+b"), ("é", "false", "%C3%A9")],
+)
+def test_scope_is_url_encoded_only_on_request(endpoint, scope, urlencode, sent):
+    settings = {ENDPOINT: URL, "sasl.oauthbearer.header.urlencode": urlencode}
+    build_token_credentials(settings, CLIENT | {"scope": scope}).retrieve()
+    assert endpoint.form == f"grant_type=client_credentials&scope={sent}"
+
+
+def test_client_credentials_from_jaas_options_are_trimmed(endpoint):
+    build_token_credentials({ENDPOINT: URL}, {"clientId": " app", "clientSecret": "sec "}).retrieve()
+    assert endpoint.credentials == b"app:sec"
+
+
+def test_jaas_option_cannot_disable_the_host_name_check_of_the_endpoint(endpoint):
+    options = CLIENT | {"ssl.endpoint.identification.algorithm": ""}
+    build_token_credentials({ENDPOINT: "https://issuer.invalid"}, options).retrieve()
+    assert endpoint.context.check_hostname
