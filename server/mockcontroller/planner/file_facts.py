@@ -11,13 +11,16 @@ from kafkaproto.config.node_listeners import split_list
 from kafkaproto.records.errors import FileError
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, read_meta_properties
 from mockcontroller.planner.node_files import NodeFile
+from mockcontroller.planner.node_files.containers import select_set_by_script
 from mockcontroller.planner.stored_states import add_states_of_files
 from mockcontroller.upgrade.facts.cluster import ClusterFacts, Gap, Properties, StaticConfig, StoredIdentity
 from mockcontroller.upgrade.facts.config_files import ConfigFile
 from mockcontroller.upgrade.facts.image_facts import build_controller
 from mockcontroller.upgrade.facts.node_settings import read_setting, read_voter_list
 from mockcontroller.upgrade.facts.unknown import Unknown
+from mockcontroller.upgrade.text.wording import format_names
 
+_LISTED_CONFIGS_MAX = 5
 _UNEDITED_FILES_ASSUMPTION = (
     "Each node's file still has the configs that it runs with. If not, pass --server-properties."
 )
@@ -33,12 +36,15 @@ def add_node_files(facts: ClusterFacts, files: Sequence[NodeFile]) -> ClusterFac
     config_files = dict(facts.config_files)
     gaps = []
     identities = []
+    script_names: set[str] = set()
     for file in files:
         identities.append(StoredIdentity(file.node_id, str(file.path), file.declared_node_id, file.cluster_id))
         gaps += [Gap(f"part of the static configs of node {file.node_id}", part) for part in file.not_understood]
         if not file.is_meta_properties:
             running = facts.get_static_config(file.node_id).current
-            configs[file.node_id] = _build_static_config(running, file.properties)
+            from_script = _find_set_by_script(running, file)
+            script_names.update(from_script)
+            configs[file.node_id] = _build_static_config(running, file.properties, from_script)
         if not isinstance(file.properties, Unknown):
             config_files[file.node_id] = ConfigFile(str(file.path), file.variable_prefix)
     facts = replace(
@@ -47,17 +53,30 @@ def add_node_files(facts: ClusterFacts, files: Sequence[NodeFile]) -> ClusterFac
         gaps=(*facts.gaps, *gaps),
         identities=(*facts.identities, *identities),
     )
+    if script_names:
+        names = format_names("config", sorted(script_names), limit=_LISTED_CONFIGS_MAX)
+        assumption = f"The image's start script keeps setting what the environment files omit: {names}."
+        facts = replace(facts, assumptions=(*facts.assumptions, assumption))
     return add_states_of_files(facts, files)
 
 
-def _build_static_config(running: Properties | Unknown, from_file: Properties | Unknown) -> StaticConfig:
-    """Combine the configs that a node runs with and those in its file."""
+def _find_set_by_script(running: Properties | Unknown, file: NodeFile) -> Properties:
+    """Return the running configs that a container's start script adds to its environment file."""
+    if not file.variable_prefix or isinstance(running, Unknown) or isinstance(file.properties, Unknown):
+        return {}
+    return select_set_by_script(file.variable_prefix, file.properties, running)
+
+
+def _build_static_config(
+    running: Properties | Unknown, from_file: Properties | Unknown, from_script: Properties
+) -> StaticConfig:
+    """Combine the configs that a node runs with, those in its file, and those that its start script adds."""
     if isinstance(running, Unknown):
         return StaticConfig(current=from_file, next=from_file, is_from_file=True)
     if isinstance(from_file, Unknown):
         return StaticConfig(current=running, next=from_file)
 
-    resolved = dict(from_file)
+    resolved = {**from_file, **from_script}
     for name, value in from_file.items():
         # The running node knows what a placeholder resolves to.
         if isinstance(value, Unknown) and value.inherent:

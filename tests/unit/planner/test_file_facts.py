@@ -90,3 +90,48 @@ def test_log_directory_that_two_nodes_name_is_attributed_to_neither(tmp_path):
     write_meta_properties(tmp_path / "meta.properties", MetaProperties(CLUSTER_ID, node_id=1))
     files = [build_file(node_id, {"log.dirs": str(tmp_path)}) for node_id in (1, 2)]
     assert list(file_facts.read_stored_identities(files)) == []
+
+
+CONTAINER_CONFIG = {
+    "advertised.listeners": "CLIENT://kafka:9092",
+    "listeners": "CLIENT://0.0.0.0:9092",
+    "log.dirs": "/var/lib/kafka/data",
+    "ssl.keystore.location": "/etc/kafka/secrets/kafka.jks",
+    "listener.name.client.ssl.client.auth": "required",
+    "broker.rack": "a",
+}
+SAME_ADDRESS = {"advertised.listeners": "CLIENT://kafka:9092"}
+
+
+def add_environment(variable_prefix, configs):
+    file = NodeFile(Path("kafka.env"), 1, configs, variable_prefix=variable_prefix)
+    return file_facts.add_node_files(configure(build_cluster(), 1, CONTAINER_CONFIG), [file])
+
+
+@pytest.mark.parametrize(
+    ("variable_prefix", "configs", "added_names"),
+    [
+        pytest.param("KAFKA_", SAME_ADDRESS, {"listeners", "log.dirs", "ssl.keystore.location"}, id="Confluent"),
+        pytest.param(
+            "KAFKA_",
+            {"advertised.listeners": "CLIENT://kafka:9999", "log.dirs": "/other"},
+            {"ssl.keystore.location"},
+            id="other address and directory",
+        ),
+        pytest.param(
+            "KAFKA_CFG_",
+            SAME_ADDRESS,
+            {"log.dirs", "ssl.keystore.location", "listener.name.client.ssl.client.auth"},
+            id="Bitnami",
+        ),
+        pytest.param("", SAME_ADDRESS, set(), id="properties file"),
+    ],
+)
+def test_environment_file_keeps_the_running_values_that_the_start_script_sets(variable_prefix, configs, added_names):
+    facts = add_environment(variable_prefix, configs)
+    assert facts.static_configs[1].next == configs | {name: CONTAINER_CONFIG[name] for name in added_names}
+
+
+def test_values_from_the_start_script_are_an_assumption():
+    (assumption,) = add_environment("KAFKA_", SAME_ADDRESS).assumptions
+    assert assumption.endswith("configs listeners, log.dirs, ssl.keystore.location.")

@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
+from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS, split_list
 from mockcontroller.planner.node_files.values import find_definition
 from mockcontroller.upgrade.facts.config_files import BITNAMI_PREFIX, VARIABLE_PREFIX, VARIABLE_SEPARATORS
 from mockcontroller.upgrade.facts.unknown import Unknown
@@ -23,6 +24,12 @@ _SCRIPT_VARIABLE = re.compile(
 """Matches the variables that configure the start scripts or the JVM, and are not Kafka configs."""
 _BITNAMI_LOG_DIRECTORY = "KAFKA_LOG_DIR"
 """In Bitnami's image, this variable names the directory of the server's own logs, and does not set ``log.dir``."""
+_STORE_SETTING = r"ssl\.(?:key\.password|(?:key|trust)store\.(?:location|password))"
+_SET_BY_SCRIPT = {
+    VARIABLE_PREFIX: re.compile(rf"log\.dirs|{_STORE_SETTING}"),
+    BITNAMI_PREFIX: re.compile(r"log\.dirs|(?:ssl|sasl|listener\.name)\..+"),
+}
+"""By variable prefix, the configs that an image's start script sets although no variable is named after them."""
 
 
 def is_kafka_variable(name: str) -> bool:
@@ -60,6 +67,26 @@ def derive_configs(path: Path, variables: Values) -> tuple[dict[str, str | Unkno
             reason = f"{name} in {path} depends on the image, since the file mixes KAFKA_* and KAFKA_CFG_*"
             configs[name] = Unknown(reason)
     return configs, prefix
+
+
+def select_set_by_script(variable_prefix: str, from_variables: Values, running: Values) -> Values:
+    """Return the running configs that the variables omit, and that the image's start script will set again.
+
+    A container's environment does not show what its script has added.
+    """
+    names = {name for name in running if _SET_BY_SCRIPT[variable_prefix].fullmatch(name)}
+    if variable_prefix == VARIABLE_PREFIX and _keeps_advertised_listeners(from_variables, running):
+        # The images of Apache Kafka and Confluent derive the listeners from the advertised ones.
+        names.add(LISTENERS)
+    return {name: value for name, value in running.items() if name in names and from_variables.get(name, "") == ""}
+
+
+def _keeps_advertised_listeners(from_variables: Values, running: Values) -> bool:
+    written_value = from_variables.get(ADVERTISED)
+    running_value = running.get(ADVERTISED)
+    if not isinstance(written_value, str) or not isinstance(running_value, str):
+        return False
+    return split_list(written_value) == split_list(running_value)
 
 
 def find_cluster_ids(variables: Values) -> set[str]:
