@@ -124,3 +124,17 @@ def test_restart_of_a_single_voter_has_no_pause():
     step = plan_restart_before_conversion(voters=(1,))
     assert step.pause_s == 0
     assert "to report to the leader" not in step.about
+
+
+@pytest.mark.parametrize(
+    ("brokers", "values", "offers_listeners"),
+    [
+        pytest.param((), {}, True, id="controller"),
+        pytest.param((), {"advertised.listeners": "CONTROLLER://other:9093"}, False, id="already advertised"),
+        pytest.param((2,), {}, False, id="combined node"),
+    ],
+)
+def test_controller_in_a_container_is_advised_to_bind_the_listed_address(brokers, values, offers_listeners):
+    facts = configure(build_cluster(dynamic=False, brokers=brokers), 2, {"listeners": "CONTROLLER://:9093"} | values)
+    (finding,) = check_conversion(facts)
+    assert ("or in listeners if its container image" in finding.advice.text) == offers_listeners

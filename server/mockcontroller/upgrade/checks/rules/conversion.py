@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS
 from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import KRAFT_VERSION, is_since
@@ -28,6 +29,7 @@ from mockcontroller.upgrade.facts.node_settings import (
     is_same_address,
     read_advertised_address,
     read_listener_name,
+    read_setting,
     read_voter_list,
 )
 from mockcontroller.upgrade.facts.situation import Situation
@@ -162,4 +164,8 @@ def _advise_on_mismatch(member: Member, listed: Address) -> Advice:
         return Advice.of(f"before converting, give it a routable host in {STATIC_VOTERS}")
     listener = read_listener_name(member.config.next)
     name = "NAME" if isinstance(listener, Unknown) else listener
-    return Advice.of(f"before converting, restart it on 3.9 or later with {name}://{listed} in advertised.listeners")
+    remedy = f"before converting, restart it on 3.9 or later with {name}://{listed} in {ADVERTISED}"
+    if member.broker is None and read_setting(member.config.next, ADVERTISED) == "":
+        # Without that setting, a controller advertises the address that it listens on.
+        remedy += f", or in {LISTENERS} if its container image is Apache's or Confluent's, which may reject the former"
+    return Advice.of(remedy)
