@@ -14,6 +14,7 @@ from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.planner import file_facts
 from mockcontroller.planner.binary_validation import BinaryValidation
 from mockcontroller.planner.command_options import add_connection, choose_registered_addresses
+from mockcontroller.planner.confluent_server import UNSUPPORTED_REASON, is_confluent_server
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.planner.log_facts import describe_log, supply_levels
 from mockcontroller.planner.node_files import read_node_files
@@ -61,6 +62,8 @@ def _inspect(directory: MetadataDirectory, inputs: Inputs) -> ClusterFacts:
 
     # No further record follows, and the levels below must not come from an open transaction.
     log.image.abort_transaction()
+    if is_confluent_server(log.image.features):
+        raise DirectoryError(directory.root, UNSUPPORTED_REASON)
     facts = describe_log(
         log,
         unknown_records,

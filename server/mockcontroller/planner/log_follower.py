@@ -7,8 +7,9 @@ from pathlib import Path
 from kafkaproto.client.errors import ProtocolError
 from kafkaproto.client.observer import MetadataObserver
 from mockcontroller.metadata.image import Image
+from mockcontroller.planner.confluent_server import UNSUPPORTED_REASON, is_confluent_server
 from mockcontroller.planner.inputs import Inputs
-from mockcontroller.storage.errors import LoadError
+from mockcontroller.storage.errors import DirectoryError, LoadError
 from mockcontroller.storage.remote_log import ImageConsumer
 from mockcontroller.storage.replay import LoadResult, Progress
 from mockcontroller.upgrade.facts.unknown import Unknown
@@ -47,7 +48,8 @@ class LogFollower:
     async def catch_up(self, observer: MetadataObserver) -> LoadResult:
         """Read the records that were committed since the last call.
 
-        Raises ``ClientError``, ``LoadError`` if the log is invalid, or for a gate ``UnreadableLogError``.
+        Raises ``ClientError``, ``LoadError`` if the log is invalid, or for a gate ``UnreadableLogError``. Except for a
+        gate, the log of Confluent Server raises ``DirectoryError``.
         """
         # An unreadable record stays in the log, so there is no point in reading it again.
         if self._unreadable_cause is None:
@@ -55,6 +57,7 @@ class LogFollower:
                 await self._read_new_records(observer)
                 self._unreadable_cause = self.unknown_records.unreadable_reason
             except LoadError as error:
+                self._reject_confluent_server(self._consumer.replay.build_result().image)
                 is_about_one_record = error.offset is not None
                 if not (self._for_gate and is_about_one_record):
                     raise
@@ -63,9 +66,15 @@ class LogFollower:
         # Only the first read takes long enough to show its progress.
         self._on_progress = None
         result = self._consumer.replay.build_result()
+        self._reject_confluent_server(result.image)
         if self._unreadable_cause is not None:
             raise UnreadableLogError(self._unreadable_cause, result.image)
         return result
+
+    def _reject_confluent_server(self, image: Image) -> None:
+        """Name the vendor instead of one of its records, since no option would make a plan possible."""
+        if not self._for_gate and is_confluent_server(image.features):
+            raise DirectoryError(self.source, UNSUPPORTED_REASON)
 
     def _report_progress(self, progress: Progress) -> None:
         if self._on_progress is not None:

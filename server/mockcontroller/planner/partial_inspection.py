@@ -24,6 +24,7 @@ from mockcontroller.metadata.quorum import Voter
 from mockcontroller.planner import file_facts
 from mockcontroller.planner.broker_partitions import add_partitions
 from mockcontroller.planner.command_options import add_connection
+from mockcontroller.planner.confluent_server import UNSUPPORTED_REASON, is_confluent_server
 from mockcontroller.planner.inspection_state import InspectionState
 from mockcontroller.planner.level_evidence import add_proven_levels, request_dry_run
 from mockcontroller.planner.liveness import LEADER_CHANGE, FetchActivity, watch_fetches
@@ -377,6 +378,8 @@ def _convert_quorum(description: QuorumInfo) -> Quorum:
 
 def _add_levels(facts: ClusterFacts, versions: NodeApiVersions) -> ClusterFacts:
     """Add the finalized levels from a node's ApiVersions response, if the node has loaded them."""
+    if is_confluent_server(versions.finalized_features):
+        return replace(facts, levels=Unknown(UNSUPPORTED_REASON))
     if not versions.has_loaded_metadata or METADATA_VERSION not in versions.finalized_features:
         return facts
     levels = {name: level for name, level in versions.finalized_features.items() if name != KRAFT_VERSION}
