@@ -18,6 +18,7 @@ from .client_cases import CLIENT_CHECKS
 from .cluster import Cluster
 from .fallback import FALLBACK_CHECKS
 from .gates import GATE_CHECKS
+from .peer_cases import PEER_CHECKS
 from .random_clusters import make_random_cases
 from .reports import REPORT_CHECKS
 from .rollouts import ROLLOUT_CHECKS
@@ -40,6 +41,7 @@ def list_checks(seed, random_count):
         | SABOTAGE_CHECKS
         | SERVICE_CHECKS
         | START_CHECKS
+        | PEER_CHECKS
         | random_cases
         | CASES
         | HAZARD_CHECKS

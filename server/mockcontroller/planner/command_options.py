@@ -61,8 +61,8 @@ def add_connection(
 ) -> ClusterFacts:
     """Return the facts with the options that the commands of a report need to reach the cluster.
 
-    There are four sets of options: for commands that work only at controllers, or only at brokers; for the other tools,
-    which use brokers if the operator did or metadata.version requires it; and for ``kafka-upgrade`` itself.
+    There are options for tools that work only at controllers or only at brokers, for the other tools, which use brokers
+    if the operator did or metadata.version requires it, and for ``kafka-upgrade`` itself.
 
     The discovered ``controllers`` and ``brokers`` are used where the operator gave no address of that kind.
     ``needed_files`` are the node files that ``ok-to-stop`` requires.
@@ -84,6 +84,7 @@ def add_connection(
         *_format_file_option("--command-config", inputs.broker_config_file or inputs.config_file),
         *_format_shared_options(facts, inputs, is_discovered=inputs.bootstrap_servers is None),
     )
+    tool_options = controller_options if broker_list is None else broker_options
     planner_options = (
         *_format_planner_bootstrap(inputs, controller_list, broker_list),
         *_format_file_option("--command-config", inputs.config_file),
@@ -93,7 +94,7 @@ def add_connection(
         *_format_shared_options(facts, inputs, is_discovered=True),
     )
     connection = Connection(
-        options=controller_options if broker_list is None else broker_options,
+        options=tool_options,
         controller_options=controller_options,
         planner_options=planner_options,
         broker_options=broker_options,

@@ -22,6 +22,8 @@ from mockcontroller.upgrade.checks.rules import (
     nodes,
     partitions,
     patch_fixes,
+    peer_credentials,
+    peer_permissions,
     quorum,
     release_notes,
     replicas,
@@ -51,6 +53,7 @@ STOP_EVIDENCE = (
     replicas.no_recovery_is_interrupted,
     replicas.shutdown_is_controlled,
     stored_configs.dynamic_configs_survive_start,
+    peer_credentials.nodes_can_authenticate,
 )
 """The additional rules of ``ok-to-stop``. A plan assumes them, since that command precedes each of its stops."""
 
@@ -103,6 +106,8 @@ INVARIANTS = (
 """The rules that must hold now and after each command."""
 
 _STATE_RULES = (
+    peer_permissions.files_keep_nodes_authorized,
+    peer_credentials.nodes_can_authenticate,
     quorum.voters_have_their_directories,
     nodes.nodes_are_running,
     replicas.no_recovery_is_interrupted,

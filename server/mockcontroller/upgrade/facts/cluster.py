@@ -21,11 +21,13 @@ from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 from typing import NamedTuple
 
+from mockcontroller.metadata.acls import Acl
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.upgrade.facts.config_files import ConfigFile
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts.partitions import Partitions
 from mockcontroller.upgrade.facts.roles import Broker, Controller
+from mockcontroller.upgrade.facts.scram_users import ScramUsers
 from mockcontroller.upgrade.facts.timestamps import FutureTimestamps
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.facts.verdicts import BinaryVerdicts
@@ -86,6 +88,9 @@ class LogFacts:
     migration_state: int = 0
     """The state of the ZooKeeper migration, or 0 if there is no migration."""
     unreplayable: tuple[UnreplayableRecord, ...] = ()
+    cluster_acls: tuple[Acl, ...] = field(default=(), repr=False)
+    """The ACLs that cover the cluster resource. No other ACL applies to the requests that nodes replicate with."""
+    scram_users: ScramUsers = field(default_factory=ScramUsers, repr=False)
 
 
 class StoredIdentity(NamedTuple):

@@ -8,13 +8,14 @@ An image cannot show the state of the running nodes. That state is unknown here,
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION
 from mockcontroller.decisions.features.validation import LACKS_IT, range_map
 from mockcontroller.decisions.quorum.decommission import PERMISSIVE_HIGHEST
+from mockcontroller.metadata.acls import CLUSTER, Acl
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.quorum import Voter
@@ -24,6 +25,7 @@ from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts.node_settings import parse_min_isr
 from mockcontroller.upgrade.facts.partitions import Layout, OnlineReplicas, Partitions
 from mockcontroller.upgrade.facts.roles import Broker, Controller, Ranges
+from mockcontroller.upgrade.facts.scram_users import ScramUsers
 from mockcontroller.upgrade.facts.unknown import Unknown
 
 if TYPE_CHECKING:
@@ -71,8 +73,16 @@ def build_facts(
             has_legacy_level=image.features.has_legacy_record,
             highest_level=image.features.get(METADATA_VERSION, 0),
             migration_state=image.features.migration_state,
+            cluster_acls=tuple(_iter_cluster_acls(image)),
+            scram_users=ScramUsers(image.credentials.clone()),
         ),
     )
+
+
+def _iter_cluster_acls(image: Image) -> Iterator[Acl]:
+    for acls_by_caller in image.acls.list_for_resource(CLUSTER.resource_type, CLUSTER.name):
+        for acls_by_id in acls_by_caller.values():
+            yield from acls_by_id.values()
 
 
 def _build_brokers(image: Image) -> dict[int, Broker]:

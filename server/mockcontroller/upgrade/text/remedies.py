@@ -203,6 +203,16 @@ def set_log_level(broker_id: str, logger: str, level: str, at: Connection) -> st
     return _format_alter_command("broker-loggers", ["--entity-name", broker_id], {logger: level}, at_broker)
 
 
+def set_scram_credential(user: str | None, mechanism: str, at: Connection) -> str:
+    """Return the command that creates or replaces a SCRAM credential, for an unknown user if that is ``None``.
+
+    It fails until the operator sets its shell variables, since a pasted placeholder would become a node's password.
+    """
+    command = shlex.join(["kafka-configs", *at.broker_options, "--alter", "--entity-type", "users"])
+    entity = '--entity-name "${NODE_USER:?}"' if user is None else shlex.join(format_option("--entity-name", user))
+    return f'{command} {entity} --add-config "{mechanism}=[password=${{NODE_PASSWORD:?}}]"'
+
+
 def split_topics(topics: Sequence[str]) -> list[list[str]]:
     """Split the topics into groups that each fit one command of `alter_topics`."""
     groups: list[list[str]] = []
