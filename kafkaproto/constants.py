@@ -26,6 +26,8 @@ METADATA_PARTITION: Final = f"{METADATA_TOPIC}-0"
 OFFSETS_TOPIC: Final = "__consumer_offsets"
 TRANSACTIONS_TOPIC: Final = "__transaction_state"
 SHARE_STATE_TOPIC: Final = "__share_group_state"
+COORDINATOR_TOPICS: Final = (OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC)
+"""In the order of the key types of FindCoordinator."""
 
 # The endpoint types of DescribeCluster.
 BROKER_ENDPOINTS: Final = 1

@@ -84,6 +84,8 @@ class Capture:
     """Descriptions of the data that could not be read."""
     packets: Counter[Outcome] = field(default_factory=Counter)
     """The number of packets per outcome in the whole capture. Only the last part has these counts."""
+    incomplete_connections: int = 0
+    """The number of listed connections that have ended in this part, and some of whose requests could not be read."""
 
     def add(self, exchanges: Iterable[Exchange], client: Address | None = None, server: Address | None = None) -> int:
         """Add a connection with its exchanges, and return the connection's number."""
@@ -100,6 +102,7 @@ class Capture:
         self.exchanges += part.exchanges
         self.notes += part.notes
         self.packets += part.packets
+        self.incomplete_connections += part.incomplete_connections
 
 
 def read_input(schemas: SchemaSet, blocks: Sequence[bytes]) -> Capture:
@@ -341,6 +344,7 @@ class _Timeline:
         if flow.label.number:
             self._counts.add(Outcome.READ, count=packet_count)
             part.notes += flow.notes(flow.label.number, is_whole=self._is_whole)
+            part.incomplete_connections += flow.has_unread_requests
         else:
             outcome, example = flow.diagnose()
             self._counts.add(outcome, example, count=packet_count)

@@ -46,6 +46,7 @@ class Flow:
         self._is_tls = False
         self._is_truncated = False
         self._missing_bytes = 0
+        self._missing_request_bytes = 0
         self._skipped_bytes = 0
         """The number of bytes that were discarded here, apart from those that the conversation skipped."""
         self._last_completed_begin = (0.0, 0)
@@ -55,6 +56,12 @@ class Flow:
     def original_client(self) -> Address | None:
         """The client that a PROXY protocol header named."""
         return None if self.conversation is None else self.conversation.preamble.client
+
+    @property
+    def has_unread_requests(self) -> bool:
+        """Whether bytes of the client are missing or unrecognized. Without a handshake, the first ones must be."""
+        has_skipped_bytes = self.conversation is not None and self.conversation.requests.skipped > 0
+        return self._missing_request_bytes > 0 or (has_skipped_bytes and self.connection.client is not None)
 
     def read(self, request_horizon: float, response_horizon: float) -> list[Exchange]:
         """Read each side up to a packet number, and return the new exchanges. A later call may add their responses."""
@@ -161,6 +168,7 @@ class Flow:
         exchanges: list[Exchange] = []
         for piece in self.connection.streams[client].take(horizon):
             self._missing_bytes += piece.missing
+            self._missing_request_bytes += piece.missing
             exchanges += conversation.add_client_piece(piece)
         return exchanges
 

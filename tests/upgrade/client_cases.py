@@ -106,7 +106,7 @@ def _verify_plan(cluster, request_log):
     evidence = ("--client-evidence", str(request_log))
     plan = request_plan(cluster, "4.4")
     assert plan["ready"]
-    assert any(f"which topic {_AHEAD} has" in warning for warning in plan["warnings"])
+    assert any(f"such records in topic {_AHEAD}." in warning for warning in plan["warnings"])
     assert request_plan(cluster, "4.4", *evidence)["readiness"] == "needs a decision"
     options = ("--release-version", "4.4", "--dry-run", *evidence)
     assert "risk=clients_are_accepted" in run_planner(cluster, "kafka-upgrade apply", *options).stdout

@@ -8,7 +8,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from kafkaproto.constants import OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC, AclOperation, AclResourceType
+from kafkaproto.constants import (
+    COORDINATOR_TOPICS,
+    AclOperation,
+    AclResourceType,
+)
 from kafkaproto.messages.base import Struct
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.replicas import is_broker, respond_paced
@@ -20,8 +24,6 @@ from mockcontroller.state.node import NodeState
 
 GROUP, TRANSACTION, SHARE = range(3)
 """The coordinator key types."""
-TOPICS = (OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC)
-"""The internal topic of each key type."""
 
 _RESOURCES = {
     GROUP: (AclResourceType.GROUP, ErrorCode.GROUP_AUTHORIZATION_FAILED),
@@ -38,7 +40,7 @@ def find_coordinator_id(node: NodeState, key: str, key_type: int = GROUP) -> int
     """
     key_hash = hash_coordinator_key(key)
     brokers = node.committed.brokers
-    topic = node.committed.topics.find(TOPICS[key_type])
+    topic = node.committed.topics.find(COORDINATOR_TOPICS[key_type])
     if topic and topic.partitions:
         partition = topic.partitions.get(key_hash % len(topic.partitions))
         # A registration that was copied from another cluster has no address, so clients cannot reach that leader.

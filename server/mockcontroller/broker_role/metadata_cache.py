@@ -6,7 +6,11 @@ import uuid
 from functools import lru_cache
 from typing import NamedTuple
 
-from kafkaproto.constants import OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC, AclOperation, AclResourceType
+from kafkaproto.constants import (
+    COORDINATOR_TOPICS,
+    AclOperation,
+    AclResourceType,
+)
 from kafkaproto.messages import PartitionRecord
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER
@@ -18,7 +22,7 @@ from mockcontroller.metadata.brokers import BrokerRegistration
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.state.node import NodeState
 
-INTERNAL_TOPICS = frozenset({OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC})
+INTERNAL_TOPICS = frozenset(COORDINATOR_TOPICS)
 
 # The operations that an ACL on the cluster or on a topic can name.
 _CLUSTER_OPERATIONS = (

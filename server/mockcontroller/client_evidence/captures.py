@@ -16,6 +16,7 @@ from kafkaproto.sets import SchemaSet
 from mockcontroller.client_evidence.sightings import Sighting, Sightings
 from mockcontroller.client_evidence.sources import Source
 from mockcontroller.upgrade.facts.client_evidence import ApiVersion, EvidenceFile, EvidenceKind, Period
+from mockcontroller.upgrade.text.wording import format_count
 
 _OTHER_PROTOCOLS = (Outcome.UDP, Outcome.IP_PROTOCOL, Outcome.ETHER_TYPE)
 """What any interface carries besides TCP. It is no reason to doubt a capture that has requests."""
@@ -26,10 +27,12 @@ def read_capture(source: Source, sightings: Sightings) -> EvidenceFile:
     schemas = SchemaSet.bundled()
     gaps: list[str] = []
     packets: Counter[Outcome] = Counter()
+    incomplete_count = 0
     period = None
     has_requests = False
     for part in stream_capture(schemas, _read_packets(source, gaps)):
         packets += part.packets
+        incomplete_count += part.incomplete_connections
         times = []
         for connection, exchange in part.exchanges:
             if exchange.request is None or exchange.api_key is None or exchange.version is None:
@@ -43,6 +46,9 @@ def read_capture(source: Source, sightings: Sightings) -> EvidenceFile:
             period = Period.around([*(period or ()), _convert_time(min(times)), _convert_time(max(times))])
 
     gaps += _describe_skipped(packets)
+    if incomplete_count:
+        connections = format_count(incomplete_count, "connection")
+        gaps.append(f"it lacks bytes of the requests of {connections}, as after dropped or truncated packets")
     if not has_requests:
         gaps.append("it has no readable Kafka request")
     return EvidenceFile(source.name, EvidenceKind.CAPTURE if has_requests else None, period, tuple(gaps))

@@ -23,10 +23,19 @@ MAX_RECORD_BYTES = 4 * 2**20
 """A longer record is read as one that is cut off."""
 _MAX_LAYOUT_BYTES = 2_000
 """How far before and after a record its time is searched for."""
+_MAX_JOURNAL_ENTRY_BYTES = 16_384
+"""Without ``--all``, each entry in journalctl's JSON has its message within this many bytes."""
 _OPENING = re.compile(rb' ?\{(?P<quote>[\\"]+)\w')
 
-_NO_REQUEST = "it has no logged request, and is no packet capture; a request logger that is off looks the same"
+_NO_REQUEST = (
+    "it is no packet capture, and has no logged request; if the logger was at INFO, set DEBUG for a moment to show "
+    "that it writes there"
+)
 _UNREADABLE = "some of its requests are cut off before the end of their headers, or have another format"
+_SUPPRESSION = re.compile(rb"Suppressed \d+ messages from")
+_SUPPRESSED = "journald has dropped messages beyond its rate limit"
+_NULL_MESSAGE = re.compile(rb'MESSAGE" ?: ?null')
+_OMITTED = "journalctl has left out long messages; export them again with --all"
 
 
 def read_request_log(source: Source, sightings: Sightings) -> EvidenceFile:
@@ -34,12 +43,13 @@ def read_request_log(source: Source, sightings: Sightings) -> EvidenceFile:
     rejected_header = _compile_search(sightings.rejected_versions)
     period = None
     has_requests = False
-    has_unreadable_records = False
+    gaps: set[str] = set()
     for block in _iter_blocks(source):
+        gaps.update(_find_losses_of_journal(block))
         for start in _find_records(block, rejected_header):
             sighting = _read_record(block, start)
             if sighting is None:
-                has_unreadable_records = True
+                gaps.add(_UNREADABLE)
                 continue
             has_requests = True
             if period is None or sighting.time not in period:
@@ -47,12 +57,18 @@ def read_request_log(source: Source, sightings: Sightings) -> EvidenceFile:
             if sighting.api_version in sightings.rejected_versions:
                 sightings.add(sighting)
 
-    gaps: tuple[str, ...] = ()
-    if has_unreadable_records:
-        gaps = (_UNREADABLE,)
-    elif not has_requests and not source.damage:
-        gaps = (_NO_REQUEST,)
-    return EvidenceFile(source.name, EvidenceKind.REQUEST_LOG if has_requests else None, period, gaps)
+    if not has_requests and not gaps and not source.damage:
+        gaps.add(_NO_REQUEST)
+    return EvidenceFile(source.name, EvidenceKind.REQUEST_LOG if has_requests else None, period, tuple(sorted(gaps)))
+
+
+def _find_losses_of_journal(block: bytes) -> Iterator[str]:
+    """Yield the reasons why journald's output lacks messages. A plain search for a word is the quicker one."""
+    position = block.find(b"Suppressed ")
+    if position >= 0 and _SUPPRESSION.search(block, position):
+        yield _SUPPRESSED
+    if b'"MESSAGE"' in block[:_MAX_JOURNAL_ENTRY_BYTES] and _NULL_MESSAGE.search(block):
+        yield _OMITTED
 
 
 def _compile_search(rejected_versions: frozenset[ApiVersion]) -> re.Pattern[bytes] | None:

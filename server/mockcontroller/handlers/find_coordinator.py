@@ -12,12 +12,12 @@ The mock never creates the internal topics, so that real brokers can create them
 
 from __future__ import annotations
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.constants import COORDINATOR_TOPICS, AclOperation
 from kafkaproto.messages import FindCoordinatorRequest, FindCoordinatorResponse
 from kafkaproto.messages.find_coordinator_response import Coordinator
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.broker_role.coordinator import SHARE, TOPICS, authorize_key, find_coordinator_id
+from mockcontroller.broker_role.coordinator import SHARE, authorize_key, find_coordinator_id
 from mockcontroller.broker_role.metadata_cache import MetadataCache
 from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
@@ -54,7 +54,7 @@ def _look_up_key(
     node: NodeState, context: RequestContext, cache: MetadataCache, key_type: int, key: str
 ) -> Coordinator:
     """Return the coordinator of one key, or a result with an error."""
-    if key_type not in range(len(TOPICS)):
+    if key_type not in range(len(COORDINATOR_TOPICS)):
         return _build_error(key, ErrorCode.INVALID_REQUEST, f"unknown coordinator key type {key_type}")
 
     if key_type == SHARE:
@@ -66,7 +66,7 @@ def _look_up_key(
 
     coordinator_id = find_coordinator_id(node, key, key_type)
     if coordinator_id not in cache.alive:
-        if node.committed.topics.find(TOPICS[key_type]) is None:
+        if node.committed.topics.find(COORDINATOR_TOPICS[key_type]) is None:
             node.raft.broker_state.on_missing_internal_topic(key_type, key)
         return _build_error(key, ErrorCode.COORDINATOR_NOT_AVAILABLE, "no broker coordinates this key yet")
 

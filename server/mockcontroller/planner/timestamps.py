@@ -13,6 +13,7 @@ import trio
 from kafkaproto.client.address_book import BROKER
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError
+from kafkaproto.constants import COORDINATOR_TOPICS
 from kafkaproto.messages import ListOffsetsRequest, ListOffsetsResponse, MetadataResponse
 from kafkaproto.messages.list_offsets_request import ListOffsetsPartition, ListOffsetsTopic
 from kafkaproto.protocol.addresses import Address
@@ -51,7 +52,7 @@ class TimestampSurvey:
     def __init__(self, facts: ClusterFacts, discovery: Discovery) -> None:
         self._addresses = {broker.node_id: broker.address for broker in facts.brokers.values() if broker.address}
         # Kafka itself gives the records of its internal topics their timestamps.
-        self._topics = [name for name in facts.topic_names if not name.startswith("__")]
+        self._topics = [name for name in facts.topic_names if name not in COORDINATOR_TOPICS]
         self._discovery = discovery
         self._future_topics: set[str] = set()
         self._unread: Unknown | None = None

@@ -204,6 +204,21 @@ def test_a_file_without_evidence_is_not_checked(tmp_path, content, reason):
     assert reason in file.gaps[0]
 
 
+@pytest.mark.parametrize(
+    ("line", "reason"),
+    [
+        (dump(_BOOT_ID="1", MESSAGE=None), "with --all"),
+        (dump(_BOOT_ID="1", MESSAGE="Suppressed 9000 messages from kafka.service"), "rate limit"),
+    ],
+)
+def test_a_journal_that_has_lost_messages_is_not_checked(tmp_path, line, reason):
+    request = dump(_BOOT_ID="1", MESSAGE=build_message(api=(0, 9)))
+
+    [gap] = read(tmp_path, request + line + request).files[0].gaps
+
+    assert reason in gap
+
+
 def test_clients_and_names_beyond_the_limits_are_marked(tmp_path, monkeypatch):
     monkeypatch.setattr(sightings, "MAX_CLIENTS", 2)
     monkeypatch.setattr(sightings, "MAX_NAMES", 3)

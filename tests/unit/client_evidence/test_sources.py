@@ -11,6 +11,7 @@ import zipfile
 import cramjam
 import pytest
 
+from kafkaproto.captures.pcap_reader import read_packets
 from kafkaproto.captures.pcap_writer import CaptureWriter
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.tools.runner import ToolError
@@ -122,3 +123,19 @@ def test_a_capture_with_tls_or_without_its_end_is_not_checked(tmp_path):
     assert "TLS" in read(tmp_path, capture.getvalue()).files[0].gaps[0]
     truncated = read(tmp_path, RECORDED_CAPTURE.read_bytes()[:-3])
     assert (list_ids(truncated), truncated.is_complete) == (["meter"], False)
+
+
+@pytest.mark.parametrize(("kept_bytes", "is_complete"), [(None, True), (0, False), (45, False)])
+def test_a_capture_that_lacks_bytes_of_a_client_is_not_checked(tmp_path, kept_bytes, is_complete):
+    recorded = io.BytesIO()
+    connection = CaptureWriter(recorded).connection(Address("10.0.0.7", 40000), Address("10.0.0.1", 9092), 1.0)
+    for client_id in (b"one", b"two", b"end"):
+        connection.add(bytes.fromhex("0000000d 0012 0000 00000001 0003") + client_id, 1.0, by_client=True)
+
+    capture = io.BytesIO()
+    writer = CaptureWriter(capture)
+    for packet in read_packets(recorded.getvalue()):
+        if data := packet.data[: kept_bytes if b"two" in packet.data else None]:
+            writer.packet(packet.time, data)
+
+    assert read(tmp_path, capture.getvalue()).is_complete == is_complete

@@ -121,7 +121,7 @@ def test_a_plan_needs_a_decision_only_for_a_rejected_client_or_a_file_without_ev
         report = plan(cluster, f"--client-evidence {log}").report
         assert report["readiness"] == readiness
         assert sentence in " ".join(report["warnings"] + report["notChecked"])
-        assert advice not in report["warnings"]
+        assert (advice in report["warnings"]) == (not content)
 
 
 def write_ahead(cluster, hours_by_topic):
@@ -142,7 +142,7 @@ def test_a_plan_warns_of_each_readable_topic_that_is_over_an_hour_ahead(cluster)
     report = plan(cluster).report
 
     assert report["ready"]
-    assert any("over 1 hour ahead, which topic orders has." in text for text in report["warnings"])
+    assert any("There are such records in topic orders." in text for text in report["warnings"])
     assert any("timestamps of some topics: that needs DESCRIBE" in text for text in report["assumptions"])
 
 

@@ -98,6 +98,7 @@ CONTAINER_CONFIG = {
     "log.dirs": "/var/lib/kafka/data",
     "ssl.keystore.location": "/etc/kafka/secrets/kafka.jks",
     "listener.name.client.ssl.client.auth": "required",
+    "ssl.principal.mapping.rules": "DEFAULT",
     "broker.rack": "a",
 }
 SAME_ADDRESS = {"advertised.listeners": "CLIENT://kafka:9092"}
@@ -121,8 +122,8 @@ def add_environment(variable_prefix, configs):
         pytest.param(
             "KAFKA_CFG_",
             SAME_ADDRESS,
-            {"log.dirs", "ssl.keystore.location", "listener.name.client.ssl.client.auth"},
-            id="Bitnami",
+            {"ssl.keystore.location", "listener.name.client.ssl.client.auth"},
+            id="Bitnami, whose own directory is another",
         ),
         pytest.param("", SAME_ADDRESS, set(), id="properties file"),
     ],

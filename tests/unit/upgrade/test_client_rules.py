@@ -7,6 +7,7 @@ import pytest
 from mockcontroller.planner import Goal, GoalError, read_client_evidence
 from mockcontroller.upgrade.checks.notes.table import NOTICES
 from mockcontroller.upgrade.checks.rules.clients import clients_are_accepted, timestamps_are_accepted
+from mockcontroller.upgrade.facts.situation import STRIMZI_LISTENER
 from mockcontroller.upgrade.facts.timestamps import LIMIT_CONFIG, FutureTimestamps
 from tests.unit.client_evidence.logs import RECORDED_LOG
 from tests.unit.upgrade.clusters import build_cluster, configure, with_topic_configs
@@ -21,6 +22,15 @@ def test_the_advice_has_the_level_of_the_brokers_release_and_the_command_that_en
 
     assert [command.rpartition("=")[2] for command in advice.commands] == [level, "WARN"]
     assert ("one broker's log" in advice.text) == (level == "DEBUG")
+
+
+def test_under_strimzi_the_advice_names_the_resource():
+    facts = build_cluster("3.9", brokers=[4], listener=STRIMZI_LISTENER)
+
+    advice = NOTICES["old-client-log"].evaluate(build_situation(facts, "4.4")).advice
+
+    assert "in spec.kafka.logging, set kafka.request.logger to INFO" in advice.text
+    assert advice.commands == ()
 
 
 def test_evidence_asks_for_no_decision_once_all_brokers_are_upgraded():

@@ -26,10 +26,17 @@ _BITNAMI_LOG_DIRECTORY = "KAFKA_LOG_DIR"
 """In Bitnami's image, this variable names the directory of the server's own logs, and does not set ``log.dir``."""
 _STORE_SETTING = r"ssl\.(?:key\.password|(?:key|trust)store\.(?:location|password))"
 _SET_BY_SCRIPT = {
-    VARIABLE_PREFIX: re.compile(rf"log\.dirs|{_STORE_SETTING}"),
-    BITNAMI_PREFIX: re.compile(r"log\.dirs|(?:ssl|sasl|listener\.name)\..+"),
+    VARIABLE_PREFIX: re.compile(_STORE_SETTING),
+    BITNAMI_PREFIX: re.compile(
+        rf"{_STORE_SETTING}|ssl\.(?:key|trust)store\.(?:type|key|certificates|certificate\.chain)"
+        r"|(?:listener\.name\..+\.)?(?:ssl\.client\.auth|sasl\.jaas\.config|sasl\.enabled\.mechanisms)"
+        r"|sasl\.mechanism\.(?:inter\.broker|controller)\.protocol"
+    ),
 }
-"""By variable prefix, the configs that an image's start script sets although no variable is named after them."""
+"""By variable prefix, the configs that an image's start script derives from variables with other names."""
+_LOG_DIRECTORIES = "log.dirs"
+_DEFAULT_DIRECTORIES = {VARIABLE_PREFIX: "/var/lib/kafka/data", BITNAMI_PREFIX: "/bitnami/kafka/data"}
+"""By variable prefix, the only log directory that a start script chooses by itself."""
 
 
 def is_kafka_variable(name: str) -> bool:
@@ -75,6 +82,8 @@ def select_set_by_script(variable_prefix: str, from_variables: Values, running: 
     A container's environment does not show what its script has added.
     """
     names = {name for name in running if _SET_BY_SCRIPT[variable_prefix].fullmatch(name)}
+    if running.get(_LOG_DIRECTORIES) == _DEFAULT_DIRECTORIES[variable_prefix]:
+        names.add(_LOG_DIRECTORIES)
     if variable_prefix == VARIABLE_PREFIX and _keeps_advertised_listeners(from_variables, running):
         # The images of Apache Kafka and Confluent derive the listeners from the advertised ones.
         names.add(LISTENERS)

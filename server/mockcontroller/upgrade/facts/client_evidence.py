@@ -103,6 +103,11 @@ class ClientEvidence:
         return Period.around(time for file in self.files for time in file.period or ())
 
     @property
+    def has_requests(self) -> bool:
+        """Whether any file shows a request."""
+        return any(file.kind is not None for file in self.files)
+
+    @property
     def is_complete(self) -> bool:
         """Whether each file has evidence, and was read whole."""
         return not any(file.gaps for file in self.files)

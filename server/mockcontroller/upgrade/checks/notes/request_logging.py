@@ -14,8 +14,9 @@ _SELECTIVE_RELEASE = "3.9"
 
 
 def lacks_evidence(scope: Scope) -> bool:
-    """Return whether the operator has passed no ``--client-evidence``."""
-    return scope.situation.goal.client_evidence is None
+    """Return whether the operator has passed no ``--client-evidence`` with any request."""
+    evidence = scope.situation.goal.client_evidence
+    return evidence is None or not evidence.has_requests
 
 
 def advise(scope: Scope) -> Advice:
@@ -27,6 +28,10 @@ def advise(scope: Scope) -> Advice:
     else:
         level = "DEBUG"
         text = "start one broker's log with these, and end it within minutes"
+    if scope.situation.is_strimzi:
+        # The operator resets a level that a command has set.
+        duration = "(on 3.9.0, DEBUG for minutes)" if level == "INFO" else "for minutes only"
+        return Advice.of(f"in spec.kafka.logging, set {_LOGGER} to {level} {duration}, and then to {_QUIET_LEVEL}")
     broker_id = str(members[0].node_id) if members else "ID"
     connection = scope.situation.facts.connection
     commands = [remedies.set_log_level(broker_id, _LOGGER, value, connection) for value in (level, _QUIET_LEVEL)]

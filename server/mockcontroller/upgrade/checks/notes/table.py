@@ -230,7 +230,7 @@ NOTICES: Mapping[str, Notice] = {
     ),
     "misrouted-clients": Notice(
         "4.4",
-        "Brokers reject connections of 4.4 clients that a proxy or DNS routes to the wrong broker.",
+        "Brokers reject connections of 4.4 clients that a proxy or DNS routes to another broker.",
         source="KIP-1242",
         role=Role.BROKER,
         only_if=conditions.may_have_several_brokers,

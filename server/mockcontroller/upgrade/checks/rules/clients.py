@@ -37,7 +37,7 @@ def clients_are_accepted(situation: Situation) -> Iterator[Finding]:
         names = format_names("client", (format_client_id(client.client_id) for client in evidence.clients), _MAX_NAMED)
         advice = Advice.of("upgrade or reconfigure those first; `kafka-upgrade clients` lists their hosts and topics")
         yield Finding(Severity.WARNING, f"Kafka {evidence.release} will reject {names}.", advice, is_choice=True)
-    elif any(file.kind is not None for file in evidence.files):
+    elif evidence.has_requests:
         period = "" if evidence.period is None else f" {format_period(*evidence.period)}"
         text = f"The evidence{period} shows no client that Kafka {evidence.release} rejects. It misses idle clients."
         yield Finding(Severity.WARNING, text)
@@ -60,10 +60,12 @@ def timestamps_are_accepted(situation: Situation) -> Iterator[Finding]:
         yield report_unknown("the newest timestamps of some topics", timestamps.unread, hazard_depends=False)
     if topics := tuple(name for name in timestamps.topics if not _has_own_limit(situation, name)):
         text = (
-            f"Kafka {situation.goal.release} rejects timestamps over 1 hour ahead, which "
-            f"{format_names('topic', topics)} {'has' if len(topics) == 1 else 'have'}."
+            f"Kafka {situation.goal.release} rejects records that are over 1 hour ahead. "
+            f"There are such records in {format_names('topic', topics)}."
         )
-        advice = Advice.of(f"correct the producers first, or set the topic config {LIMIT_CONFIG}")
+        advice = Advice.of(
+            f"if their producers still write them, correct those first, or set the topic config {LIMIT_CONFIG}"
+        )
         yield Finding(Severity.WARNING, text, advice, topics=topics)
 
 
