@@ -334,6 +334,8 @@ NAMES = {
         "alter_replica_log_dirs": "mockcontroller.handlers.alter_replica_log_dirs:alter_replica_log_dirs",
         "fetch": "mockcontroller.handlers.fetch:fetch_from_broker",
     },
+    "mockcontroller.broker_role.coordinator": {"TOPICS": "kafkaproto.constants:COORDINATOR_TOPICS"},
+    "mockcontroller.handlers.find_coordinator": {"TOPICS": "kafkaproto.constants:COORDINATOR_TOPICS"},
     "mockcontroller.handlers.delete_topics": {"Named": "TopicReference", "Refusal": "Rejection"},
     "mockcontroller.handlers.describe_configs": {"configs_of_itself": "describe_own_configs"},
     "mockcontroller.handlers.incremental_alter_configs": {"Operation": "kafkaproto.constants:ConfigOperation"},

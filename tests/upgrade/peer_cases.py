@@ -206,7 +206,7 @@ def check_credential(cluster, release):
 
     with under_load(cluster, final_roll=False) as executor:
         _alter_credential(cluster, f"--add-config '{_SCRAM}=[password=rotated]'")
-        _check_stop_is_blocked(cluster, *files, cause="has another password")
+        _check_stop_is_blocked(cluster, *files, cause="does not match")
 
         _alter_credential(cluster, f"--delete-config {_SCRAM}")
         _check_stop_is_blocked(cluster, *files, cause=f"user replica has no {_SCRAM} credential")

@@ -47,6 +47,10 @@ def _list_edits(report):
     return {restart["nodeId"]: restart["properties"] for restart in list_restarts(report)}
 
 
+def _list_decisions(report):
+    return report["warnings"] if report["readiness"] == "needs a decision" else []
+
+
 def _get_status(report):
     (status,) = [rule["status"] for rule in report["rules"] if rule["name"] == _RULE]
     return status
@@ -122,6 +126,44 @@ def check_already_dropped(cluster):
     assert _list_edits(_plan_restart(cluster)) == {1: {_IO_THREADS: "8"}, 2: {}}
     with under_load(cluster, final_roll=False) as executor:
         executor.complete("--restart-all")
+
+
+def check_stale_snapshot(cluster):
+    """A broker drops its configs after two steps away from the size in its snapshot, although that is its file's."""
+    cluster.settings[_SNAPSHOT_INTERVAL] = "2000"
+    cluster.boot("4.4", {1: COMBINED})
+    node = cluster.nodes[1]
+    _store_retention(cluster)
+    _set_in_steps(cluster, ["num.replica.fetchers=2", "num.replica.fetchers=4"])
+    eventually(lambda: _list_edits(_plan_restart(cluster)) == {1: {}}, "the broker must have a snapshot")
+    cluster.restart(1, changes={_SNAPSHOT_INTERVAL: None})
+    snapshot_offset = node.find_snapshot_offset()
+
+    _set_in_steps(cluster, ["num.replica.fetchers=2", "num.replica.fetchers=1", "log.retention.ms=-1"])
+    assert any("changed in several steps" in text for text in _list_decisions(_plan_restart(cluster)))
+    cluster.restart(1, changes={_SNAPSHOT_INTERVAL: "2000"})
+    assert _read_retentions(cluster) != {"-1"}
+
+    node.wait_for_snapshot(snapshot_offset)
+    eventually(lambda: "several steps" not in str(_plan_restart(cluster)["warnings"]), "the interval has passed")
+    cluster.restart(1)
+    assert _read_retentions(cluster) == {"-1"}
+    assert _plan_restart(cluster)["ready"]
+
+
+def check_unapplied_retention(cluster):
+    """The plan asks before its edit lets a broker apply a short retention that it had dropped."""
+    cluster.boot("3.9", {1: COMBINED})
+    cluster.topics.create("archive")
+    _set_in_steps(cluster, [f"{_IO_THREADS}=4", f"{_IO_THREADS}=8", "log.retention.ms=7200000"])
+    eventually(lambda: _plan_restart(cluster)["ready"], "the broker applies them")
+
+    cluster.restart(1)
+    assert any("log.retention.ms=7200000" in text for text in _list_decisions(_plan_restart(cluster)))
+    assert "risk=dynamic_configs_are_in_effect" in _apply(cluster)["accept"]
+    cluster.restart(1, changes={_IO_THREADS: "8"})
+    assert _read_retentions(cluster) == {"7200000"}
+    assert _plan_restart(cluster)["ready"]
 
 
 def check_other_pools(release, cluster):
@@ -253,6 +295,8 @@ START_CHECKS = {
     "start-snapshot": check_snapshot,
     "start-older-snapshot": check_snapshot_of_older_release,
     "start-already-dropped": check_already_dropped,
+    "start-stale-snapshot": check_stale_snapshot,
+    "start-unapplied-retention": check_unapplied_retention,
     "start-other-pools-4.0": partial(check_other_pools, "4.0"),
     "start-other-pools-4.4": partial(check_other_pools, "4.4"),
     "start-follower-pool": check_follower_pool,

@@ -1,4 +1,4 @@
-"""Finds out for how long each broker has run with the present dynamic broker configs.
+"""Finds out for how long each broker has run with the present dynamic broker configs, and what it had before.
 
 A read of the metadata log begins at the leader's latest snapshot, which does not show when a value was set. So this
 module reads the last records of the log once more, also those that the snapshot covers.
@@ -17,13 +17,15 @@ from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import ConfigRecord, RegisterBrokerRecord
 from kafkaproto.records import BatchCutShortError, iter_batches
 from kafkaproto.records.errors import BatchError
+from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.log import Batch
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.storage.batches import BatchReader
 from mockcontroller.storage.errors import LoadError
 from mockcontroller.storage.replay import LoadResult
-from mockcontroller.upgrade.checks.reconfiguration import is_compared_with_file
+from mockcontroller.upgrade.checks.reconfiguration import is_compared_with_file, is_thread_pool
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.config_history import ConfigChange, ConfigHistory
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from mockcontroller.upgrade.facts.unknown import Unknown
 
@@ -34,7 +36,7 @@ _RECORD_COUNTS = (50_000, 10_000)
 async def add_config_ages(
     facts: ClusterFacts, observer: MetadataObserver, log: LoadResult, inputs: Inputs
 ) -> ClusterFacts:
-    """Return the facts with `DynamicConfigs.unchanged_ms`, if a start may depend on it and the log shows it."""
+    """Return the facts with the ages and the history of the configs, if a start may depend on them."""
     configs = facts.dynamic_configs
     # A gate only warns either way, and must stay quick.
     if inputs.for_gate or isinstance(configs, Unknown):
@@ -49,7 +51,8 @@ async def add_config_ages(
         with suppress(ClientError, LoadError, BatchError):
             if batches := await _read_last_batches(observer, reader, log, count):
                 ages = {node_id: _measure_age_ms(batches, node_id) for node_id in facts.brokers}
-                return replace(facts, dynamic_configs=DynamicConfigs(configs, unchanged_ms=ages))
+                history = _build_history(batches, is_whole=log.end_offset - count <= 1)
+                return replace(facts, dynamic_configs=DynamicConfigs(configs, unchanged_ms=ages, history=history))
     return facts
 
 
@@ -95,3 +98,20 @@ def _has_change(batch: Batch, node_id: int | None = None) -> bool:
 def _measure_age_ms(batches: list[Batch], node_id: int) -> int:
     last_change = next((batch for batch in reversed(batches) if _has_change(batch, node_id)), batches[0])
     return batches[-1].timestamp - last_change.timestamp
+
+
+def _build_history(batches: list[Batch], *, is_whole: bool) -> ConfigHistory:
+    changes = []
+    registration_ages: dict[int, tuple[int, ...]] = {}
+    for batch in batches:
+        age_ms = batches[-1].timestamp - batch.timestamp
+        for record in batch.records:
+            if record.message.NAME == RegisterBrokerRecord.NAME:
+                node_id = cast("RegisterBrokerRecord", record.message).broker_id
+                registration_ages[node_id] = (*registration_ages.get(node_id, ()), age_ms)
+            elif record.message.NAME == ConfigRecord.NAME:
+                config = cast("ConfigRecord", record.message)
+                if config.resource_type == ConfigResourceType.BROKER and is_thread_pool(config.name):
+                    resource = Resource(ConfigResourceType.BROKER, config.resource_name)
+                    changes.append(ConfigChange(age_ms, resource, config.name, config.value))
+    return ConfigHistory(tuple(changes), registration_ages, is_whole)

@@ -31,6 +31,7 @@ from mockcontroller.planner.partial_client import PartialClient, is_transient
 from mockcontroller.planner.partial_inspection import PartialInspection
 from mockcontroller.planner.probing import explain_failure
 from mockcontroller.planner.timestamps import TimestampSurvey, needs_timestamps
+from mockcontroller.planner.unapplied_configs import add_unapplied_configs
 from mockcontroller.storage.replay import pause_gc
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.timestamps import FutureTimestamps
@@ -148,7 +149,10 @@ class ClusterInspector:
             facts = await self._observe()
         if self._inputs.coordinator_ids:
             facts = await add_coordinators(facts, self._get_broker_discovery(facts), self._inputs.coordinator_ids)
-        if not self._inputs.for_gate and needs_timestamps(facts, self._inputs.release_version):
+        if self._inputs.for_gate:
+            return facts
+        facts = await add_unapplied_configs(facts, self._get_broker_discovery(facts))
+        if needs_timestamps(facts, self._inputs.release_version):
             if self._timestamps is None:
                 self._timestamps = await TimestampSurvey(facts, self._get_broker_discovery(facts)).run()
             facts = replace(facts, future_timestamps=self._timestamps)

@@ -100,3 +100,7 @@ def test_loss_of_dynamic_configs_is_explained_by_the_value_that_does_not_fit_the
 
     assert f"{FETCHERS}=4 is more than twice the 1" in ending.fields["seen"][0]
     assert f"Set {FETCHERS}=4 in its file" in str(ending.as_json())
+
+
+def test_a_wait_that_ends_during_a_recovery_does_not_invite_a_restart(cluster):
+    assert "may be recovering its logs" in fail_start_of_broker_4(cluster).fields["goOn"]

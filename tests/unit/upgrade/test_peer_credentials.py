@@ -47,7 +47,7 @@ def build_scram_cluster(*credentials, settings=(), edits=(), brokers=(1, 2, 3), 
     [
         (("replica", PASSWORD, "SCRAM-SHA-512"), False, f"no user has a {SCRAM} credential"),
         (("ops",), True, f"user replica has no {SCRAM} credential"),
-        (("replica", "rotated"), True, "has another password than the file"),
+        (("replica", "rotated"), True, "does not match the file's password"),
     ],
 )
 def test_unusable_credential_blocks_the_plan_and_the_stop_of_a_broker(credential, has_files, cause):

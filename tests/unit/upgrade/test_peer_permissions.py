@@ -13,6 +13,7 @@ from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, C
 from mockcontroller.metadata.acls import CLUSTER, Acl, AclPattern
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.image import Image
+from mockcontroller.planner import check_stop
 from mockcontroller.upgrade.checks.findings import Severity
 from mockcontroller.upgrade.checks.rules.peer_permissions import files_keep_nodes_authorized
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
@@ -187,3 +188,9 @@ def test_facts_keep_only_the_acls_that_cover_the_cluster():
     for acl in (*covering, on_topic):
         image.acls.add(acl.record(uuid.uuid4()))
     assert set(build_facts(image, static_voter_ids=[1], leader_id=1).log.cluster_acls) == set(covering)
+
+
+def test_ok_to_stop_blocks_a_node_whose_file_denies_the_other_nodes():
+    [blocker] = check_stop(build_secured_cluster({}, STANDARD | OPS), 2).blockers
+
+    assert (blocker.rule, blocker.node_ids) == (files_keep_nodes_authorized.name, (2,))

@@ -215,9 +215,7 @@ def _explain_dropped_configs(context: RunContext, facts: ClusterFacts, node_id: 
     causes = [f"Kafka drops all dynamic configs if {rejection.problem}." for rejection in result.rejections]
     if not result.fix:
         return causes, (
-            "A node drops all its dynamic configs if one does not fit its file, or if it cannot load a config "
-            "provider. Correct what its log names"
+            "A node drops all its dynamic configs if one does not fit its file or its snapshot, or if it cannot load a "
+            "config provider. Correct what its log names"
         )
-    config_file = facts.get_config_file(node_id)
-    settings = " and ".join(config_file.format_setting(name, value) for name, value in result.fix.items())
-    return causes, f"Set {settings} in its file"
+    return causes, f"Set {facts.get_config_file(node_id).format_settings(result.fix)} in its file"

@@ -24,7 +24,7 @@ from mockcontroller.upgrade.text.wording import format_all_nodes
 RoundCheck = Callable[[ClusterFacts], Awaitable[None]]
 """Receives the facts of each round, and raises ``StepError`` at a failure that a gate must not wait out."""
 
-_AWAIT_RECOVERY = f"Wait until the broker has recovered, and {RESUME}. If it is stuck, add this to apply instead:"
+_RECOVERY_REMEDY = f"Wait until the broker has recovered, and {RESUME}. If it is stuck, add this to apply instead:"
 
 
 class _Gate(NamedTuple):
@@ -151,7 +151,7 @@ async def _pass(
             gate.failure,
             list_failures(result),
             node_id=next(iter(suspect_ids), None) if node_id is None else node_id,
-            remedy=_AWAIT_RECOVERY if is_recovering else _choose_remedy(context, result),
+            remedy=_RECOVERY_REMEDY if is_recovering else _choose_remedy(context, result),
             accept=[f"{RECOVERING}={node_id}"] if is_recovering else [],
             suspect_ids=suspect_ids,
         )
@@ -175,4 +175,10 @@ def _choose_remedy(context: RunContext, result: Assessment) -> str:
         )
     if missing_ids:
         return f"{REPAIR} For a node that is permanently gone, add --gone ID --replan."
+    starting_ids = sorted(node_id for node_id in blocking_ids & members.keys() if members[node_id].is_starting_broker)
+    if starting_ids:
+        return (
+            f"The broker of {format_all_nodes(starting_ids)} is still starting, and may be recovering its logs. "
+            f"Read its log first, since a restart begins a recovery again. Once it serves or is repaired, {RESUME}."
+        )
     return REPAIR

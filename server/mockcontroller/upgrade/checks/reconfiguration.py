@@ -25,9 +25,9 @@ from kafkaproto.config.effective import find_effective_value
 from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS, OF_CONTROLLERS, PROTOCOLS
 from kafkaproto.config.node_rules import OLDEST_MEASURED
 from kafkaproto.config.values import ConfigError, whole_number
-from kafkaproto.constants import LISTENER_PREFIX
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import is_since
+from kafkaproto.schema.config_facts import listener_suffix
 from mockcontroller.upgrade.facts.cluster import Properties
 from mockcontroller.upgrade.facts.unknown import Unknown, require
 
@@ -142,10 +142,21 @@ def find_rejections(change: Reconfiguration) -> list[Rejection]:
     return list(dict.fromkeys(rejections))
 
 
+def is_thread_pool(name: str) -> bool:
+    """Return whether this config sizes a pool of the whole node, or those of all its listeners."""
+    return name == _NETWORK_THREADS or any(name == pool.name for pool in THREAD_POOLS)
+
+
 def is_compared_with_file(name: str) -> bool:
     """Return whether a dynamic value of this config can be rejected although the node's file was never edited."""
-    is_pool = name == _NETWORK_THREADS or any(name == pool.name for pool in THREAD_POOLS)
-    return is_pool or name.startswith(("remote.", LISTENER_PREFIX))
+    if suffix := listener_suffix(name):
+        return suffix == _NETWORK_THREADS or not _may_change_at_listener(suffix)
+    return is_thread_pool(name) or name.startswith("remote.")
+
+
+def _may_change_at_listener(suffix: str) -> bool:
+    """Return whether this is a listener's TLS store, or one of its limits, or its threads."""
+    return only_at_listeners(suffix) or cluster_wide_at_listeners(suffix)
 
 
 def _check_thread_pools(change: Reconfiguration) -> Iterator[Rejection]:
@@ -255,7 +266,7 @@ def _check_listener_overrides(change: Reconfiguration, listener: str) -> Iterato
     prefix = node_listeners.build_config_prefix(listener)
     for name in sorted(change.changed_names):
         suffix = name.removeprefix(prefix)
-        if suffix == name or only_at_listeners(suffix) or cluster_wide_at_listeners(suffix):
+        if suffix == name or _may_change_at_listener(suffix):
             continue
         # The values may be secret, so the text has neither.
         if isinstance(change.old.get(name), Unknown):

@@ -30,6 +30,7 @@ from mockcontroller.upgrade.checks.rules import (
     service,
     startup,
     stored_configs,
+    unsettled_configs,
     voter_lists,
 )
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
@@ -54,6 +55,7 @@ STOP_EVIDENCE = (
     replicas.shutdown_is_controlled,
     stored_configs.dynamic_configs_survive_start,
     peer_credentials.nodes_can_authenticate,
+    peer_permissions.files_keep_nodes_authorized,
 )
 """The additional rules of ``ok-to-stop``. A plan assumes them, since that command precedes each of its stops."""
 
@@ -108,6 +110,8 @@ INVARIANTS = (
 _STATE_RULES = (
     peer_permissions.files_keep_nodes_authorized,
     peer_credentials.nodes_can_authenticate,
+    unsettled_configs.thread_counts_have_settled,
+    unsettled_configs.dynamic_configs_are_in_effect,
     quorum.voters_have_their_directories,
     nodes.nodes_are_running,
     replicas.no_recovery_is_interrupted,

@@ -5,7 +5,8 @@ changes, in an order that varies between starts. A value that was reached in sev
 step. A rejected value stays among the node's dynamic configs, so the other change fails too unless it overrides that.
 
 From 4.1 on, a broker first loads the configs in its latest metadata snapshot, without comparing them with its file.
-That leaves out the configs of single listeners, and a controller does not do it.
+That leaves out the configs of single listeners, and a controller does not do it. ``stale_snapshots`` judges a snapshot
+that has other values.
 
 ``mockcontroller.upgrade`` defines the terms *situation* and *member*.
 """
@@ -17,7 +18,14 @@ from dataclasses import replace
 from functools import cache
 from typing import NamedTuple
 
-from kafkaproto.config.builtin import cluster_wide_at_listeners, definitions, only_at_listeners, synonyms, update_mode
+from kafkaproto.config.builtin import (
+    cluster_wide_at_listeners,
+    definitions,
+    get_broker_default,
+    only_at_listeners,
+    synonyms,
+    update_mode,
+)
 from kafkaproto.config.node_rules import OLDEST_MEASURED, validate_node
 from kafkaproto.config.values import whole_number
 from kafkaproto.constants import LISTENER_PREFIX, ConfigResourceType
@@ -34,7 +42,7 @@ from mockcontroller.upgrade.facts.unknown import Unknown
 
 SNAPSHOT_CONFIGS = "4.1"
 """The first release whose brokers start with the dynamic configs in their snapshot."""
-_SNAPSHOT_INTERVAL = "metadata.log.max.snapshot.interval.ms"
+SNAPSHOT_INTERVAL = "metadata.log.max.snapshot.interval.ms"
 _SNAPSHOT_WRITE_MS = 10_000
 """The time that a broker gets to write a snapshot that is due."""
 
@@ -80,16 +88,9 @@ def simulate_start(member: Member, file: Properties, release: str, configs: Dyna
     stored = StoredConfigs.of(configs, member.node_id)
     if not stored.names:
         return StartResult()
-    # The checks of earlier releases were not read, so those of the oldest known one stand in for them.
-    release = release if is_since(release, OLDEST_MEASURED) else OLDEST_MEASURED
-    stored = _select_applied(stored, release)
-    start = Reconfiguration(
-        old=file,
-        new=_override(_override(file, stored.cluster_wide), stored.own),
-        release=release,
-        is_broker=member.broker is not None,
-        is_controller=member.controller is not None,
-    )
+    release = choose_known_release(release)
+    stored = select_applied(stored, release)
+    start = build_start(member, file, release, stored)
     if contradictions := tuple(_find_contradictions(start)):
         return StartResult(contradictions)
     rejections = _apply_in_any_order(start, stored)
@@ -100,7 +101,23 @@ def simulate_start(member: Member, file: Properties, release: str, configs: Dyna
     return StartResult(rejections, _choose_fix(start, stored, rejections))
 
 
-def _select_applied(stored: StoredConfigs, release: str) -> StoredConfigs:
+def choose_known_release(release: str | Unknown) -> str:
+    """Return the release whose checks apply. Those of the oldest known one stand in for earlier ones."""
+    return release if isinstance(release, str) and is_since(release, OLDEST_MEASURED) else OLDEST_MEASURED
+
+
+def build_start(member: Member, file: Properties, release: str, stored: StoredConfigs) -> Reconfiguration:
+    """Return the change from a node's file to all its configs."""
+    return Reconfiguration(
+        old=file,
+        new=_override(_override(file, stored.cluster_wide), stored.own),
+        release=release,
+        is_broker=member.broker is not None,
+        is_controller=member.controller is not None,
+    )
+
+
+def select_applied(stored: StoredConfigs, release: str) -> StoredConfigs:
     """Leave out the values that a node ignores one by one, without harm to the others."""
     broker_definitions = definitions("broker", release)
 
@@ -170,15 +187,18 @@ def _has_values_in_snapshot(member: Member, release: str, configs: DynamicConfig
     """
     if member.broker is None or member.broker.running is not True or not is_since(release, SNAPSHOT_CONFIGS):
         return False
-    default = definitions("broker", release).keys[_SNAPSHOT_INTERVAL].default_text or ""
-    text = read_setting(member.config.current, _SNAPSHOT_INTERVAL, default)
+    period_ms = read_snapshot_period_ms(member)
+    return period_ms is not None and configs.unchanged_ms.get(member.node_id, 0) > period_ms
+
+
+def read_snapshot_period_ms(member: Member) -> int | None:
+    """Return the longest time for which a running node writes no snapshot, if there is a known one."""
+    text = read_setting(member.config.current, SNAPSHOT_INTERVAL, get_broker_default(SNAPSHOT_INTERVAL))
     if isinstance(text, Unknown) or member.config.is_from_file:
-        return False
+        return None
     interval_ms = whole_number(text.strip(), bits=64)
     # An interval of 0 disables these snapshots.
-    if not interval_ms:
-        return False
-    return configs.unchanged_ms.get(member.node_id, 0) > interval_ms + _SNAPSHOT_WRITE_MS
+    return interval_ms + _SNAPSHOT_WRITE_MS if interval_ms else None
 
 
 def _apply_after_snapshot(start: Reconfiguration) -> list[Rejection]:

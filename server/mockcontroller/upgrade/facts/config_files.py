@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
+from collections.abc import Mapping
 from typing import NamedTuple
 
 VARIABLE_PREFIX = "KAFKA_"
@@ -40,6 +41,10 @@ class ConfigFile(NamedTuple):
             # Docker's --env-file keeps quotes, so a value gets them only if a shell or Compose needs them.
             value = shlex.quote(value)
         return f"{self.format_name(name)}={value}"
+
+    def format_settings(self, values: Mapping[str, str]) -> str:
+        """Return the lines for these values as one phrase."""
+        return " and ".join(self.format_setting(name, value) for name, value in values.items())
 
 
 def _escape_for_properties(character: str) -> str:

@@ -11,6 +11,7 @@ from kafkaproto.config.definitions import Violation
 from kafkaproto.constants import ConfigResourceType
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.configs import Resource
+from mockcontroller.upgrade.facts.config_history import ConfigHistory
 from mockcontroller.upgrade.facts.node_settings import parse_min_isr
 
 
@@ -18,8 +19,14 @@ class DynamicConfigs(Mapping[Resource, Mapping[str, str]]):
     """The configs in the metadata log, by resource."""
 
     def __init__(
-        self, values: Mapping[Resource, Mapping[str, str]], *, unchanged_ms: Mapping[int, int] | None = None
+        self,
+        values: Mapping[Resource, Mapping[str, str]],
+        *,
+        unchanged_ms: Mapping[int, int] | None = None,
+        history: ConfigHistory | None = None,
     ) -> None:
+        self.history = history
+        """The recent changes, if they were read."""
         self.unchanged_ms = MappingProxyType(dict(unchanged_ms or {}))
         """The least time for which a broker has been registered with its present configs, by id, if that is known."""
         self._values = {resource: MappingProxyType(dict(configs)) for resource, configs in values.items()}

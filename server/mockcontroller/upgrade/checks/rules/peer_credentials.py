@@ -116,7 +116,7 @@ def _report(situation: Situation, defect: _Defect, node_ids: list[int], *, block
     if defect.user is None:
         cause = f"no user has a {defect.mechanism} credential"
     elif defect.has_other_password:
-        cause = f"the {defect.mechanism} credential of user {defect.user} has another password than the file"
+        cause = f"the {defect.mechanism} credential of user {defect.user} does not match the file's password"
     else:
         cause = f"user {defect.user} has no {defect.mechanism} credential"
     text = f"New connections of {format_names('node', sorted_ids)} to listener {defect.listener} fail, since {cause}."

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from mockcontroller.upgrade.checks.findings import Finding, Severity, report_unknown, rule
@@ -82,7 +82,7 @@ _Verdict = _Lockout | _Unverified | _Doubt | _LateAccess
 
 @rule(source="KIP-801; measured on 3.9.2 and 4.4.0")
 def files_keep_nodes_authorized(situation: Situation) -> Iterator[Finding]:
-    """Nodes need CLUSTER_ACTION from each other. One restart with a file that denies it can end every voter."""
+    """Nodes need CLUSTER_ACTION from each other. One restart with a file that denies it can make voters exit."""
     members = list(situation.members.values())
     if not any(map(_may_change_authorizer, members)):
         return
@@ -101,7 +101,11 @@ def files_keep_nodes_authorized(situation: Situation) -> Iterator[Finding]:
                     server_ids[verdict].add(member.node_id)
 
     for verdict, node_ids in server_ids.items():
-        yield _report(situation, verdict, tuple(sorted(node_ids)))
+        if not situation.is_gate:
+            yield _report(situation, verdict, tuple(sorted(node_ids)))
+        # A gate has no way to accept a doubt, so it stops only a node whose own file is certain to do harm.
+        elif isinstance(verdict, _Lockout) and (stopped_ids := node_ids & situation.stopped_ids):
+            yield replace(_report(situation, verdict, tuple(sorted(stopped_ids))), is_lasting=True)
 
 
 def _may_change_authorizer(member: Member) -> bool:
@@ -186,7 +190,7 @@ def _report_lockout(situation: Situation, principal: str | None, node_ids: tuple
     denied = "every principal" if principal is None else f"{principal}, which nodes connect as"
     text = (
         f"The next config of {format_names('node', node_ids)} denies CLUSTER_ACTION to {denied}. "
-        "A single restart can then stop replication, or end every voter."
+        "A single restart can then stop replication, or make every voter exit."
     )
     missing = principal or "the principals of all nodes"
     advice = Advice.of(f"before any node restarts, add {missing} to {SUPER_USERS} there")

@@ -45,7 +45,7 @@ def dynamic_configs_survive_start(situation: Situation) -> Iterator[Finding]:
 
 def _judge_start(situation: Situation, member: Member, configs: DynamicConfigs) -> Finding | None:
     """Return the finding about one node, without naming the node."""
-    is_restarted = _is_restarted(situation, member)
+    has_restart = is_restarted(situation, member)
     try:
         file = require(STATIC_CONFIGS, member.config.next)
         release = require("the release", situation.get_next_release(member))
@@ -53,7 +53,7 @@ def _judge_start(situation: Situation, member: Member, configs: DynamicConfigs) 
     except UnknownFactError as error:
         # Any other value is rejected only after an edit of the file, and other rules report the unknown file.
         is_at_risk = any(map(is_compared_with_file, StoredConfigs.of(configs, member.node_id).names))
-        if not is_at_risk or not is_restarted:
+        if not is_at_risk or not has_restart:
             return None
         # Only a broker deletes records without its configs.
         return report_unknown(error.subject, error.unknown, hazard_depends=member.broker is not None)
@@ -62,13 +62,13 @@ def _judge_start(situation: Situation, member: Member, configs: DynamicConfigs) 
 
     text = _describe_loss(result)
     advice = _advise(situation, member, result.fix)
-    if not result.loses_configs or not is_restarted:
+    if not result.loses_configs or not has_restart:
         return Finding(Severity.WARNING, text, advice)
     return Finding(Severity.HAZARD, text, advice, needs_operator=not result.fix)
 
 
-def _is_restarted(situation: Situation, member: Member) -> bool:
-    """Return whether the plan starts the node. A gate only warns, since it cannot see whether the file was repaired."""
+def is_restarted(situation: Situation, member: Member) -> bool:
+    """Return whether the plan starts the node. A gate only warns, since the file may have been repaired by now."""
     if situation.is_gate:
         return False
     if situation.started is not None or situation.goal.demands_restart(member.node_id):
@@ -86,8 +86,7 @@ def _describe_loss(result: StartResult) -> str:
 def _advise(situation: Situation, member: Member, fix: Mapping[str, str]) -> Advice:
     if not fix:
         return _CHOOSE
-    file = situation.facts.get_config_file(member.node_id)
-    settings = " and ".join(file.format_setting(name, value) for name, value in fix.items())
+    settings = situation.facts.get_config_file(member.node_id).format_settings(fix)
     return Advice.of(f"before the next start, set {settings} in the file")
 
 

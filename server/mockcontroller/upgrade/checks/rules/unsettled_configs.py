@@ -1,0 +1,80 @@
+"""Rules about dynamic configs that a broker has not taken over, into its snapshot or even into effect.
+
+``mockcontroller.upgrade`` defines the terms *situation* and *member*.
+
+The docstring of a rule is output: reports quote it as the reason for the rule.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+
+from kafkaproto.protocol.releases import is_since
+from mockcontroller.upgrade.checks.findings import STATIC_CONFIGS, Finding, Severity, report_unknown, rule
+from mockcontroller.upgrade.checks.reconfiguration import is_thread_pool
+from mockcontroller.upgrade.checks.rules.stored_configs import is_restarted
+from mockcontroller.upgrade.checks.stale_snapshots import find_unsettled_pools
+from mockcontroller.upgrade.checks.start_replay import SNAPSHOT_CONFIGS, SNAPSHOT_INTERVAL, StoredConfigs, build_start
+from mockcontroller.upgrade.facts.situation import Situation
+from mockcontroller.upgrade.facts.unknown import Unknown, UnknownFactError, require
+from mockcontroller.upgrade.text.advice import Advice
+from mockcontroller.upgrade.text.wording import capitalize, format_list, format_names
+
+_NO_HISTORY = Unknown("that needs the recent records of the leader's metadata log", inherent=True)
+_MAX_LISTED_VALUES = 10
+
+
+@rule(source="Kafka's DynamicBrokerConfig; measured on 4.4.0")
+def thread_counts_have_settled(situation: Situation) -> Iterator[Finding]:
+    """From 4.1 on, a starting broker checks its dynamic configs against its snapshot, and may drop them all."""
+    configs = situation.facts.dynamic_configs
+    if isinstance(configs, Unknown):
+        return
+    ids_by_names: dict[str, list[int]] = {}
+    for member in situation.broker_members:
+        release = situation.get_next_release(member)
+        stored = StoredConfigs.of(configs, member.node_id)
+        if isinstance(release, Unknown) or not is_since(release, SNAPSHOT_CONFIGS):
+            continue
+        if configs.history is None:
+            if is_restarted(situation, member) and any(map(is_thread_pool, stored.names)):
+                subject = "the thread counts in the snapshots"
+                yield report_unknown(subject, _NO_HISTORY, member.node_id, hazard_depends=False)
+            continue
+        # dynamic_configs_survive_start reports an unknown value.
+        with suppress(UnknownFactError):
+            start = build_start(member, require(STATIC_CONFIGS, member.config.next), release, stored)
+            if names := find_unsettled_pools(member, start, stored, configs.history):
+                ids_by_names.setdefault(", ".join(names), []).append(member.node_id)
+
+    for names_text, node_ids in ids_by_names.items():
+        text = (
+            f"{capitalize(format_names('broker', node_ids))}: {names_text} has recently changed in several steps. "
+            "A start from a snapshot of an earlier step can drop all dynamic configs, whatever the file has."
+        )
+        advice = Advice.of(f"let it run for {SNAPSHOT_INTERVAL}, by default 1 hour, and make a new plan")
+        yield _ask_before_restart(situation, text, advice, node_ids)
+
+
+@rule(source="Measured on 3.9.2")
+def dynamic_configs_are_in_effect(situation: Situation) -> Iterator[Finding]:
+    """A broker that has dropped its dynamic configs applies them at its next good start, even a short retention."""
+    ids_by_values: dict[str, list[int]] = {}
+    for member in situation.broker_members:
+        if member.broker is not None and member.broker.unapplied_configs:
+            settings = [f"{name}={value}" for name, value in member.broker.unapplied_configs]
+            ids_by_values.setdefault(format_list(settings, _MAX_LISTED_VALUES), []).append(member.node_id)
+
+    for values, node_ids in ids_by_values.items():
+        text = (
+            f"These dynamic configs are stored, but not in effect on {format_names('broker', node_ids)}: {values}. "
+            "A restart can put them into effect."
+        )
+        advice = Advice.of("first delete any that you do not want, above all a shorter retention")
+        yield _ask_before_restart(situation, text, advice, node_ids)
+
+
+def _ask_before_restart(situation: Situation, text: str, advice: Advice, node_ids: list[int]) -> Finding:
+    has_restart = any(is_restarted(situation, situation.members[node_id]) for node_id in node_ids)
+    return Finding(Severity.WARNING, text, advice, node_ids=tuple(node_ids), is_choice=has_restart)
