@@ -156,6 +156,8 @@ def check_unapplied_retention(cluster):
     cluster.boot("3.9", {1: COMBINED})
     cluster.topics.create("archive")
     _set_in_steps(cluster, [f"{_IO_THREADS}=4", f"{_IO_THREADS}=8", "log.retention.ms=7200000"])
+    # A broker describes this double in another form.
+    _set_in_steps(cluster, ["log.cleaner.io.max.bytes.per.second=52428800"])
     eventually(lambda: _plan_restart(cluster)["ready"], "the broker applies them")
 
     cluster.restart(1)

@@ -40,13 +40,14 @@ def add_node_files(facts: ClusterFacts, files: Sequence[NodeFile]) -> ClusterFac
     for file in files:
         identities.append(StoredIdentity(file.node_id, str(file.path), file.declared_node_id, file.cluster_id))
         gaps += [Gap(f"part of the static configs of node {file.node_id}", part) for part in file.not_understood]
+        from_script: Properties = {}
         if not file.is_meta_properties:
             running = facts.get_static_config(file.node_id).current
             from_script = _find_set_by_script(running, file)
             script_names.update(from_script)
             configs[file.node_id] = _build_static_config(running, file.properties, from_script)
         if not isinstance(file.properties, Unknown):
-            config_files[file.node_id] = ConfigFile(str(file.path), file.variable_prefix)
+            config_files[file.node_id] = ConfigFile(str(file.path), file.variable_prefix, frozenset(from_script))
     facts = replace(
         facts.with_static_configs(configs),
         config_files=config_files,

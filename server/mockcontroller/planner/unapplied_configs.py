@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
@@ -11,7 +12,6 @@ import trio
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError
 from kafkaproto.client.node_configs import read_own_configs
-from kafkaproto.config.values import whole_number
 from kafkaproto.constants import LISTENER_PREFIX
 from mockcontroller.upgrade.checks.reconfiguration import is_compared_with_file
 from mockcontroller.upgrade.checks.start_replay import StoredConfigs, choose_known_release, select_applied
@@ -20,6 +20,8 @@ from mockcontroller.upgrade.facts.goal import Goal
 from mockcontroller.upgrade.facts.roles import Broker
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown
+
+_NUMBER = re.compile(r"[+-]?[0-9]+(\.[0-9]*)?(e[+-]?[0-9]+)?")
 
 
 async def add_unapplied_configs(facts: ClusterFacts, discovery: Discovery) -> ClusterFacts:
@@ -32,7 +34,7 @@ async def add_unapplied_configs(facts: ClusterFacts, discovery: Discovery) -> Cl
     async def ask(broker: Broker, stored: Mapping[str, str]) -> None:
         assert broker.address is not None
         deadline = discovery.pool.make_node_deadline()
-        # The inspection has already reported a broker that does not describe its configs.
+        # The rule takes a broker that was not asked to have dropped its configs.
         with suppress(ClientError):
             connection = await discovery.connect(broker.address, deadline)
             described = await read_own_configs(connection, [broker.node_id], list(stored), deadline)
@@ -60,6 +62,9 @@ def _select_comparable(stored: StoredConfigs, release: str | Unknown) -> dict[st
     }
 
 
-def _parse(text: str) -> int | str | None:
+def _parse(text: str) -> float | str | None:
+    """Return a flag or a number. A broker prints a double such as 52428800 as 5.24288E7."""
     text = text.strip().lower()
-    return text if text in ("true", "false") else whole_number(text, bits=64)
+    if text in ("true", "false"):
+        return text
+    return float(text) if _NUMBER.fullmatch(text) else None

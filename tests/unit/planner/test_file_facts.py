@@ -12,8 +12,10 @@ import pytest
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 from mockcontroller.planner import Unknown, file_facts
 from mockcontroller.planner.node_files import NodeFile, read_node_files
+from mockcontroller.upgrade.checks.rules.node_files import files_keep_directories_and_listeners
 from mockcontroller.upgrade.facts.cluster import Gap, StaticConfig, StoredIdentity
 from tests.unit.upgrade.clusters import CLUSTER_ID, VOTERS, build_cluster, configure, format_voter_list
+from tests.unit.upgrade.situations import apply_rule
 
 UNREADABLE = Unknown("unreadable")
 RACK_CONFIG = {"broker.rack": "a"}
@@ -136,3 +138,10 @@ def test_environment_file_keeps_the_running_values_that_the_start_script_sets(va
 def test_values_from_the_start_script_are_an_assumption():
     (assumption,) = add_environment("KAFKA_", SAME_ADDRESS).assumptions
     assert assumption.endswith("configs listeners, log.dirs, ssl.keystore.location.")
+
+
+def test_a_log_directory_that_depends_on_the_image_is_a_warning():
+    findings = apply_rule(files_keep_directories_and_listeners, add_environment("KAFKA_", SAME_ADDRESS))
+
+    [warning] = [finding for finding in findings if finding.severity == "warning"]
+    assert "lacks KAFKA_LOG_DIRS" in warning.text

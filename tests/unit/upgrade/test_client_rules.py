@@ -29,7 +29,7 @@ def test_under_strimzi_the_advice_names_the_resource():
 
     advice = NOTICES["old-client-log"].evaluate(build_situation(facts, "4.4")).advice
 
-    assert "in spec.kafka.logging, set kafka.request.logger to INFO" in advice.text
+    assert "in spec.kafka.logging, set log4j.logger.kafka.request.logger to INFO" in advice.text
     assert advice.commands == ()
 
 

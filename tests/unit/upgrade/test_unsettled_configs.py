@@ -61,6 +61,18 @@ def test_a_stored_value_that_is_not_in_effect_needs_a_decision_only_before_a_res
     assert plan(facts, None).is_ready
 
 
+@pytest.mark.parametrize(("size", "decision_count"), [("2", 0), ("4", 1)])
+def test_a_broker_that_cannot_be_asked_may_have_dropped_its_retention_if_its_file_needs_an_edit(size, decision_count):
+    configs = DynamicConfigs({ALL_BROKERS: {FETCHERS: size, "log.retention.ms": "1000"}})
+    facts = replace(build_cluster("3.9", brokers=(4,)), dynamic_configs=configs)
+
+    decisions = plan(facts, None, restart_all=True).triage.decisions
+
+    assert ["may not be in effect on broker 4: log.retention.ms=1000." in d.text for d in decisions] == [
+        True
+    ] * decision_count
+
+
 @pytest.mark.parametrize(
     ("suffix", "is_compared"),
     [

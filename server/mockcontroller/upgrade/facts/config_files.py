@@ -23,6 +23,8 @@ class ConfigFile(NamedTuple):
 
     path: str = "server.properties"
     variable_prefix: str = ""
+    script_names: frozenset[str] = frozenset()
+    """The configs that it omits, and that the start script of a container image is assumed to set."""
 
     def format_name(self, name: str) -> str:
         """Return the key that sets this config in the file."""

@@ -84,8 +84,8 @@ class Broker:
     """The online log directories in its registration, which has them from 3.7-IV2 on."""
     endpoints: tuple[Endpoint, ...] = ()
     """The advertised listeners in its registration."""
-    unapplied_configs: tuple[tuple[str, str], ...] = ()
-    """The stored dynamic numbers and flags that it was seen not to run with, as names and values."""
+    unapplied_configs: tuple[tuple[str, str], ...] | None = None
+    """The names and values of the stored numbers and flags that it does not run with, if it was asked."""
     coordinators: Coordinators | Unknown | None = None
     """The state of its group and transaction coordinators, or ``None`` if it was not asked."""
     hidden_topics: frozenset[str] | Unknown = frozenset()

@@ -31,7 +31,8 @@ def advise(scope: Scope) -> Advice:
     if scope.situation.is_strimzi:
         # The operator resets a level that a command has set.
         duration = "(on 3.9.0, DEBUG for minutes)" if level == "INFO" else "for minutes only"
-        return Advice.of(f"in spec.kafka.logging, set {_LOGGER} to {level} {duration}, and then to {_QUIET_LEVEL}")
+        key = f"log4j.logger.{_LOGGER}"
+        return Advice.of(f"in spec.kafka.logging, set {key} to {level} {duration}, and then to {_QUIET_LEVEL}")
     broker_id = str(members[0].node_id) if members else "ID"
     connection = scope.situation.facts.connection
     commands = [remedies.set_log_level(broker_id, _LOGGER, value, connection) for value in (level, _QUIET_LEVEL)]

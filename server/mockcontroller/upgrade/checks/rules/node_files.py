@@ -22,6 +22,7 @@ from mockcontroller.upgrade.checks.retired_roles import (
 )
 from mockcontroller.upgrade.checks.rules.quorum import may_be_declared_gone
 from mockcontroller.upgrade.facts.cluster import Properties
+from mockcontroller.upgrade.facts.config_files import VARIABLE_PREFIX
 from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.node_settings import (
     read_bootstrap_servers,
@@ -235,3 +236,16 @@ def files_keep_directories_and_listeners(situation: Situation) -> Iterator[Findi
                 continue
             if node_listeners.split_list(running_value) != node_listeners.split_list(file_value):
                 yield report_unknown(f"the {name}", _EDITED, member.node_id)
+    yield from _report_omitted_directories(situation)
+
+
+def _report_omitted_directories(situation: Situation) -> Iterator[Finding]:
+    """Warn if the directories depend on the image, which an environment file does not name."""
+    files = situation.facts.config_files
+    standard_ids = [node_id for node_id, file in files.items() if file.variable_prefix == VARIABLE_PREFIX]
+    if node_ids := tuple(node_id for node_id in standard_ids if "log.dirs" in files[node_id].script_names):
+        text = (
+            f"The environment of {format_names('node', node_ids)} lacks KAFKA_LOG_DIRS. Confluent's image sets the "
+            "present directory itself, but Apache's would start on an empty one."
+        )
+        yield Finding(Severity.WARNING, text, Advice.of("set that variable"), node_ids=node_ids)

@@ -13,9 +13,10 @@ from contextlib import suppress
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.upgrade.checks.findings import STATIC_CONFIGS, Finding, Severity, report_unknown, rule
 from mockcontroller.upgrade.checks.reconfiguration import is_thread_pool
-from mockcontroller.upgrade.checks.rules.stored_configs import is_restarted
+from mockcontroller.upgrade.checks.rules.stored_configs import find_start_edits, is_restarted
 from mockcontroller.upgrade.checks.stale_snapshots import find_unsettled_pools
 from mockcontroller.upgrade.checks.start_replay import SNAPSHOT_CONFIGS, SNAPSHOT_INTERVAL, StoredConfigs, build_start
+from mockcontroller.upgrade.facts.members import Member
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown, UnknownFactError, require
 from mockcontroller.upgrade.text.advice import Advice
@@ -50,29 +51,46 @@ def thread_counts_have_settled(situation: Situation) -> Iterator[Finding]:
 
     for names_text, node_ids in ids_by_names.items():
         text = (
-            f"{capitalize(format_names('broker', node_ids))}: {names_text} has recently changed in several steps. "
-            "A start from a snapshot of an earlier step can drop all dynamic configs, whatever the file has."
+            f"{capitalize(format_names('broker', node_ids))}: {names_text} has changed in several steps since "
+            "its last certain snapshot. A start from that can drop all dynamic configs, whatever the file has."
         )
         advice = Advice.of(f"let it run for {SNAPSHOT_INTERVAL}, by default 1 hour, and make a new plan")
+        if any(situation.members[node_id].has_down_role for node_id in node_ids):
+            advice = Advice.of("right after the start of one that is down, verify that it has its retention")
         yield _ask_before_restart(situation, text, advice, node_ids)
 
 
 @rule(source="Measured on 3.9.2")
 def dynamic_configs_are_in_effect(situation: Situation) -> Iterator[Finding]:
     """A broker that has dropped its dynamic configs applies them at its next good start, even a short retention."""
-    ids_by_values: dict[str, list[int]] = {}
+    ids_by_values: dict[tuple[str, str], list[int]] = {}
     for member in situation.broker_members:
-        if member.broker is not None and member.broker.unapplied_configs:
-            settings = [f"{name}={value}" for name, value in member.broker.unapplied_configs]
-            ids_by_values.setdefault(format_list(settings, _MAX_LISTED_VALUES), []).append(member.node_id)
+        assert member.broker is not None
+        values = member.broker.unapplied_configs
+        verb = "are not"
+        if values is None:
+            values, verb = _list_doubtful_values(situation, member), "may not be"
+        if values:
+            settings = format_list([f"{name}={value}" for name, value in values], _MAX_LISTED_VALUES)
+            ids_by_values.setdefault((verb, settings), []).append(member.node_id)
 
-    for values, node_ids in ids_by_values.items():
+    for (verb, settings), node_ids in ids_by_values.items():
         text = (
-            f"These dynamic configs are stored, but not in effect on {format_names('broker', node_ids)}: {values}. "
-            "A restart can put them into effect."
+            f"These stored dynamic configs {verb} in effect on {format_names('broker', node_ids)}: {settings}. "
+            "A restart can apply them, and so does deleting the value that Kafka rejects, at once."
         )
-        advice = Advice.of("first delete any that you do not want, above all a shorter retention")
+        advice = Advice.of("if you do not want a shorter retention among them, delete that before any other")
         yield _ask_before_restart(situation, text, advice, node_ids)
+
+
+def _list_doubtful_values(situation: Situation, member: Member) -> tuple[tuple[str, str], ...]:
+    """Return the stored configs of logs, if a broker that was not asked starts with them only after an edit."""
+    configs = situation.facts.dynamic_configs
+    if isinstance(configs, Unknown) or not find_start_edits(situation, member, release=None, edits={}):
+        return ()
+    cluster_wide, own = StoredConfigs.of(configs, member.node_id)
+    values = sorted({**cluster_wide, **own}.items())
+    return tuple((name, value) for name, value in values if name.startswith("log.") and not is_thread_pool(name))
 
 
 def _ask_before_restart(situation: Situation, text: str, advice: Advice, node_ids: list[int]) -> Finding:
