@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from mockcontroller.client_evidence import request_logs, sightings
+from mockcontroller.client_evidence import log_blocks, sightings
 from mockcontroller.planner import read_client_evidence
 from mockcontroller.upgrade.facts.client_evidence import ApiVersion, RejectedClient, list_rejected_versions
 from tests.unit.client_evidence.logs import RECORDED_LOG, build_line, build_message, list_ids, read
@@ -109,7 +109,7 @@ def test_the_size_of_a_block_changes_nothing(tmp_path, monkeypatch, seed):
         assert len(expected.clients) == text.replace("\\", "").count('Version":2')
         for size in (7, 100, 1_000, rng.randrange(1, 5_000)):
             with monkeypatch.context() as patch:
-                patch.setattr(request_logs, "BLOCK_BYTES", size)
+                patch.setattr(log_blocks, "BLOCK_BYTES", size)
                 assert read(tmp_path, text) == expected, size
 
 
