@@ -77,7 +77,7 @@ def _is_quoted(block: bytes, start: int) -> bool:
 def find_layout_start(block: bytes, position: int) -> int:
     """Return where the text begins that a layout has written before a record at this position."""
     start = max(position - MAX_LAYOUT_BYTES, 0)
-    for boundary in (b"\n", RECORD_END):
+    for boundary in (b"\n", b"\r", RECORD_END):
         index = block.rfind(boundary, start, position)
         if index >= 0:
             start = index + len(boundary)

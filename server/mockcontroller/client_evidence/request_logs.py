@@ -45,7 +45,7 @@ def read_request_log(source: Source, sightings: Sightings) -> EvidenceFile:
     for block in iter_blocks(source):
         gaps.update(_find_losses_of_journal(block))
         for start in _find_records(block, rejected_header):
-            sighting = _read_record(block, start)
+            sighting = None if start is None else _read_record(block, start)
             if sighting is None:
                 gaps.add(_UNREADABLE)
                 continue
@@ -85,17 +85,23 @@ def _compile_search(rejected_versions: frozenset[ApiVersion]) -> re.Pattern[byte
     return re.compile(f"Key{quote}: ?(?:{'|'.join(choices)}),".encode())
 
 
-def _find_records(block: bytes, rejected_header: re.Pattern[bytes] | None) -> Iterator[int]:
-    """Yield the starts of the first record, of those that may be rejected, and of the last."""
-    position = block.find(RECORD_START)
-    if position < 0:
-        return
-    yield position
+def _find_records(block: bytes, rejected_header: re.Pattern[bytes] | None) -> Iterator[int | None]:
+    """Yield the starts of the first record, of those that may be rejected, and of the last.
+
+    ``None`` stands for a rejected header on a line that is no record.
+    """
+    first_start = block.find(RECORD_START)
+    if first_start >= 0:
+        yield first_start
+    position = 0
     while rejected_header is not None and (match := rejected_header.search(block, position)):
         # A match in a client's own text only makes its record be parsed, by which it is judged.
-        yield find_previous_start(block, match.start())
+        start = find_previous_start(block, match.start())
+        is_in_record = start >= 0 and block.find(b"\n", start, match.start()) < 0
+        yield start if is_in_record else None
         position = find_next_start(block, match.end())
-    yield find_previous_start(block, len(block))
+    if first_start >= 0:
+        yield find_previous_start(block, len(block))
 
 
 def _read_record(block: bytes, start: int) -> Sighting | None:

@@ -219,6 +219,15 @@ def test_a_journal_that_has_lost_messages_is_not_checked(tmp_path, line, reason)
     assert reason in gap
 
 
+@pytest.mark.parametrize("earlier_count", [0, 1])
+def test_a_rejected_request_on_a_line_of_another_form_is_not_checked(tmp_path, earlier_count):
+    accepted = build_line(api=(0, 9))
+
+    evidence = read(tmp_path, accepted * earlier_count + build_line().replace(" ", "\xa0") + accepted)
+
+    assert (evidence.clients, evidence.is_complete) == ((), False)
+
+
 def test_clients_and_names_beyond_the_limits_are_marked(tmp_path, monkeypatch):
     monkeypatch.setattr(sightings, "MAX_CLIENTS", 2)
     monkeypatch.setattr(sightings, "MAX_NAMES", 3)
