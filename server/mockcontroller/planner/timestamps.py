@@ -6,7 +6,7 @@ A broker reads a segment for each partition's largest timestamp, so a large clus
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 
 import trio
 
@@ -14,11 +14,11 @@ from kafkaproto.client.address_book import BROKER
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError
 from kafkaproto.constants import COORDINATOR_TOPICS
-from kafkaproto.messages import ListOffsetsRequest, ListOffsetsResponse, MetadataResponse
-from kafkaproto.messages.list_offsets_request import ListOffsetsPartition, ListOffsetsTopic
+from kafkaproto.messages import MetadataResponse
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.planner.broker_partitions import read_metadata
+from mockcontroller.planner.list_offsets import MAX_TIMESTAMP, list_offsets
 from mockcontroller.planner.probing import explain_failure
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.goal import Goal, GoalError
@@ -30,8 +30,6 @@ MAX_TOPICS = 2_000
 MAX_PARTITIONS_PER_BROKER = 2_000
 _TIME_LIMIT_S = 10
 """The result is only a warning, so a slow disk must not hold up the plan."""
-_CONSUMER = -1
-_MAX_TIMESTAMP = -3
 
 _Partition = tuple[int, str]
 """An index and a topic. In this order, a sorted sample has the first partitions of all topics."""
@@ -107,11 +105,13 @@ class TimestampSurvey:
     async def _ask_leader(self, address: Address, partitions: Sequence[_Partition]) -> None:
         if len(partitions) > MAX_PARTITIONS_PER_BROKER:
             self._note_unread(f"only {MAX_PARTITIONS_PER_BROKER:,} partitions of each broker are sampled")
-        request = _build_request(sorted(partitions)[:MAX_PARTITIONS_PER_BROKER])
+        sample: dict[str, list[int]] = {}
+        for index, name in sorted(partitions)[:MAX_PARTITIONS_PER_BROKER]:
+            sample.setdefault(name, []).append(index)
         deadline = self._discovery.pool.make_node_deadline()
         try:
             connection = await self._discovery.connect(address, deadline)
-            response = await connection.request(request, ListOffsetsResponse, deadline)
+            response = await list_offsets(connection, sample, MAX_TIMESTAMP, deadline)
         except ClientError as error:
             self._note_unread(explain_failure(BROKER, error).reason)
             return
@@ -123,11 +123,3 @@ class TimestampSurvey:
                     self._note_error(partition.error_code)
                 elif partition.timestamp > latest_accepted_ms:
                     self._future_topics.add(topic.name)
-
-
-def _build_request(partitions: Iterable[_Partition]) -> ListOffsetsRequest:
-    topics: dict[str, ListOffsetsTopic] = {}
-    for index, name in partitions:
-        topic = topics.setdefault(name, ListOffsetsTopic(name=name, partitions=[]))
-        topic.partitions.append(ListOffsetsPartition(partition_index=index, timestamp=_MAX_TIMESTAMP))
-    return ListOffsetsRequest(replica_id=_CONSUMER, topics=list(topics.values()))

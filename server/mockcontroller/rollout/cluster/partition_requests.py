@@ -11,23 +11,19 @@ from kafkaproto.client.connection import Connection
 from kafkaproto.messages import (
     ElectLeadersRequest,
     ElectLeadersResponse,
-    ListOffsetsRequest,
-    ListOffsetsResponse,
     OffsetForLeaderEpochRequest,
     OffsetForLeaderEpochResponse,
 )
 from kafkaproto.messages.elect_leaders_request import TopicPartitions
-from kafkaproto.messages.list_offsets_request import ListOffsetsPartition, ListOffsetsTopic
 from kafkaproto.messages.offset_for_leader_epoch_request import OffsetForLeaderPartition, OffsetForLeaderTopic
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.image import Image
 from mockcontroller.planner.broker_partitions import read_metadata
+from mockcontroller.planner.list_offsets import CONSUMER_ID, LATEST, list_offsets
 from mockcontroller.rollout.cluster.access import ClusterAccess
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.unknown import Unknown
 
-_CONSUMER = -1
-_LATEST = -1
 _PREFERRED_ELECTION = 0
 _ELECTIONS_PER_REQUEST = 1_000
 """As many as Kafka's own rebalancing makes at a time."""
@@ -117,14 +113,7 @@ async def read_end_offsets(
     connection: Connection, keys: Iterable[PartitionKey], deadline: float
 ) -> dict[PartitionKey, OffsetResult]:
     """Ask the leader of these partitions for their present ends. Raises ``ClientError``."""
-    topics = [
-        ListOffsetsTopic(
-            name=topic, partitions=[ListOffsetsPartition(partition_index=index, timestamp=_LATEST) for index in indexes]
-        )
-        for topic, indexes in group_by_topic(keys).items()
-    ]
-    request = ListOffsetsRequest(replica_id=_CONSUMER, topics=topics)
-    response = await connection.request(request, ListOffsetsResponse, deadline)
+    response = await list_offsets(connection, group_by_topic(keys), LATEST, deadline)
     return {
         PartitionKey(topic.name, end.partition_index): OffsetResult(end.error_code, end.offset, end.leader_epoch)
         for topic in response.topics
@@ -146,7 +135,7 @@ async def read_epoch_ends(
         )
         for topic, indexes in group_by_topic(epochs).items()
     ]
-    request = OffsetForLeaderEpochRequest(replica_id=_CONSUMER, topics=topics)
+    request = OffsetForLeaderEpochRequest(replica_id=CONSUMER_ID, topics=topics)
     response = await connection.request(request, OffsetForLeaderEpochResponse, deadline)
     return {
         PartitionKey(topic.topic, end.partition): end.end_offset
