@@ -12,10 +12,11 @@ from mockcontroller.client_evidence import read_client_evidence
 from mockcontroller.planner.directory import inspect_directory
 from mockcontroller.planner.live import inspect_cluster, inspect_cluster_async
 from mockcontroller.planner.waiting import wait_until_passed, wait_until_passed_async
-from mockcontroller.upgrade.assessment import Assessment, Outcome, check_cluster, plan_upgrade
+from mockcontroller.upgrade.assessment import Assessment, check_cluster, plan_upgrade
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.gate_terms import Tolerances
 from mockcontroller.upgrade.facts.goal import Goal, GoalError
+from mockcontroller.upgrade.facts.outcome import Outcome
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.gates import check_health, check_stop
 from mockcontroller.upgrade.rendering.json_report import render_json

@@ -16,8 +16,9 @@ from mockcontroller.planner.inputs import Inputs
 from mockcontroller.planner.live import ClusterInspector
 from mockcontroller.planner.partial_client import is_worth_waiting
 from mockcontroller.planner.wait_clock import Wait, WaitClock
-from mockcontroller.upgrade.assessment import Assessment, Outcome
+from mockcontroller.upgrade.assessment import Assessment
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.outcome import Outcome
 from mockcontroller.upgrade.rendering.finding_items import list_not_checked
 
 ROUND_PAUSE_S = 1.0

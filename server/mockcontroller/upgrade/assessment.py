@@ -15,8 +15,7 @@ from mockcontroller.upgrade.checks.findings import Finding, Outage, OutageKind, 
 from mockcontroller.upgrade.checks.rules.partitions import describe_outage
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
 from mockcontroller.upgrade.facts.goal import Goal
-from mockcontroller.upgrade.facts.outcome import EXIT_CODES
-from mockcontroller.upgrade.facts.outcome import Outcome as Outcome  # noqa: PLC0414 - a re-export
+from mockcontroller.upgrade.facts.outcome import EXIT_CODES, Outcome
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.planning.readiness import Readiness, Triage, sort_findings
 from mockcontroller.upgrade.planning.sequence import plan_steps

@@ -14,9 +14,10 @@ from mockcontroller.rollout.context import RunContext
 from mockcontroller.rollout.errors import REPAIR, RESUME, StepError
 from mockcontroller.rollout.events import EventKind
 from mockcontroller.rollout.state.records import PendingRestart
-from mockcontroller.upgrade.assessment import Assessment, Outcome
+from mockcontroller.upgrade.assessment import Assessment
 from mockcontroller.upgrade.checks.rules.replicas import no_recovery_is_interrupted
 from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from mockcontroller.upgrade.facts.outcome import Outcome
 from mockcontroller.upgrade.facts.run_options import RECOVERING
 from mockcontroller.upgrade.gates import check_health, check_stop
 from mockcontroller.upgrade.text.wording import format_all_nodes

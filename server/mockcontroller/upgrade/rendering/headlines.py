@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection
 
-from mockcontroller.upgrade.assessment import Assessment, Outcome
+from mockcontroller.upgrade.assessment import Assessment
 from mockcontroller.upgrade.checks.blocker_report import OBSTACLES_MAX
 from mockcontroller.upgrade.checks.findings import Severity
+from mockcontroller.upgrade.facts.outcome import Outcome
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.text.wording import (
     capitalize,

@@ -8,10 +8,11 @@ from __future__ import annotations
 from typing import Any
 
 from kafkaproto.protocol.releases import METADATA_VERSION
-from mockcontroller.upgrade.assessment import Assessment, Outcome
+from mockcontroller.upgrade.assessment import Assessment
 from mockcontroller.upgrade.checks.blocker_report import Blocker, Report
 from mockcontroller.upgrade.checks.findings import Finding, RuleResult
 from mockcontroller.upgrade.checks.rules.features import leader_accepts_target, validate_now
+from mockcontroller.upgrade.facts.outcome import Outcome
 from mockcontroller.upgrade.facts.situation import Situation
 from mockcontroller.upgrade.facts.unknown import Unknown, UnknownFactError
 from mockcontroller.upgrade.rendering.finding_items import describe_finding, list_assumptions, list_not_checked

@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kafkaproto.tools.runner import visible
-from mockcontroller.upgrade.assessment import Assessment, Outcome
+from mockcontroller.upgrade.assessment import Assessment
+from mockcontroller.upgrade.facts.outcome import Outcome
 from mockcontroller.upgrade.facts.unknown import Unknown
 from mockcontroller.upgrade.rendering import ticket
 from mockcontroller.upgrade.rendering.finding_items import build_item, list_assumptions, list_not_checked
