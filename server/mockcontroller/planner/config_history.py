@@ -33,7 +33,7 @@ _RECORD_COUNTS = (50_000, 10_000)
 """How far to look back. An idle leader writes 7,200 records an hour. The second count is for a log that is trimmed."""
 
 
-async def add_config_ages(
+async def add_config_history(
     facts: ClusterFacts, observer: MetadataObserver, log: LoadResult, inputs: Inputs
 ) -> ClusterFacts:
     """Return the facts with the ages and the history of the configs, if a start may depend on them."""
@@ -80,23 +80,30 @@ async def _read_last_batches(
     return selected
 
 
-def _has_change(batch: Batch, node_id: int | None = None) -> bool:
-    """Return whether a batch registers a broker or changes its configs. By default, any broker counts."""
-    for record in batch.records:
-        # A codec with an overlay has its own classes, so the records are told apart by name.
-        if record.message.NAME == RegisterBrokerRecord.NAME:
-            if node_id in (None, cast("RegisterBrokerRecord", record.message).broker_id):
-                return True
-        elif record.message.NAME == ConfigRecord.NAME:
-            config = cast("ConfigRecord", record.message)
-            is_selected = node_id is None or config.resource_name in ("", str(node_id))
-            if config.resource_type == ConfigResourceType.BROKER and is_selected:
-                return True
-    return False
+def _list_registered_ids(batch: Batch) -> list[int]:
+    # A codec with an overlay has its own classes, so the records are told apart by name.
+    messages = [record.message for record in batch.records if record.message.NAME == RegisterBrokerRecord.NAME]
+    return [message.broker_id for message in cast("list[RegisterBrokerRecord]", messages)]
+
+
+def _list_broker_configs(batch: Batch) -> list[ConfigRecord]:
+    messages = [record.message for record in batch.records if record.message.NAME == ConfigRecord.NAME]
+    configs = cast("list[ConfigRecord]", messages)
+    return [config for config in configs if config.resource_type == ConfigResourceType.BROKER]
+
+
+def _has_change(batch: Batch) -> bool:
+    return bool(_list_registered_ids(batch) or _list_broker_configs(batch))
+
+
+def _concerns(batch: Batch, node_id: int) -> bool:
+    """Return whether a batch registers this broker, or changes its own or the cluster-wide configs."""
+    resource_names = {config.resource_name for config in _list_broker_configs(batch)}
+    return node_id in _list_registered_ids(batch) or not resource_names.isdisjoint(["", str(node_id)])
 
 
 def _measure_age_ms(batches: list[Batch], node_id: int) -> int:
-    last_change = next((batch for batch in reversed(batches) if _has_change(batch, node_id)), batches[0])
+    last_change = next((batch for batch in reversed(batches) if _concerns(batch, node_id)), batches[0])
     return batches[-1].timestamp - last_change.timestamp
 
 
@@ -105,13 +112,10 @@ def _build_history(batches: list[Batch], *, is_whole: bool) -> ConfigHistory:
     registration_ages: dict[int, tuple[int, ...]] = {}
     for batch in batches:
         age_ms = batches[-1].timestamp - batch.timestamp
-        for record in batch.records:
-            if record.message.NAME == RegisterBrokerRecord.NAME:
-                node_id = cast("RegisterBrokerRecord", record.message).broker_id
-                registration_ages[node_id] = (*registration_ages.get(node_id, ()), age_ms)
-            elif record.message.NAME == ConfigRecord.NAME:
-                config = cast("ConfigRecord", record.message)
-                if config.resource_type == ConfigResourceType.BROKER and is_thread_pool(config.name):
-                    resource = Resource(ConfigResourceType.BROKER, config.resource_name)
-                    changes.append(ConfigChange(age_ms, resource, config.name, config.value))
+        for node_id in _list_registered_ids(batch):
+            registration_ages[node_id] = (*registration_ages.get(node_id, ()), age_ms)
+        for config in _list_broker_configs(batch):
+            if is_thread_pool(config.name):
+                resource = Resource(ConfigResourceType.BROKER, config.resource_name)
+                changes.append(ConfigChange(age_ms, resource, config.name, config.value))
     return ConfigHistory(tuple(changes), registration_ages, is_whole)

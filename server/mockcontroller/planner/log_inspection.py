@@ -16,7 +16,7 @@ from kafkaproto.tools.connection_options import EXPECT_CLUSTER_ID
 from mockcontroller.metadata.image import Image
 from mockcontroller.planner import file_facts
 from mockcontroller.planner.command_options import add_connection, choose_registered_addresses, list_matching_addresses
-from mockcontroller.planner.config_history import add_config_ages
+from mockcontroller.planner.config_history import add_config_history
 from mockcontroller.planner.inspection_state import InspectionState
 from mockcontroller.planner.liveness import LEADER_CHANGE, FetchActivity, watch_fetches
 from mockcontroller.planner.log_directories import add_directories, select_online_replicas
@@ -91,7 +91,7 @@ class LogInspection:
             online_replicas=select_online_replicas(directories),
         )
         facts = add_directories(facts, directories)
-        facts = await add_config_ages(facts, observer, log, inputs)
+        facts = await add_config_history(facts, observer, log, inputs)
         if has_leader_changed:
             facts = replace(facts, gaps=(*facts.gaps, LEADER_CHANGE))
         facts = replace(facts, quorum=replace(facts.quorum, has_leader=True))

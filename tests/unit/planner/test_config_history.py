@@ -11,7 +11,7 @@ from kafkaproto.messages import ConfigRecord, NoOpRecord, RegisterBrokerRecord
 from kafkaproto.records.entries import metadata_batch
 from kafkaproto.records.snapshot import SnapshotId
 from mockcontroller.metadata.configs import ALL_BROKERS
-from mockcontroller.planner.config_history import add_config_ages
+from mockcontroller.planner.config_history import add_config_history
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.upgrade.facts.dynamic_configs import DynamicConfigs
 from tests.unit.client.scripted_cluster import BROKER_ID, EPOCH, LEADER
@@ -56,6 +56,6 @@ async def test_age_is_unknown_if_the_leader_has_deleted_the_records():
     facts = replace(build_cluster(brokers=(BROKER_ID,)), dynamic_configs=configs)
     observer = Mock(fetch=AsyncMock(return_value=Fetched(b"", high_watermark=-1, snapshot=SnapshotId(90, EPOCH))))
 
-    result = await add_config_ages(facts, observer, Mock(end_offset=100, epoch=EPOCH), Inputs())
+    result = await add_config_history(facts, observer, Mock(end_offset=100, epoch=EPOCH), Inputs())
 
     assert result.dynamic_configs.unchanged_ms == {}
