@@ -4,6 +4,7 @@ FROM docker.io/library/python:3.13 AS build
 WORKDIR /src
 COPY LICENSE NOTICE README.md pyproject.toml ./
 COPY kafkaproto kafkaproto
+COPY kafkaupgrade kafkaupgrade
 COPY schemas schemas
 COPY scripts scripts
 COPY server server

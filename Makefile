@@ -29,7 +29,7 @@ DEBIAN_PYTHON := /usr/bin/python3
 DEBIAN_TESTS := tests/unit/test_regular_expressions.py tests/unit/security tests/unit/user_files tests/unit/config \
 	tests/unit/captures/test_dumps.py tests/unit/captures/test_escapes.py tests/unit/client/test_settings.py \
 	tests/unit/codec/test_properties.py tests/unit/codec/test_schema_parse.py tests/unit/codec/test_schema_errors.py \
-	tests/unit/planner/test_node_files.py tests/property/test_properties.py tests/property/test_user_files.py \
+	tests/unit/kafkaupgrade/inspection/test_node_files.py tests/property/test_properties.py tests/property/test_user_files.py \
 	tests/unit/docs/test_connecting.py tests/unit/listener/test_tls.py tests/unit/client/test_tls_failures.py \
 	tests/unit/tools/test_every_program.py
 # The files keep their order. Sorted by their number of tests, those with a few long ones would come last.

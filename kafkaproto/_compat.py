@@ -121,8 +121,14 @@ class _MovedModuleImporter:
 
     def exec_module(self, module: ModuleType) -> None:
         # An old package keeps its empty path. With the new package's path, its submodules would load a second time.
-        if not hasattr(module, "__path__"):
-            sys.modules[module.__name__] = import_module(_moved_modules[module.__name__])
+        if hasattr(module, "__path__"):
+            return
+        successor = import_module(_moved_modules[module.__name__])
+        is_in_other_package = successor.__name__.partition(".")[0] != module.__name__.partition(".")[0]
+        if is_in_other_package:
+            # It may have been imported before the package of the old name had installed its aliases.
+            _add_aliases(successor)
+        sys.modules[module.__name__] = successor
 
     def get_code(self, name: str) -> CodeType:
         """Support ``python -m OLD_NAME``."""

@@ -37,8 +37,14 @@ CONTROLLER_ENDPOINTS: Final = 2
 PROCESS_ROLES = "process.roles"
 STATIC_VOTERS = "controller.quorum.voters"
 QUORUM_BOOTSTRAP_SERVERS = "controller.quorum.bootstrap.servers"
+PRINCIPAL_MAPPING_RULES = "ssl.principal.mapping.rules"
+MIN_INSYNC_REPLICAS = "min.insync.replicas"
 LISTENER_PREFIX = "listener.name."
 """The prefix of a config that applies to one listener."""
+
+DEFAULT_MIN_INSYNC_REPLICAS = "1"
+ANONYMOUS = "User:ANONYMOUS"
+"""The principal of a client that has not authenticated."""
 
 
 class SecurityProtocol(IntEnum):

@@ -8,7 +8,7 @@ from itertools import groupby
 from pathlib import Path
 from typing import NamedTuple
 
-from mockcontroller.upgrade.checks.notes.table import NOTICES
+from kafkaupgrade.checks.notes.table import NOTICES
 from scripts.pages import REFERENCE, render_table, replace_generated_part
 
 NOTES_PAGE = REFERENCE / "upgrade-notes.md"

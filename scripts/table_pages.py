@@ -6,10 +6,10 @@ from itertools import groupby
 from pathlib import Path
 
 from kafkaproto.protocol.releases import known_metadata_versions
+from kafkaupgrade.checks.patches import PATCH_DEFECTS
+from kafkaupgrade.checks.rule_sets import list_all_rules
 from mockcontroller.options.faults import PARAMETERS
 from mockcontroller.options.scenario import list_scenarios
-from mockcontroller.upgrade.checks.patches import PATCH_DEFECTS
-from mockcontroller.upgrade.checks.rule_sets import list_all_rules
 from scripts.pages import REFERENCE, render_table, replace_generated_part
 
 

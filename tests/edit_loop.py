@@ -16,10 +16,15 @@ DIRECTORIES = (
     "tests/unit/codec/",
     "tests/unit/decisions/",
     "tests/unit/handlers/",
-    "tests/unit/metadata/",
+    "tests/unit/kafkaupgrade/checks/",
+    "tests/unit/kafkaupgrade/facts/",
+    "tests/unit/kafkaupgrade/inspection/",
+    "tests/unit/kafkaupgrade/planning/",
+    "tests/unit/kafkaupgrade/rendering/",
+    "tests/unit/kafkaupgrade/test_gates.py",
+    "tests/unit/kraft/controller_rules/",
+    "tests/unit/kraft/metadata/",
     "tests/unit/options/",
-    "tests/unit/planner/",
-    "tests/unit/upgrade/",
 )
 """The tests of what a usual change adds: a message, a client call, an API, an option or a planner rule.
 

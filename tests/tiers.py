@@ -19,7 +19,7 @@ EXTENDED = (
     "tests/unit/docs/test_pages.py",
     "tests/unit/client/test_item_calls_under_every_fault.py",
     "tests/unit/command/test_every_fault.py",
-    "tests/unit/command/test_kafka_upgrade_apply.py",
+    "tests/unit/kafkaupgrade/commands/test_kafka_upgrade_apply.py",
     "tests/unit/config/test_canary_cluster.py",
     "tests/unit/config/test_canary_errors.py",
     "tests/unit/docs/test_scenarios.py",

@@ -1,11 +1,11 @@
 """Writes a metadata directory with any records, including those that the mock would not write."""
 
 from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.kraft.metadata import bootstrap
+from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.records.entries import control_batch, metadata_batch
 from kafkaproto.records.log import LogWriter
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
-from mockcontroller.metadata import bootstrap
-from mockcontroller.metadata.quorum import Voter
 from tests.large_cluster import CLUSTER_ID
 
 CONTROLLER_ID = 1

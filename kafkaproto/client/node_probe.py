@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, MutableMapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
@@ -13,9 +14,9 @@ from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError, ConnectionClosedError, WrongNodeError
 from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.client.views import NodeApiVersions
-from kafkaproto.constants import ConfigSource
+from kafkaproto.constants import STATIC_VOTERS, ConfigSource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
-from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.addresses import Address, parse_voter
 
 _CONCURRENCY = 32
 """The maximum number of nodes that are probed at the same time."""
@@ -105,3 +106,17 @@ def select_source(configs: Iterable[DescribeConfigsResourceResult], source: Conf
             if synonym.source == source:
                 values[synonym.name] = synonym.value
     return values
+
+
+def parse_voters(properties: Mapping[str, str | None] | None) -> dict[int, Address]:
+    """Return the addresses in ``controller.quorum.voters`` by voter id, or nothing if the setting is unknown."""
+    if properties is None:
+        return {}
+    setting = properties.get(STATIC_VOTERS) or ""
+    voters = {}
+    for entry in setting.split(","):
+        # A running node has no invalid entries, but an empty setting yields one empty entry.
+        with suppress(ValueError):
+            voter_id, address = parse_voter(entry)
+            voters[voter_id] = address
+    return voters

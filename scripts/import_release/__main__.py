@@ -7,8 +7,8 @@ import sys
 from pathlib import Path
 
 from kafkaproto.errors import SchemaError
-from mockcontroller.real_kafka.distribution import parse_version
-from mockcontroller.real_kafka.errors import KafkaUnavailable
+from kafkaproto.kraft.binaries.distribution import parse_version
+from kafkaproto.kraft.binaries.errors import KafkaUnavailable
 from scripts.import_release.errors import ImportReleaseError
 from scripts.import_release.release import Import
 

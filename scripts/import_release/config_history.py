@@ -15,9 +15,9 @@ from itertools import pairwise
 
 from kafkaproto.config.builtin import HISTORY_FILE
 from kafkaproto.config.limits import LIMITS_FILE
+from kafkaproto.kraft.binaries.distribution import KafkaDistribution
 from kafkaproto.protocol.releases import REGISTERING_RELEASES, get_measured_version
 from kafkaproto.schema.directories import data_directory
-from mockcontroller.real_kafka.distribution import KafkaDistribution
 from scripts.import_release.config_sweep import ConfigFacts, ReleaseConfigs, sweep
 from scripts.import_release.configs import query_definitions
 

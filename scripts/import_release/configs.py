@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from mockcontroller.real_kafka.distribution import KafkaDistribution
+from kafkaproto.kraft.binaries.distribution import KafkaDistribution
 from scripts.import_release.config_sweep import ConfigFacts, ReleaseConfigs
 from scripts.import_release.facts import run_program
 

@@ -12,8 +12,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, TypedDict
 
-from mockcontroller.real_kafka.distribution import KafkaDistribution
-from mockcontroller.real_kafka.java import find_java, java_environment
+from kafkaproto.kraft.binaries.distribution import KafkaDistribution
+from kafkaproto.kraft.binaries.java import find_java, java_environment
 from scripts.import_release.errors import ImportReleaseError
 
 _PROGRAM = Path(__file__).with_name("ReleaseFacts.java")

@@ -13,8 +13,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
+from kafkaproto.kraft.binaries.distribution import KafkaDistribution, parse_version
 from kafkaproto.schema.directories import BUNDLED_RELEASE, list_imported_versions
-from mockcontroller.real_kafka.distribution import KafkaDistribution, parse_version
 from scripts.import_release import changes, configs, definitions, facts
 from scripts.import_release.definitions import Abouts, Definition
 from scripts.import_release.errors import ImportReleaseError

@@ -10,7 +10,7 @@ from unittest import mock
 import trio
 
 from kafkaproto.protocol.releases import RELEASES
-from mockcontroller.command import kafka_upgrade
+from kafkaupgrade.commands import kafka_upgrade
 from tests.bench.rows import Row
 from tests.bench.server_process import start_mock
 from tests.bench.targets import Target

@@ -13,10 +13,10 @@ import uuid
 from pathlib import Path
 
 import kafkaproto
+from kafkaproto.kraft.binaries.errors import KafkaUnavailable
 from kafkaproto.messages import MetadataRequest, MetadataResponse
 from kafkaproto.messages.metadata_response import MetadataResponsePartition, MetadataResponseTopic
 from kafkaproto.records import iter_batches, restamp
-from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.bench import loading, programs, tap, traffic

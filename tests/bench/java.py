@@ -8,9 +8,9 @@ from __future__ import annotations
 import subprocess
 from pathlib import Path
 
-from mockcontroller.real_kafka.distribution import KafkaDistribution
-from mockcontroller.real_kafka.errors import KafkaUnavailable
-from mockcontroller.real_kafka.java import find_java
+from kafkaproto.kraft.binaries.distribution import KafkaDistribution
+from kafkaproto.kraft.binaries.errors import KafkaUnavailable
+from kafkaproto.kraft.binaries.java import find_java
 from tests.releases import NEWEST
 
 _HERE = Path(__file__).parent

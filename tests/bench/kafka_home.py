@@ -8,7 +8,7 @@ import time
 from pathlib import Path
 from typing import NamedTuple
 
-from mockcontroller.real_kafka.distribution import KafkaDistribution
+from kafkaproto.kraft.binaries.distribution import KafkaDistribution
 from tests.bench import outdated_cluster
 from tests.releases import NEWEST, NEWEST_RELEASE
 
@@ -17,7 +17,7 @@ BROKER_COUNT = 100
 ROUNDS = 3
 _COMMAND = """\
 import json, resource, sys
-from mockcontroller.command.kafka_upgrade import main
+from kafkaupgrade.commands.kafka_upgrade import main
 main(sys.argv[1:])
 usages = map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
 print(json.dumps([usage.ru_maxrss / 1024 for usage in usages]))

@@ -21,6 +21,8 @@ from itertools import islice
 from pathlib import Path
 
 from kafkaproto.constants import METADATA_PARTITION, ConfigResourceType
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.loader import load
 from kafkaproto.messages import (
     ConfigRecord,
     FeatureLevelRecord,
@@ -36,8 +38,6 @@ from kafkaproto.messages.leader_change_message import Voter
 from kafkaproto.records.entries import control_batch, metadata_batch, read_entries
 from kafkaproto.records.log import LogWriter, read_log
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.loader import load
 from tests.large_cluster import CLUSTER_ID
 
 NODE_ID = 3000

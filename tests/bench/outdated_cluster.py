@@ -10,14 +10,14 @@ from itertools import islice
 
 from kafkaproto import messages
 from kafkaproto.constants import METADATA_PARTITION, ConfigResourceType
+from kafkaproto.kraft.metadata import bootstrap
+from kafkaproto.kraft.metadata.brokers import BrokerRegistration
+from kafkaproto.kraft.metadata.quorum import Voter
+from kafkaproto.kraft.metadata.registrations import Endpoint, FeatureRange
 from kafkaproto.protocol.releases import release_facts
 from kafkaproto.records.entries import control_batch, metadata_batch
 from kafkaproto.records.log import LogWriter
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
-from mockcontroller.metadata import bootstrap
-from mockcontroller.metadata.brokers import BrokerRegistration
-from mockcontroller.metadata.quorum import Voter
-from mockcontroller.metadata.registrations import Endpoint, FeatureRange
 from tests.large_cluster import CLUSTER_ID
 
 TOPIC_PREFIX = "topic-"

@@ -13,10 +13,10 @@ from contextlib import redirect_stdout
 from functools import partial
 from pathlib import Path
 
-from mockcontroller.command import kafka_upgrade
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.loader import load
-from mockcontroller.storage.replay import pause_gc
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.loader import load
+from kafkaproto.kraft.log_reading.replay import pause_gc
+from kafkaupgrade.commands import kafka_upgrade
 from tests.bench import outdated_cluster
 from tests.bench.rows import Row
 from tests.bench.targets import Target

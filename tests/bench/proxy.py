@@ -9,8 +9,8 @@ from contextlib import contextmanager
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
+from kafkaproto.kraft.binaries.errors import KafkaUnavailable
 from mockcontroller import running
-from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.bench.real_brokers import PART, VERSION
 from tests.bench.rows import Row

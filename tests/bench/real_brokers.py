@@ -11,10 +11,10 @@ import tempfile
 import time
 from pathlib import Path
 
+from kafkaproto.kraft.binaries.errors import KafkaUnavailable
+from kafkaproto.kraft.binaries.java import java_environment
 from mockcontroller.real_kafka.archive_writer import ArchiveWriter
 from mockcontroller.real_kafka.class_archive import DISABLING_VARIABLE
-from mockcontroller.real_kafka.errors import KafkaUnavailable
-from mockcontroller.real_kafka.java import java_environment
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.process import CLUSTER_ID, reserve_port
 from mockcontroller.real_kafka.supervised_broker import SupervisedBroker

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from tests.bench.rows import Row
 from tests.bench.targets import Target
-from tests.unit.client_evidence.logs import RECORDED_LOG
+from tests.unit.kafkaupgrade.inspection.client_evidence.logs import RECORDED_LOG
 
 PART = "request-log"
 _LOG_BYTES = 10**9
@@ -27,7 +27,7 @@ TARGETS = (
 )
 _CLIENTS = """
 import sys
-from mockcontroller.command.kafka_upgrade import main
+from kafkaupgrade.commands.kafka_upgrade import main
 code = main(["clients", "--release-version", "4.4", sys.argv[1]])
 print(next(line for line in open("/proc/self/status") if line.startswith("VmHWM")))
 sys.exit(code)

@@ -10,7 +10,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from mockcontroller.real_kafka.errors import KafkaUnavailable
+from kafkaproto.kraft.binaries.errors import KafkaUnavailable
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.bench.rows import Row
 from tests.bench.targets import Target

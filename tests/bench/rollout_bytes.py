@@ -10,9 +10,8 @@ from pathlib import Path
 from unittest import mock
 
 from kafkaproto.client.connect import open_stream
+from kafkaupgrade import Goal, RunOptions, apply_plan
 from mockcontroller import running_cluster
-from mockcontroller.planner import Goal
-from mockcontroller.rollout import RunOptions, apply_plan
 from tests.bench.rows import Row
 from tests.bench.targets import Target
 
@@ -35,7 +34,7 @@ def measure_rows():
     for case in (_WITH_LOG, _WITHOUT_LOG):
         with ExitStack() as stack:
             for name, function in _CHECKS.items():
-                stack.enter_context(mock.patch(f"mockcontroller.rollout.{name}", side_effect=function))
+                stack.enter_context(mock.patch(f"kafkaupgrade.rollout.{name}", side_effect=function))
             baseline_mb = _measure_received_mb(reads_log=case == _WITH_LOG)
         received_mb = _measure_received_mb(reads_log=case == _WITH_LOG)
         yield Row(f"apply, {case}", "MB", received_mb, baseline_mb, against=_BASELINE, case=case, operation=PART)

@@ -11,7 +11,7 @@ from functools import cache, partial
 from pathlib import Path
 from typing import Literal, NamedTuple
 
-from mockcontroller.real_kafka.distribution import parse_version
+from kafkaproto.kraft.binaries.distribution import parse_version
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.clients.installation import DRIVERS_DIRECTORY, read_pinned_version

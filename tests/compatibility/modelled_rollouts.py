@@ -12,17 +12,16 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.features import Update
+from kafkaproto.kraft.metadata.features import MIGRATION
 from kafkaproto.secrets import HIDDEN
-from mockcontroller.decisions.features.validation import Update
-from mockcontroller.metadata.features import MIGRATION
+from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.facts.situation import Situation
+from kafkaupgrade.planning import transitions
+from kafkaupgrade.planning.steps import Restart
+from kafkaupgrade.rollout.state.records import Origin, Setting
 from mockcontroller.planner import Goal
-from mockcontroller.rollout.state.records import Origin, Setting
-from mockcontroller.upgrade.facts.cluster import ClusterFacts
-from mockcontroller.upgrade.facts.situation import Situation
-from mockcontroller.upgrade.planning import transitions
-from mockcontroller.upgrade.planning.steps import Restart
-from tests.unit.rollout.modelled_cluster import ModelledCluster
-from tests.unit.upgrade.clusters import (
+from tests.unit.kafkaupgrade.clusters import (
     Topic,
     build_cluster,
     change_controller,
@@ -30,6 +29,7 @@ from tests.unit.upgrade.clusters import (
     with_topic_configs,
     with_topics,
 )
+from tests.unit.kafkaupgrade.rollout.modelled_cluster import ModelledCluster
 
 _MAX_RUNS = 8
 _THREADS = "num.io.threads"

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[2]
-PACKAGES = ("kafkaproto", "mockcontroller")
+PACKAGES = ("kafkaproto", "kafkaupgrade", "mockcontroller")
 
 
 class CommandParser(NamedTuple):

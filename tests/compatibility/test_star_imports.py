@@ -51,7 +51,7 @@ def test_no_submodule_hides_a_released_class_or_function():
     ("package", "target"),
     [
         ("mockcontroller.controller", "mockcontroller.controller.controller"),
-        ("mockcontroller.decisions.features", "mockcontroller.decisions.features.validation"),
+        ("mockcontroller.decisions.features", "kafkaproto.kraft.controller_rules.features"),
     ],
 )
 def test_module_that_became_a_package_loads_its_members_on_demand(package, target):

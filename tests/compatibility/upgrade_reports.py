@@ -14,8 +14,14 @@ from mockcontroller import planner, running, running_cluster
 from tests.compatibility.commands import CLUSTER_ID, Transcript, reserve_address
 from tests.compatibility.recordings import mask, mask_text
 from tests.compatibility.reports import CLUSTER_OPTIONS, CONSTRAINTS, UPGRADE_PROSE
-from tests.unit.command.kafka_upgrade_runs import ALLOW_BY_DEFAULT, NODES, create_topic, deny_log, shorten_waits
-from tests.unit.upgrade import clusters
+from tests.unit.kafkaupgrade import clusters
+from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (
+    ALLOW_BY_DEFAULT,
+    NODES,
+    create_topic,
+    deny_log,
+    shorten_waits,
+)
 
 COMMAND_KEYS = ("command", "dryRun", "okToStop", "health")
 ARGUMENT_KEYS = tuple(f"{key}Args" for key in COMMAND_KEYS)

@@ -13,6 +13,7 @@ Some requests are never generated:
 from collections.abc import Sequence
 
 from kafkaproto.constants import SecurityProtocol
+from kafkaproto.kraft.controller_rules.features import Cause
 from kafkaproto.messages import (
     AddRaftVoterRequest,
     BrokerHeartbeatRequest,
@@ -26,7 +27,6 @@ from kafkaproto.messages.base import Message
 from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION
-from mockcontroller.decisions.features.validation import Cause
 from tests.differential.exceptions import AllowedDifference, AvoidedRequest, Difference, Effect
 from tests.differential.responses import extract_mentions
 from tests.differential.steps import (

@@ -8,9 +8,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 
+from kafkaproto.kraft.controller_rules.features import Rejection
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.features.validation import Rejection
 from tests.differential.responses import Response, get_error_code
 from tests.differential.steps import Step, View
 

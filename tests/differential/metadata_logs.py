@@ -11,10 +11,10 @@ from itertools import groupby
 import kafkaproto
 from kafkaproto.constants import METADATA_PARTITION
 from kafkaproto.jsonform import JsonValue
+from kafkaproto.kraft.metadata.log import Record
 from kafkaproto.messages.base import Message
 from kafkaproto.records.entries import Entry, read_entries
 from kafkaproto.records.log import read_log
-from mockcontroller.metadata.log import Record
 from tests.differential.pair import Pair
 from tests.differential.steps import View
 

@@ -11,12 +11,12 @@ from pathlib import Path
 from typing import Literal, NamedTuple
 
 import kafkaproto
+from kafkaproto.kraft.controller_rules.features import Rejection, Update, find_rejections
 from kafkaproto.messages import ControllerRegistrationRequest, UpdateFeaturesRequest
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import MockController, running
-from mockcontroller.decisions.features.validation import Rejection, Update, find_rejections
 from mockcontroller.handlers.update_features import build_feature_context
 from tests.differential.controller_exceptions import ALLOWED_DIFFERENCES, AVOIDED
 from tests.differential.exceptions import AllowedDifference, AvoidedRequest, Difference

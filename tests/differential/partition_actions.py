@@ -4,6 +4,7 @@ import random
 from collections.abc import Iterable
 
 from kafkaproto.constants import ConfigOperation, ConfigResourceType
+from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.messages import (
     AlterPartitionReassignmentsRequest,
     AlterPartitionRequest,
@@ -25,7 +26,6 @@ from kafkaproto.messages.elect_leaders_request import TopicPartitions
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig, AlterConfigsResource
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER
 from mockcontroller.decisions.partitions.events import LOST_DIRECTORY
-from mockcontroller.metadata.image import Image
 from tests.differential.simulated_cluster import SimulatedCluster
 from tests.differential.steps import View
 

@@ -13,7 +13,7 @@ import pytest
 
 from kafkaproto.config.node_rules import validate_node
 from kafkaproto.protocol.releases import REGISTERING_RELEASES, RELEASES, get_measured_version
-from mockcontroller.real_kafka.input_validator import InputValidator
+from kafkaupgrade.inspection.input_validator import InputValidator
 from tests.differential.node_configs.mutations import mutate
 from tests.differential.node_configs.shapes import draw_config
 from tests.property.random_messages import ROUNDS

@@ -19,6 +19,8 @@ import trio
 import trio.testing
 
 import kafkaproto
+from kafkaproto.kraft.metadata.log import PendingBatch
+from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.messages import NoOpRecord
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
@@ -26,8 +28,6 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.uuids import uuid_from_text
 from mockcontroller.controller.controller import Controller
 from mockcontroller.listener.server import Server
-from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.options.listener_config import ListenerConfig
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.raft import Raft

@@ -10,13 +10,13 @@ import uuid
 import pytest
 
 from kafkaproto import messages
+from kafkaproto.kraft.controller_rules.decommission import MARKER, PERMISSIVE_HIGHEST, mark_decommissioned
+from kafkaproto.kraft.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.protocol.releases import registered_features, release_facts
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect import dump_log
 from mockcontroller import running
-from mockcontroller.decisions.quorum.decommission import MARKER, PERMISSIVE_HIGHEST, mark_decommissioned
-from mockcontroller.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
 from tests.unit.tools import in_process
 from tests.unit.tools.command_lines import run_line
 from tests.written_log import write_log

@@ -149,7 +149,7 @@ def test_secret_that_is_joined_to_another_setting_is_not_shown(plan_upgrade, lin
 def test_value_that_the_terminal_cannot_show_is_escaped(clusters, tmp_path):
     file = tmp_path / "server.properties"
     file.write_text(f"{NODE}compression.type=\\u00e9\n")
-    program = "import sys; from mockcontroller.command.kafka_upgrade import main; sys.exit(main())"
+    program = "import sys; from kafkaupgrade.commands.kafka_upgrade import main; sys.exit(main())"
     command = [sys.executable, "-c", program, "check", "--from", clusters / "cluster-3.9", "--server-properties", file]
     process = subprocess.run(command, env=os.environ | {"PYTHONIOENCODING": "ascii"}, capture_output=True, check=False)
     assert process.returncode == BLOCKED

@@ -21,6 +21,8 @@ import trio
 import trio.testing
 
 import kafkaproto
+from kafkaproto.kraft.metadata.log import PendingBatch
+from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.messages import ApiVersionsResponse, RegisterBrokerRecord
 from kafkaproto.messages.api_versions_response import SupportedFeatureKey
 from kafkaproto.messages.register_broker_record import BrokerFeature
@@ -30,8 +32,6 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import release_facts
 from mockcontroller.controller.controller import Controller
 from mockcontroller.listener.server import Server
-from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.options.listener_config import ListenerConfig
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.raft import NO_LEADER, Raft

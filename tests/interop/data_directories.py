@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from mockcontroller.metadata.image import Image
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.loader import load
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.loader import load
+from kafkaproto.kraft.metadata.image import Image
 
 from .real_kafka import RealController
 

@@ -6,7 +6,7 @@ import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
-from mockcontroller.real_kafka.java import java_environment
+from kafkaproto.kraft.binaries.java import java_environment
 from mockcontroller.real_kafka.tools import KafkaTools
 
 TIMEOUT_S = 600.0

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from mockcontroller.real_kafka.distribution import KafkaDistribution
-from mockcontroller.real_kafka.errors import KafkaUnavailable
+from kafkaproto.kraft.binaries.distribution import KafkaDistribution
+from kafkaproto.kraft.binaries.errors import KafkaUnavailable
 
 
 @cache

@@ -6,7 +6,7 @@ from contextlib import ExitStack, closing, contextmanager
 from multiprocessing.connection import wait
 from pathlib import Path
 
-from mockcontroller.real_kafka.java import java_environment
+from kafkaproto.kraft.binaries.java import java_environment
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.tools import TOOL_TIMEOUT_S
 

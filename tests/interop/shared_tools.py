@@ -6,7 +6,7 @@ import time
 from functools import cache
 from pathlib import Path
 
-from mockcontroller.real_kafka.java import java_environment
+from kafkaproto.kraft.binaries.java import java_environment
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.tools import Completed, KafkaTools
 

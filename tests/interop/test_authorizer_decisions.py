@@ -7,7 +7,7 @@ import uuid
 
 import pytest
 
-from mockcontroller.metadata.acls import Acls
+from kafkaproto.kraft.metadata.acls import Acls
 from mockcontroller.security import Requester, StandardAuthorizer
 from tests.interop.java_programs import run_java
 from tests.property.random_acls import random_acl, random_question

@@ -10,11 +10,11 @@ import sys
 
 import pytest
 
+from kafkaproto.kraft.binaries.java import java_environment
 from mockcontroller import running
 from mockcontroller.real_kafka import archive_writer
 from mockcontroller.real_kafka.archive_writer import ArchiveWriter
 from mockcontroller.real_kafka.class_archive import DISABLING_VARIABLE
-from mockcontroller.real_kafka.java import java_environment
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.process import RealNode
 from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum

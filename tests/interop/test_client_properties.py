@@ -9,8 +9,8 @@ import subprocess
 import javaproperties
 import pytest
 
+from kafkaproto.kraft.binaries.java import java_environment
 from kafkaproto.tools.kafka import kafka_cluster
-from mockcontroller.real_kafka.java import java_environment
 from mockcontroller.real_kafka.main_classes import main_class
 from tests.releases import NEWEST
 from tests.stores import STORES, use_key_store, use_trust_store

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import shlex
 
+from kafkaproto.kraft.metadata.configs import ALL_BROKERS
 from kafkaproto.messages import ConfigRecord
-from mockcontroller.metadata.configs import ALL_BROKERS
+from kafkaupgrade.text import remedies
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
-from mockcontroller.upgrade.text import remedies
 from tests.releases import NEWEST
 
 VALUES = {

@@ -12,9 +12,9 @@ from typing import NamedTuple
 import pytest
 
 from kafkaproto.constants import ConfigResourceType
+from kafkaproto.kraft.metadata.configs import Configs, Resource
 from kafkaproto.messages import ConfigRecord, FeatureLevelRecord
 from mockcontroller import MockController
-from mockcontroller.metadata.configs import Configs, Resource
 from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 from tests.releases import NEWEST

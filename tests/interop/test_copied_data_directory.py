@@ -13,15 +13,15 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.messages import RegisterControllerRecord
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from kafkaproto.records.snapshot import SnapshotReader, snapshots
 from mockcontroller import MockController, running
-from mockcontroller.metadata.image import Image
 from mockcontroller.real_kafka.tools import KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.releases import NEWEST, NEWEST_RELEASE
-from tests.unit.storage.samples import fingerprint_files
+from tests.unit.kraft.log_reading.samples import fingerprint_files
 
 from .data_directories import load_image, start, strip_patch_version
 from .real_kafka import CLUSTER_ID, RealBroker, RealController, add_stale_registration, wait_until

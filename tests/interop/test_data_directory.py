@@ -13,6 +13,7 @@ from typing import Literal
 import pytest
 
 from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.messages import RegisterControllerRecord
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
@@ -20,7 +21,6 @@ from kafkaproto.records.log import log_segments
 from kafkaproto.records.snapshot import snapshots
 from mockcontroller import running
 from mockcontroller.real_kafka.tools import KafkaTools
-from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.releases import NEWEST
 from tests.soak.kill import run_kills

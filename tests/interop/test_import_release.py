@@ -13,10 +13,10 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.kraft.binaries.distribution import KafkaDistribution
+from kafkaproto.kraft.binaries.errors import KafkaUnavailable
 from kafkaproto.schema import config_facts
 from kafkaproto.schema.text import load_object
-from mockcontroller.real_kafka.distribution import KafkaDistribution
-from mockcontroller.real_kafka.errors import KafkaUnavailable
 from scripts.import_release import definitions, facts
 from scripts.import_release.__main__ import main
 from scripts.import_release.jars import iter_definition_texts

@@ -13,11 +13,11 @@ from kafkaproto import messages
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.protocol.prefixes import encode_metadata_record
 from kafkaproto.sets import SchemaSet
+from kafkaupgrade import Goal, check_cluster, inspect_cluster, render_json
+from kafkaupgrade.checks import rule_sets
+from kafkaupgrade.checks.rules import configs, startup
+from kafkaupgrade.inspection.input_validator import InputValidator
 from mockcontroller import running
-from mockcontroller.planner import Goal, check_cluster, inspect_cluster, render_json
-from mockcontroller.real_kafka.input_validator import InputValidator
-from mockcontroller.upgrade.checks import rule_sets
-from mockcontroller.upgrade.checks.rules import configs, startup
 from tests.golden.reported_clusters import NODE, extract_clusters
 from tests.releases import NEWEST, NEWEST_RELEASE
 from tests.unit.tools.command_lines import run_line

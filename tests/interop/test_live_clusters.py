@@ -13,10 +13,10 @@ from contextlib import contextmanager
 
 import pytest
 
+from kafkaproto.client.remote_log import read_cluster
 from kafkaproto.protocol.releases import registered_features, release_of
 from mockcontroller import running
 from mockcontroller.command.main import main
-from mockcontroller.storage.remote_log import read_cluster
 from tests.releases import NEWEST, NEWEST_RELEASE
 from tests.unit.tools.in_process import run
 

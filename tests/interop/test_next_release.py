@@ -15,8 +15,8 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.kraft.binaries.distribution import KafkaDistribution
 from kafkaproto.protocol.releases import release_facts, release_number
-from mockcontroller.real_kafka.distribution import KafkaDistribution
 from scripts.import_release import facts
 from tests.releases import NEWEST, NEWEST_RELEASE
 from tests.unit.command.process import MockProcess
@@ -139,7 +139,7 @@ def test_plan_installs_and_finalizes_the_new_release(source):
 
 
 def test_quick_tests_fail_until_the_upgrade_notes_are_entered(source):
-    test = "tests/unit/upgrade/test_upgrade_notes.py::test_each_imported_release_has_notes"
+    test = "tests/unit/kafkaupgrade/checks/test_upgrade_notes.py::test_each_imported_release_has_notes"
 
     output = source.run(sys.executable, "-m", "pytest", test, exit_code=1)
 

@@ -5,7 +5,7 @@ import json
 import jwt
 import pytest
 
-from mockcontroller.command import kafka_upgrade
+from kafkaupgrade.commands import kafka_upgrade
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.oauth_provider import (
     ASSERTION,

@@ -2,10 +2,10 @@
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.features import range_map
+from kafkaproto.kraft.metadata.registrations import ControllerRegistration
 from kafkaproto.protocol.releases import registered_features, release_of
 from mockcontroller import running
-from mockcontroller.decisions.features.validation import range_map
-from mockcontroller.metadata.registrations import ControllerRegistration
 from mockcontroller.real_kafka.quorum_member import join_mock
 
 MOCK_ID = 3000

@@ -15,8 +15,8 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 
 from kafkaproto.protocol.addresses import Address
 from mockcontroller import arunning, running, running_cluster
-from mockcontroller.node import broker_runner
 from mockcontroller.node.cluster import RealBrokerError
+from mockcontroller.node.real_brokers import runner as broker_runner
 from mockcontroller.real_kafka.process import wait_until
 from tests.browser import wait_for_text
 from tests.releases import NEWEST

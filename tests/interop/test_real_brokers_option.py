@@ -12,7 +12,7 @@ from kafkaproto.messages import FindCoordinatorRequest, FindCoordinatorResponse
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import release_of
 from mockcontroller import arunning, running_cluster
-from mockcontroller.node import broker_probe
+from mockcontroller.node.real_brokers import probe as broker_probe
 from mockcontroller.real_kafka.process import wait_until
 from tests.releases import NEWEST
 from tests.unit.docs.console import ROOT, Session

@@ -7,8 +7,8 @@ import uuid
 from typing import NamedTuple
 
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.kraft.metadata.acls import Acl, AclPattern, Acls
 from kafkaproto.messages import RemoveAccessControlEntryRecord
-from mockcontroller.metadata.acls import Acl, AclPattern, Acls
 
 _PRINCIPALS = ("User:a", "User:b", "User:*", "User:", "Group:a", "User:a:b", "User:A")
 _HOSTS = ("10.0.0.1", "10.0.0.2", "192.168.7.9", "0:0:0:0:0:0:0:1", "2001:db8:0:0:0:0:0:5")

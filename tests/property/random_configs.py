@@ -16,10 +16,10 @@ from kafkaproto.config.constraints import Constraint, Constraints
 from kafkaproto.config.definitions import ConfigDef, ConfigType
 from kafkaproto.config.validators import Check, at_least
 from kafkaproto.constants import ConfigResourceType
-from mockcontroller.decisions.configs.rules import ConfigRules
-from mockcontroller.metadata.brokers import BrokerRegistration, Brokers
-from mockcontroller.metadata.configs import Configs, Resource
-from mockcontroller.metadata.image import Image
+from kafkaproto.kraft.controller_rules.configs.rules import ConfigRules
+from kafkaproto.kraft.metadata.brokers import BrokerRegistration, Brokers
+from kafkaproto.kraft.metadata.configs import Configs, Resource
+from kafkaproto.kraft.metadata.image import Image
 
 LEVELS = range(36)
 """The metadata.version levels of Kafka 4.4 (7 to 33), and a few on either side."""

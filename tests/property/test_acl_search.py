@@ -7,8 +7,8 @@ import random
 import pytest
 
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
-from mockcontroller.metadata.acl_search import AclFilter, AclSearch
-from mockcontroller.metadata.acls import Acl, AclPattern
+from kafkaproto.kraft.metadata.acl_search import AclFilter, AclSearch
+from kafkaproto.kraft.metadata.acls import Acl, AclPattern
 from tests.property.random_acls import random_acl, replay_acls
 
 

@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from kafkaproto.constants import ConfigResourceType
-from mockcontroller.decisions.configs.audit import Audit, audit
-from mockcontroller.metadata.image import Image
+from kafkaproto.kraft.controller_rules.configs.audit import Audit, audit
+from kafkaproto.kraft.metadata.image import Image
 
 from .random_configs import LEVELS, RandomRules, draw_image, find_sample
 

@@ -16,6 +16,8 @@ from kafkaproto.captures.pcap_reader import read_packets
 from kafkaproto.config import ConfigError
 from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.contents.batches import BatchReader
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.protocol.prefixes import encode_versioned
 from kafkaproto.records import Record, iter_batches
 from kafkaproto.schema.parse import parse_message
@@ -24,10 +26,8 @@ from kafkaproto.security.jaas import parse_jaas_file
 from kafkaproto.text_files import TextFileError, decode_text, parse_json, parse_toml
 from kafkaproto.tools.inspect.capture_text import capture_lines
 from kafkaproto.tools.inspect.dump_coordinators import decode_coordinator_record
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.errors import DirectoryError
 from tests.seeding import SEED
-from tests.unit.storage.samples import write_cluster_directory
+from tests.unit.kraft.log_reading.samples import write_cluster_directory
 from tests.unit.user_files.pastes import PASTES
 from tests.unit.user_files.samples import DATA, ENCODINGS, PROVIDERS, save
 

@@ -17,14 +17,14 @@ from unittest import mock
 
 import pytest
 
+from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import MockController, MockOptions, running
 from mockcontroller.storage.data_directory import UNFINISHED_COPY
-from mockcontroller.storage.errors import DirectoryError
 from tests.soak.disk import CrashPoint, RecordingDisk
 from tests.soak.expected_ports import ExpectedPort, make_random_change, verify_and_settle
+from tests.unit.kraft.log_reading.samples import fingerprint_files
 from tests.unit.storage.client import Client
-from tests.unit.storage.samples import fingerprint_files
 
 STALE_IDS = range(9900, 9930)
 """The controllers that the mock registers at its first start."""

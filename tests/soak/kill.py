@@ -19,9 +19,9 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.loader import load
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.loader import load
 from tests.soak.expected_ports import ExpectedPort, make_random_change, verify_and_settle
 from tests.unit.command.process import MockProcess
 from tests.unit.storage.client import Client

@@ -19,9 +19,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kafkaproto.constants import METADATA_TOPIC
+from kafkaproto.kraft.binaries.distribution import parse_version
 from kafkaproto.messages import DescribeQuorumRequest, DescribeQuorumResponse
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
-from mockcontroller.real_kafka.distribution import parse_version
 from mockcontroller.real_kafka.process import wait_until
 from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum, send_request
 from tests.interop.broker_clients import BrokerClients, collect_log_warnings, use_broker

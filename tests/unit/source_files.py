@@ -6,7 +6,7 @@ from tests.unit.docs.console import ROOT
 
 SOURCES = {
     path.relative_to(ROOT).as_posix().removeprefix("server/"): path
-    for package in ("kafkaproto", "server/mockcontroller")
+    for package in ("kafkaproto", "kafkaupgrade", "server/mockcontroller")
     for path in (ROOT / package).rglob("*.py")
     if path.parent != ROOT / "kafkaproto/messages"
 }

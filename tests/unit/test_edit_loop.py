@@ -52,4 +52,4 @@ def test_selected_test_that_starts_a_process_fails(pytester, options, passed):
 
 
 def test_each_directory_exists():
-    assert [directory for directory in edit_loop.DIRECTORIES if not (ROOT / directory).is_dir()] == []
+    assert [directory for directory in edit_loop.DIRECTORIES if not (ROOT / directory).exists()] == []

@@ -20,7 +20,7 @@ DIFFERENT_ON_WINDOWS = re.compile(r"\b(?:os\.(?:read|write|dup|kill|exec[lv]p?e?
 """Windows has these, so mypy accepts them. But its sockets are not file descriptors, and it has no exec or kill."""
 
 REVIEWED_CALLS = {
-    ("mockcontroller/command/apply_output.py", "os.read"): "reads stdin",
+    ("kafkaupgrade/commands/apply_output.py", "os.read"): "reads stdin",
     ("mockcontroller/command/process.py", "os.read"): "reads stdin",
     ("mockcontroller/command/real_kafka.py", "os.execv"): "Windows runs a subprocess instead",
     ("mockcontroller/listener/response_queue.py", "os.write"): "only under SocketWatch, on Linux",
@@ -29,10 +29,10 @@ REVIEWED_CALLS = {
     ("mockcontroller/logs/stdio.py", "os.write"): "only in Output, which Windows does not use",
     ("mockcontroller/logs/stdio.py", "select.select"): "only in Output, which Windows does not use",
     (
-        "mockcontroller/rollout/processes/process_groups.py",
+        "kafkaupgrade/rollout/processes/process_groups.py",
         "os.kill",
     ): "only under the lock of apply, which Windows refuses",
-    ("mockcontroller/rollout/processes/locks.py", "os.write"): "writes a file",
+    ("kafkaupgrade/rollout/processes/locks.py", "os.write"): "writes a file",
     ("mockcontroller/storage/segments.py", "os.write"): "writes a file",
 }
 
@@ -43,7 +43,7 @@ def test_the_code_type_checks(platform: str) -> None:
     options = ["--platform", platform, "--cache-dir", f".mypy_cache/{platform}"]
     # Guarded code is unreachable on some platforms.
     options += ["--no-warn-unreachable", "--no-warn-unused-ignores"]
-    command = [sys.executable, "-m", "mypy", *options, "kafkaproto", "server/mockcontroller"]
+    command = [sys.executable, "-m", "mypy", *options, "kafkaproto", "kafkaupgrade", "server/mockcontroller"]
     result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stdout + result.stderr
 

@@ -15,8 +15,8 @@ import pytest
 from kafkaproto.captures.escapes import parse_escaped_string
 from kafkaproto.security.jaas import parse_jaas, parse_jaas_file
 from kafkaproto.text_files import parse_toml
-from mockcontroller.planner.node_files.environment import parse_environment
-from mockcontroller.planner.node_files.properties import identify_other_format, is_config_name
+from kafkaupgrade.inspection.node_files.environment import parse_environment
+from kafkaupgrade.inspection.node_files.properties import identify_other_format, is_config_name
 from mockcontroller.security.principal_mapping import PrincipalRules
 from tests.growth import grows_in_proportion
 from tests.unit.source_files import SOURCES

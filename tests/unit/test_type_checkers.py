@@ -41,6 +41,15 @@ from kafkaproto import Message, Response, SchemaSet
 from kafkaproto.client import AclBinding, AclOperation, ClientError, NewTopic, TopicDescription
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.messages import MetadataRequest, MetadataResponse
+from kafkaupgrade import Assessment, Event
+from mockcontroller.planner import Goal, inspect_cluster, plan_upgrade
+from mockcontroller.rollout import apply_plan
+
+
+def upgrade(address: str) -> None:
+    goal = Goal(release_version="4.4")
+    assert_type(plan_upgrade(inspect_cluster(bootstrap_controllers=address), goal), Assessment)
+    assert_type(apply_plan(goal, ["./restart"], bootstrap_controllers=address), Event)
 
 
 def decode(frame: bytes, schemas: SchemaSet) -> Response:

@@ -10,9 +10,9 @@ from functools import partial
 
 import pytest
 
+from kafkaproto.kraft.controller_rules import release_changes as changes
 from kafkaproto.protocol.releases import REGISTERING_RELEASES
-from mockcontroller.decisions import release_changes as changes
-from mockcontroller.upgrade.released.bounds import BOUNDS
+from mockcontroller.released.bounds import BOUNDS
 from tests.interop.real_kafka import NodeFailedError
 from tests.interop.secured import format_jaas_config
 

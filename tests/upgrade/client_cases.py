@@ -13,7 +13,7 @@ import subprocess
 from contextlib import contextmanager
 from functools import partial
 
-from mockcontroller.real_kafka.distribution import KafkaDistribution
+from kafkaproto.kraft.binaries.distribution import KafkaDistribution
 
 from . import old_clients
 from .node import COMBINED, VERSIONS

@@ -11,7 +11,7 @@ import time
 from functools import partial
 
 from kafkaproto.protocol.api_keys import ApiKey
-from mockcontroller.planner.liveness import DETECTION_S
+from kafkaupgrade.inspection.liveness import DETECTION_S
 
 from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, VOTERS
 from .outages import has_quorum_outage, list_topics

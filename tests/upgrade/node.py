@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import time
 
+from kafkaproto.kraft.binaries.distribution import parse_version
 from kafkaproto.protocol.releases import LAST_TESTED_PATCHES
-from mockcontroller.real_kafka.distribution import parse_version
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.interop.real_kafka import CLUSTER_ID, NodeFailedError, RealNode
 

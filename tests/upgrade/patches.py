@@ -7,10 +7,10 @@ from pathlib import PurePosixPath
 
 import pytest
 
+from kafkaproto.kraft.binaries.distribution import KafkaDistribution
 from kafkaproto.protocol.releases import REGISTERING_RELEASES, is_since
-from mockcontroller.real_kafka.distribution import KafkaDistribution
-from mockcontroller.real_kafka.input_validator import InputValidator
-from mockcontroller.upgrade.checks.patches import PATCH_DEFECTS
+from kafkaupgrade.checks.patches import PATCH_DEFECTS
+from kafkaupgrade.inspection.input_validator import InputValidator
 from scripts.import_release import facts
 from tests.interop.real_kafka import NodeFailedError
 

@@ -11,8 +11,8 @@ import trio
 from kafkaproto.client import Address, ClientError, Connection
 from kafkaproto.client.connect import open_connection, open_stream
 from kafkaproto.client.quorum_info import read_quorum
+from kafkaproto.client.remote_log import read_cluster
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
-from mockcontroller.storage.remote_log import read_cluster
 
 from .node import BROKER, CONTROLLER, FETCH_TIMEOUT_MS, VOTERS
 from .polling import eventually

@@ -8,8 +8,8 @@ from enum import StrEnum
 from functools import partial
 from typing import NamedTuple
 
+from kafkaproto.kraft.controller_rules.release_changes import KRAFT_VERSION_UPGRADE
 from kafkaproto.protocol.releases import REGISTERING_RELEASES, is_since
-from mockcontroller.decisions.release_changes import KRAFT_VERSION_UPGRADE
 
 from .case_table import format_row
 from .gone_nodes import declare_gone

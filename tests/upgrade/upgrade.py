@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from contextlib import contextmanager
 
+from kafkaproto.kraft.controller_rules.release_changes import KRAFT_VERSION_UPGRADE, UNREGISTERS_CONTROLLERS
 from kafkaproto.protocol.releases import KRAFT_VERSION, is_since
-from mockcontroller.decisions.release_changes import KRAFT_VERSION_UPGRADE, UNREGISTERS_CONTROLLERS
 
 from .execution import Executor
 from .node import BOOTSTRAP_SERVERS, BROKER, CONTROLLER, MIN_ISR

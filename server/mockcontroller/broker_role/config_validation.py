@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, Protocol, TypeVar, cast
 
 from kafkaproto.config.values import whole_number
 from kafkaproto.constants import ConfigResourceType
+from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.forwarding import build_forwarded_request
@@ -25,7 +26,6 @@ from mockcontroller.decisions.configs.changes import KNOWN_TYPES, NewValues, Res
 from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
-from mockcontroller.metadata.configs import Resource
 from mockcontroller.state.node import NodeState
 
 if TYPE_CHECKING:
@@ -155,8 +155,8 @@ def check_broker(node: NodeState, resource: Resource, wanted: Callable[[], NewVa
         raise ApiError(ErrorCode.INVALID_REQUEST, message)
 
     # Imported only here, because the definitions take time to read.
+    from kafkaproto.kraft.controller_rules.configs.rules import rules_of
     from mockcontroller.broker_role.thread_counts import check_thread_counts
-    from mockcontroller.decisions.configs.rules import rules_of
     from mockcontroller.decisions.configs.sources import check_dynamic_value
 
     definitions = rules_of(node.config.configs).broker

@@ -13,13 +13,13 @@ from kafkaproto.constants import (
     AclOperation,
     AclResourceType,
 )
+from kafkaproto.kraft.metadata.acls import AclPattern
+from kafkaproto.kraft.metadata.java_hash import hash_coordinator_key
 from kafkaproto.messages.base import Struct
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.replicas import is_broker, respond_paced
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext
-from mockcontroller.metadata.acls import AclPattern
-from mockcontroller.metadata.java_hash import hash_coordinator_key
 from mockcontroller.state.node import NodeState
 
 GROUP, TRANSACTION, SHARE = range(3)

@@ -11,15 +11,15 @@ from kafkaproto.constants import (
     AclOperation,
     AclResourceType,
 )
+from kafkaproto.kraft.metadata.acls import CLUSTER, AclPattern
+from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST
+from kafkaproto.kraft.metadata.brokers import BrokerRegistration
+from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.messages import PartitionRecord
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER
 from mockcontroller.decisions.partitions.events import has_online_directory
 from mockcontroller.exchange.requests import RequestContext
-from mockcontroller.metadata.acls import CLUSTER, AclPattern
-from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
-from mockcontroller.metadata.brokers import BrokerRegistration
-from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.state.node import NodeState
 
 INTERNAL_TOPICS = frozenset(COORDINATOR_TOPICS)

@@ -19,6 +19,9 @@ from collections.abc import Collection, Iterator, Sequence
 from functools import cache
 from itertools import islice
 
+from kafkaproto.kraft.metadata.brokers import BrokerRegistration, own_incarnation
+from kafkaproto.kraft.metadata.log import PendingBatch
+from kafkaproto.kraft.metadata.registrations import Endpoint, FeatureRange
 from kafkaproto.messages import PartitionChangeRecord, UnregisterBrokerRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
@@ -35,9 +38,6 @@ from mockcontroller.decisions.partitions.events import (
     has_online_directory,
     iter_partitions,
 )
-from mockcontroller.metadata.brokers import BrokerRegistration, own_incarnation
-from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.metadata.registrations import Endpoint, FeatureRange
 from mockcontroller.state.node import NodeState
 
 MOVES_PER_BATCH = 5000

@@ -6,14 +6,14 @@ from collections.abc import Callable, Iterable
 from typing import TypeVar
 
 from kafkaproto.constants import AclOperation, AclResourceType, ConfigResourceType
+from kafkaproto.kraft.metadata.acls import AclPattern
+from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.messages import PartitionRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.exchange.requests import RequestContext
-from mockcontroller.metadata.acls import AclPattern
-from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.state.node import NodeState
 
 T = TypeVar("T")

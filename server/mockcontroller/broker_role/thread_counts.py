@@ -6,12 +6,12 @@ One change may at most double or halve a pool (kafka-behaviour § 14).
 from __future__ import annotations
 
 from kafkaproto.config.node_listeners import build_config_prefix
+from kafkaproto.kraft.controller_rules.configs.rules import rules_of
+from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.configs.changes import NewValues
-from mockcontroller.decisions.configs.rules import rules_of
 from mockcontroller.decisions.configs.sources import NodeConfigs
 from mockcontroller.exchange.api_error import ApiError
-from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.state.node import NodeState
 
 _NETWORK_THREADS = "num.network.threads"

@@ -88,11 +88,11 @@ def main(argv: Sequence[str]) -> int:
     report_options = {name: option_values.pop(name) for name in ("form", "junit_xml", "html")}
 
     # Imported late, since --help does not need them.
+    from kafkaproto.kraft.log_reading.errors import DirectoryError
     from mockcontroller.failure_points.client_under_test import Command
     from mockcontroller.failure_points.every_fault import SETTINGS, mock_options
     from mockcontroller.failure_points.redaction import Redactor
     from mockcontroller.failure_points.runner import BaselineFailedError, Settings, run_every_fault
-    from mockcontroller.storage.errors import DirectoryError
 
     settings = Settings(**{name: option_values.pop(name) for name in SETTINGS})
     try:

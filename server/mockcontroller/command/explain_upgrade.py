@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 from kafkaproto.tools.arguments import USAGE, OneLineParser
 from kafkaproto.tools.runner import print_error, run_printing
-from mockcontroller.command import upgrade_options
+from kafkaupgrade.commands import upgrade_options
 
 COMMAND = "explain-upgrade"
 PROGRAM = f"mock-controller {COMMAND}"
@@ -53,8 +53,8 @@ def build_parser() -> argparse.ArgumentParser:
 
 
 def _run(options: argparse.Namespace) -> int:
-    from mockcontroller.planner import Unknown, check_cluster, plan_upgrade
-    from mockcontroller.upgrade.released.prediction import render_prediction_json
+    from kafkaupgrade import Unknown, check_cluster, plan_upgrade
+    from mockcontroller.released.prediction import render_prediction_json
 
     with upgrade_options.exit_on_error(PROGRAM):
         goal = upgrade_options.build_goal(options, predicts_kafka=True)

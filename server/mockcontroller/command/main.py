@@ -138,7 +138,7 @@ def _build_plan(parser: argparse.ArgumentParser, option_values: Mapping[str, Any
     # Each error type is imported only if an option can cause it.
     load_errors: tuple[type[Exception], ...] = ()
     if option_values.keys() & STORED:
-        from mockcontroller.storage.errors import DirectoryError
+        from kafkaproto.kraft.log_reading.errors import DirectoryError
 
         load_errors = (DirectoryError,)
         if "from_controller" in option_values:

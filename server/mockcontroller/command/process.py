@@ -12,8 +12,9 @@ from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Any, NoReturn, Protocol
 
 from kafkaproto.errors import describe_missing_extra
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.logs import stdio
-from mockcontroller.options.table import OPTIONS, OptionError, Scope
+from mockcontroller.options.table import OPTIONS, Scope
 
 if TYPE_CHECKING:
     import argparse
@@ -112,7 +113,7 @@ class Process:
 
         import trio
 
-        from mockcontroller.node.cluster import RealBrokerError
+        from mockcontroller.node.errors import RealBrokerError
         from mockcontroller.node.ports import ListenError
 
         service = self._create_service(plan)

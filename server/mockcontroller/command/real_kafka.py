@@ -100,8 +100,8 @@ def main(argv: Sequence[str] | None = None) -> int:
 
     Raises ``SystemExit`` for ``--help`` and invalid options.
     """
+    from kafkaproto.kraft.binaries.errors import KafkaUnavailable
     from kafkaproto.tools.runner import print_error
-    from mockcontroller.real_kafka.errors import KafkaUnavailable
     from mockcontroller.real_kafka.process import NodeFailedError
 
     arguments = sys.argv[1:] if argv is None else list(argv)
@@ -144,7 +144,7 @@ def _run_tool(version: str, name: str, arguments: Sequence[str]) -> int:
 
 def _build_node(parser: argparse.ArgumentParser, options: argparse.Namespace) -> JoiningNode:
     from kafkaproto.config.static import read_properties
-    from mockcontroller.real_kafka.distribution import parse_version
+    from kafkaproto.kraft.binaries.distribution import parse_version
     from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum
 
     # Reject an invalid version before any file is read or any controller is contacted.

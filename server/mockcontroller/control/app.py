@@ -20,15 +20,15 @@ from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 
 from kafkaproto.client import ClientError
+from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.text_files import decode_text, parse_json
 from mockcontroller.control.auth import Guard
 from mockcontroller.control.json_stream import JsonStreamResponse
 from mockcontroller.control.routes import OPERATIONS, NotFoundError, Operation
-from mockcontroller.node.cluster import ClusterStateError, RealBrokerError
+from mockcontroller.node.errors import ClusterStateError, RealBrokerError
 from mockcontroller.node.ports import ListenError, listen_for
 from mockcontroller.options.listener_config import ListenerConfig, loopback_of
-from mockcontroller.options.table import OptionError
-from mockcontroller.storage.errors import DirectoryError
 
 if TYPE_CHECKING:
     from starlette.requests import Request

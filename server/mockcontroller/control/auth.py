@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from starlette.exceptions import HTTPException
 
-from mockcontroller.options.table import OptionError
+from kafkaproto.kraft.controller_rules.options import OptionError
 
 if TYPE_CHECKING:
     from starlette.requests import Request

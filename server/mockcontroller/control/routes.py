@@ -16,6 +16,7 @@ from typing import Any, NamedTuple, TypedDict, TypeVar, cast
 
 import trio
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.releases import RELEASES, release_facts
 from mockcontroller.control.clusters import Clusters
 from mockcontroller.embedded.cluster import AsyncMockCluster
@@ -44,7 +45,7 @@ from mockcontroller.faults.fault import Fault
 from mockcontroller.faults.typed import FaultOptions
 from mockcontroller.options.api_names import api_keys
 from mockcontroller.options.faults import PARAMETERS
-from mockcontroller.options.table import OptionError, name_keywords
+from mockcontroller.options.table import name_keywords
 from mockcontroller.options.typed import AnyOptions
 
 T = TypeVar("T")

@@ -10,9 +10,9 @@ from collections.abc import Callable, Sequence
 
 import trio
 
+from kafkaproto.kraft.metadata.log import PendingBatch
 from mockcontroller.broker_role.registration import build_next_batch, list_real_brokers
 from mockcontroller.controller.event_queue import CommitWatcher, EventQueue
-from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NotLeaderError, Raft
 

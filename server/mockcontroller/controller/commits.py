@@ -16,12 +16,12 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import trio
 
+from kafkaproto.kraft.metadata.log import PendingBatch
 from mockcontroller.controller.event_queue import EventQueue
-from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.node import NodeState
 
 if TYPE_CHECKING:
-    from mockcontroller.metadata.image import Image
+    from kafkaproto.kraft.metadata.image import Image
     from mockcontroller.state.committer import Committer
 
 logger = logging.getLogger("mockcontroller.controller")

@@ -28,6 +28,7 @@ from typing import TYPE_CHECKING
 import trio
 
 from kafkaproto import uuids
+from kafkaproto.kraft.metadata.log import Batch, InMemoryLog, PendingBatch
 from mockcontroller.controller.broker_fencing import BrokerFencing
 from mockcontroller.controller.commits import CommitPipeline
 from mockcontroller.controller.event_queue import EventQueue
@@ -35,18 +36,17 @@ from mockcontroller.controller.leadership import Leadership
 from mockcontroller.controller.partition_elections import create_periodic_elections
 from mockcontroller.controller.promise import Promise
 from mockcontroller.controller.self_registration import SelfRegistration
-from mockcontroller.metadata.log import Batch, InMemoryLog, PendingBatch
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.node import ApiVersionsProbe, NodeState, RequestSender
 from mockcontroller.state.raft import NO_LEADER, Raft
 
 if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.registrations import Endpoint
     from kafkaproto.protocol.scram import ScramKeys
     from kafkaproto.sets import SchemaSet
     from mockcontroller.controller.combined_nodes import CombinedNodes
     from mockcontroller.controller.dispatcher import RequestDispatcher
     from mockcontroller.exchange.requests import Reply, RequestCheck, RequestContext
-    from mockcontroller.metadata.registrations import Endpoint
     from mockcontroller.options.listener_config import ListenerKind
     from mockcontroller.security import Authorizer
     from mockcontroller.state.committer import Committer

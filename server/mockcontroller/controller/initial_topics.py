@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from functools import partial
 
 from kafkaproto import messages
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
 from kafkaproto.uuids import random_uuid
@@ -14,7 +15,6 @@ from mockcontroller.controller.combined_nodes import reconcile
 from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
 from mockcontroller.exchange.api_error import ApiError
-from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.options.configs import InitialTopic
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NotLeaderError, Raft

@@ -16,16 +16,16 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from kafkaproto import messages
+from kafkaproto.kraft.metadata import bootstrap
+from kafkaproto.kraft.metadata.log import PendingBatch
+from kafkaproto.kraft.metadata.quorum import Voter
+from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.releases import registered_features
 from kafkaproto.uuids import random_uuid
 from mockcontroller.controller.commits import CommitPipeline
 from mockcontroller.controller.event_queue import EventQueue
 from mockcontroller.controller.promise import Promise
-from mockcontroller.metadata import bootstrap
-from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.metadata.quorum import Voter
-from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.options.configs import InitialTopic
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NO_LEADER, UNKNOWN_ADDRESS, NotLeaderError

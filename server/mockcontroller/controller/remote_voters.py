@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 import trio
 
-from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
-from mockcontroller.metadata.quorum import Voter
+from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST
+from kafkaproto.kraft.metadata.quorum import Voter
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import UNKNOWN_ADDRESS, LeaderAndEpoch
 

@@ -12,12 +12,12 @@ from functools import partial
 
 import trio
 
+from kafkaproto.kraft.metadata import bootstrap
+from kafkaproto.kraft.metadata.log import PendingBatch
+from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from mockcontroller.controller.event_queue import CommitWatcher, EventQueue
 from mockcontroller.controller.leadership import Leadership
-from mockcontroller.metadata import bootstrap
-from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NotLeaderError
 

@@ -7,12 +7,12 @@ from enum import IntEnum
 from typing import Protocol
 
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.kraft.metadata.acl_search import AclFilter
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
-from mockcontroller.metadata.acl_search import AclFilter
 from mockcontroller.state.node import NodeState
 
 FIRST_RELEASE_WITH_TWO_PHASE_COMMIT = "4.1"

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from kafkaproto import messages
+from kafkaproto.kraft.metadata.brokers import BrokerRegistration
+from kafkaproto.kraft.metadata.log import PendingBatch, Record
+from kafkaproto.kraft.metadata.record_versions import record_version
 from kafkaproto.messages.base import Message
-from mockcontroller.metadata.brokers import BrokerRegistration
-from mockcontroller.metadata.log import PendingBatch, Record
-from mockcontroller.metadata.record_versions import record_version
 from mockcontroller.state.node import NodeState
 
 # The values of ``fenced`` in a BrokerRegistrationChangeRecord, where 0 means no change.

@@ -6,9 +6,9 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import Any, NamedTuple, Self
 
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages.base import Message
 from mockcontroller.exchange.requests import RequestContext
-from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.node import NodeState
 
 

@@ -9,20 +9,20 @@ from typing import TYPE_CHECKING, Any, TypedDict
 
 from kafkaproto.config.secrets import hide_in_form
 from kafkaproto.errors import KafkaProtoError
+from kafkaproto.kraft.metadata.image import Image
+from kafkaproto.kraft.metadata.record_versions import record_version
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.removed_versions import schemas_for
 from kafkaproto.sets import SchemaSet
 from mockcontroller.exchange.pacing import collect_paced
-from mockcontroller.metadata.image import Image
-from mockcontroller.metadata.record_versions import record_version
 
 if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.topics import Topic
     from kafkaproto.messages.base import Message
     from mockcontroller.embedded.request_history import ReceivedRequests
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.faults.fault import Fault
-    from mockcontroller.metadata.topics import Topic
     from mockcontroller.node.cluster import Cluster
 
 _RECORD_OVERLAY = "static-configs"

@@ -33,11 +33,12 @@ from typing import TYPE_CHECKING, Any, Unpack
 import trio
 
 from kafkaproto.event_loops import require_trio, unwrap_exception_group
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
 from mockcontroller.embedded.portal import run_in_thread
 from mockcontroller.node.plan import STORED, Plan
 from mockcontroller.options.scenario import with_scenario
-from mockcontroller.options.table import OPTIONS, OptionError, Scope, name_keywords
+from mockcontroller.options.table import OPTIONS, Scope, name_keywords
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.node import AsyncMockController, MockController

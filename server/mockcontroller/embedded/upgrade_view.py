@@ -5,19 +5,19 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaupgrade.assessment import plan_upgrade
+from kafkaupgrade.checks.blockers import rules_if_checked
+from kafkaupgrade.facts.cluster import ClusterFacts, StaticConfig
+from kafkaupgrade.facts.goal import Goal, GoalError
+from kafkaupgrade.facts.image_facts import build_facts
+from kafkaupgrade.facts.roles import Controller
+from kafkaupgrade.inspection.file_facts import add_listed_controllers
+from kafkaupgrade.rendering.report import build_sections, iter_text_lines
+from kafkaupgrade.text.remedies import Connection
 from mockcontroller.decisions.configs.static_configs import list_static_configs
 from mockcontroller.handlers.update_features import build_feature_context
-from mockcontroller.options.table import OptionError
-from mockcontroller.planner.file_facts import add_listed_controllers
-from mockcontroller.upgrade.assessment import plan_upgrade
-from mockcontroller.upgrade.checks.blockers import rules_if_checked
-from mockcontroller.upgrade.facts.cluster import ClusterFacts, StaticConfig
-from mockcontroller.upgrade.facts.goal import Goal, GoalError
-from mockcontroller.upgrade.facts.image_facts import build_facts
-from mockcontroller.upgrade.facts.roles import Controller
-from mockcontroller.upgrade.released.prediction import list_overridable_obstacles
-from mockcontroller.upgrade.rendering.report import build_sections, iter_text_lines
-from mockcontroller.upgrade.text.remedies import Connection
+from mockcontroller.released.prediction import list_overridable_obstacles
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.json_views import UpgradeShape

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from kafkaproto.constants import ANONYMOUS
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.exchange.error_summary import summarize_errors
 
@@ -21,7 +22,6 @@ if TYPE_CHECKING:
     from mockcontroller.options.listener_config import ListenerKind
 
 
-ANONYMOUS = "User:ANONYMOUS"
 """The principal of every PLAINTEXT client."""
 
 POLLING_APIS = frozenset({ApiKey.FETCH, ApiKey.FETCH_SNAPSHOT, ApiKey.BROKER_HEARTBEAT})

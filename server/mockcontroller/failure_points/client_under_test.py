@@ -16,9 +16,9 @@ from typing import IO, TYPE_CHECKING, Any, NamedTuple, Protocol
 import trio
 
 from kafkaproto.event_loops import is_asyncio_running
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
-from mockcontroller.options.table import OptionError
 from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, kill_group
 
 if TYPE_CHECKING:

@@ -14,12 +14,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import trio
 
+from kafkaproto.kraft.metadata.image import Image
+from kafkaproto.kraft.metadata.record_versions import record_version
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.sets import SchemaSet
 from mockcontroller.broker_role.registration import build_next_batch
 from mockcontroller.failure_points.placement import Placement
-from mockcontroller.metadata.image import Image
-from mockcontroller.metadata.record_versions import record_version
 from mockcontroller.state.raft import NO_LEADER
 
 if TYPE_CHECKING:

@@ -16,11 +16,12 @@ from typing import TYPE_CHECKING, Any, Unpack
 import trio
 
 from kafkaproto.event_loops import require_trio
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.client_under_test import Function
 from mockcontroller.failure_points.redaction import Redactor
 from mockcontroller.failure_points.runner import Settings, run_every_fault
 from mockcontroller.options.scenario import with_scenario
-from mockcontroller.options.table import CLIENT_OPTIONS, OPTIONS, Option, OptionError, Scope, default_of
+from mockcontroller.options.table import CLIENT_OPTIONS, OPTIONS, Option, Scope, default_of
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.report import Report

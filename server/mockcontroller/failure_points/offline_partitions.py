@@ -21,9 +21,9 @@ from mockcontroller.decisions.partitions.events import find_partition
 from mockcontroller.failure_points.broker_apis import LEADER_APIS
 
 if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.log import PendingBatch
+    from kafkaproto.kraft.metadata.topics import Topic
     from mockcontroller.exchange.received import ReceivedRequest
-    from mockcontroller.metadata.log import PendingBatch
-    from mockcontroller.metadata.topics import Topic
     from mockcontroller.node.cluster import Cluster
     from mockcontroller.state.node import NodeState
 

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any
 from kafkaproto import messages
 
 if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.image import Image
     from kafkaproto.messages.base import Message
     from mockcontroller.exchange.received import ReceivedRequest
-    from mockcontroller.metadata.image import Image
 
 _BROKER_FIELDS = frozenset({"replicas", "isr", "leader", "directories", "eligibleLeaderReplicas", "lastKnownElr"})
 

@@ -10,12 +10,13 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.failure_points.broker_apis import TRANSIENT_ERRORS
 from mockcontroller.options.api_names import api_keys
 from mockcontroller.options.fault_syntax import parse_fault, split_parameters
 from mockcontroller.options.faults import ACTIONS
-from mockcontroller.options.table import OptionError, suggest_name
+from mockcontroller.options.table import suggest_name
 
 BROKER_ERRORS = "broker-errors"
 """Stands for the error in `TRANSIENT_ERRORS` that fits each request to a broker."""

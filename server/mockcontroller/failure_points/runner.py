@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 import trio
 
 from kafkaproto.event_loops import unwrap_exception_group
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages import RequestHeader
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
@@ -40,7 +41,6 @@ from mockcontroller.failure_points.points import (
 from mockcontroller.failure_points.report import Outcome, Report, Result
 from mockcontroller.failure_points.slots import Slots
 from mockcontroller.faults.fault import Fault
-from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest

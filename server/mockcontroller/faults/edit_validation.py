@@ -6,10 +6,11 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from kafkaproto.errors import KafkaProtoError
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.schema.model import ArrayType, FieldSpec
 from mockcontroller.faults.response_edits import WHERE, edit_response, is_error_field
-from mockcontroller.options.table import OptionError, suggest_name
+from mockcontroller.options.table import suggest_name
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message

@@ -9,10 +9,10 @@ from typing import Any, Self
 import trio
 
 from kafkaproto._compat import alias_attribute
+from kafkaproto.kraft.metadata.image import Image
 from mockcontroller.exchange.received import ReceivedRequest
 from mockcontroller.faults.failures import call_user_function
 from mockcontroller.faults.patterns import TopicLookup, add_topic_names, find_batch, find_no_topic, matches
-from mockcontroller.metadata.image import Image
 from mockcontroller.options.api_names import api_keys
 from mockcontroller.options.fault_syntax import format_fault, parse_fault
 from mockcontroller.options.faults import PARAMETERS

@@ -11,13 +11,14 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
+from kafkaproto.constants import ANONYMOUS
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.broker_role.forwarding import FORWARDED
-from mockcontroller.exchange.requests import ANONYMOUS, PRE_AUTHENTICATION_APIS
+from mockcontroller.exchange.requests import PRE_AUTHENTICATION_APIS
 from mockcontroller.faults.routes import is_broker_client_id
 from mockcontroller.options.api_names import api_keys
 from mockcontroller.options.api_versions import list_api_versions
-from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
     from kafkaproto.protocol.releases import ReleaseFacts

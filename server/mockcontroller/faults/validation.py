@@ -6,11 +6,11 @@ from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.options.api_names import api_keys
 from mockcontroller.options.fault_syntax import check_nodes
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.options.overlay import load_overlay
-from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
     from kafkaproto.sets import SchemaSet

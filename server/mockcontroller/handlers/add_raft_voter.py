@@ -29,6 +29,7 @@ acknowledges every record at once.
 from __future__ import annotations
 
 from kafkaproto.constants import AclOperation
+from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.messages import AddRaftVoterRequest, AddRaftVoterResponse, ApiVersionsResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -37,7 +38,6 @@ from mockcontroller.decisions.quorum import voter_changes as changes
 from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
-from mockcontroller.metadata.quorum import Voter
 from mockcontroller.state.node import NodeState
 
 QUORUM_REQUEST_TIMEOUT_MS = 2_000

@@ -15,6 +15,9 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Mapping
 
+from kafkaproto.kraft.controller_rules.release_changes import REJECTS_NON_FINITE_QUOTAS
+from kafkaproto.kraft.metadata.java_hash import hash_string, sort_by_hash
+from kafkaproto.kraft.metadata.quota_order import EntityKey, hash_entity
 from kafkaproto.messages import (
     AlterClientQuotasRequest,
     AlterClientQuotasResponse,
@@ -29,14 +32,11 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.decisions.record_limit import RECORDS_MAX, TOO_MANY_RECORDS
-from mockcontroller.decisions.release_changes import REJECTS_NON_FINITE_QUOTAS
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
-from mockcontroller.metadata.java_hash import hash_string, sort_by_hash
-from mockcontroller.metadata.quota_order import EntityKey, hash_entity
 from mockcontroller.state.node import NodeState
 
 USER = "user"

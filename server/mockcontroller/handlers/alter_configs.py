@@ -13,6 +13,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 
 from kafkaproto.constants import ConfigResourceType
+from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import AlterConfigsRequest, AlterConfigsResponse
 from kafkaproto.messages.alter_configs_request import AlterableConfig, AlterConfigsResource
 from kafkaproto.messages.alter_configs_response import AlterConfigsResourceResponse
@@ -25,7 +26,6 @@ from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
-from mockcontroller.metadata.configs import Resource
 from mockcontroller.state.node import NodeState
 
 

@@ -20,6 +20,7 @@ Errors of one partition, in this order:
 
 from __future__ import annotations
 
+from kafkaproto.kraft.metadata.topics import apply_change
 from kafkaproto.messages import AlterPartitionRequest, AlterPartitionResponse, PartitionRecord, alter_partition_response
 from kafkaproto.messages.alter_partition_request import BrokerState, PartitionData
 from kafkaproto.messages.base import Message
@@ -31,7 +32,6 @@ from mockcontroller.decisions.partitions.events import PartitionChanges, TopicPa
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
-from mockcontroller.metadata.topics import apply_change
 from mockcontroller.state.node import NodeState
 
 FIRST_VERSION_WITH_EPOCHS = 3

@@ -23,13 +23,13 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
+from kafkaproto.kraft.controller_rules.release_changes import KRAFT_ONLY
 from kafkaproto.messages import ApiVersionsRequest, ApiVersionsResponse
 from kafkaproto.messages.api_versions_response import ApiVersion, FinalizedFeatureKey, SupportedFeatureKey
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import KRAFT_VERSION, is_since
 from mockcontroller.broker_role.forwarding import intersect_api_versions
-from mockcontroller.decisions.release_changes import KRAFT_ONLY
 from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.identification import MOCK_TAG
 from mockcontroller.exchange.requests import RequestContext

@@ -23,6 +23,7 @@ from collections.abc import Iterator
 from enum import Enum
 
 from kafkaproto.constants import AclOperation
+from kafkaproto.kraft.metadata.brokers import BrokerRegistration
 from kafkaproto.messages import BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationChangeRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
@@ -40,7 +41,6 @@ from mockcontroller.decisions.partitions.events import (
 from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
-from mockcontroller.metadata.brokers import BrokerRegistration
 from mockcontroller.state.node import NodeState
 
 _UNKNOWN_OFFSET = -1

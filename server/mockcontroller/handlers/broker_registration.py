@@ -32,6 +32,9 @@ from collections.abc import Callable
 from typing import cast
 
 from kafkaproto.constants import AclOperation
+from kafkaproto.kraft.controller_rules.release_changes import KRAFT_ONLY
+from kafkaproto.kraft.metadata.brokers import BrokerRegistration
+from kafkaproto.kraft.metadata.registrations import FeatureRange
 from kafkaproto.messages import BrokerRegistrationRequest
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
@@ -41,13 +44,10 @@ from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, is_sin
 from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.decisions.partitions.bulk_changes import decide_after, fence_brokers
 from mockcontroller.decisions.partitions.events import PartitionEvent
-from mockcontroller.decisions.release_changes import KRAFT_ONLY
 from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.controller_registration import endpoints_of, unrecordable_listener
 from mockcontroller.handlers.registry import writes
-from mockcontroller.metadata.brokers import BrokerRegistration
-from mockcontroller.metadata.registrations import FeatureRange
 from mockcontroller.state.node import NodeState
 
 RESERVED_DIRECTORY_IDS = range(100)

@@ -26,6 +26,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kafkaproto.constants import AclOperation, SecurityProtocol
+from kafkaproto.kraft.metadata.log import PendingBatch
+from kafkaproto.kraft.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
 from kafkaproto.messages import ControllerRegistrationRequest, ControllerRegistrationResponse
 from kafkaproto.messages.broker_registration_request import Listener as BrokerListener
 from kafkaproto.messages.controller_registration_request import Listener as ControllerListener
@@ -35,8 +37,6 @@ from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
-from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
 from mockcontroller.state.node import NodeState
 
 _SECURITY_PROTOCOLS = frozenset(SecurityProtocol)

@@ -25,6 +25,10 @@ from __future__ import annotations
 import uuid
 
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.kraft.controller_rules.acl_hosts import parse_range
+from kafkaproto.kraft.controller_rules.authorizer import FIRST_RELEASE_WITH_HOST_RANGES
+from kafkaproto.kraft.metadata.acls import CLUSTER_NAME, Acl, AclPattern, is_range
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import CreateAclsRequest, CreateAclsResponse
 from kafkaproto.messages.create_acls_request import AclCreation
 from kafkaproto.messages.create_acls_response import AclCreationResult
@@ -41,10 +45,6 @@ from mockcontroller.exchange.api_error import Rejection
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
-from mockcontroller.metadata.acls import CLUSTER_NAME, Acl, AclPattern, is_range
-from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.security.authorizer import FIRST_RELEASE_WITH_HOST_RANGES
-from mockcontroller.security.hosts import parse_range
 from mockcontroller.state.node import NodeState
 
 

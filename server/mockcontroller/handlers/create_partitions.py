@@ -19,6 +19,7 @@ from __future__ import annotations
 from collections import Counter
 
 from kafkaproto.constants import AclOperation, AclResourceType
+from kafkaproto.kraft.metadata.acls import AclPattern
 from kafkaproto.messages import CreatePartitionsRequest, CreatePartitionsResponse
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.create_partitions_request import CreatePartitionsTopic
@@ -31,7 +32,6 @@ from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
-from mockcontroller.metadata.acls import AclPattern
 from mockcontroller.state.node import NodeState
 
 

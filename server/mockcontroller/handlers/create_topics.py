@@ -29,6 +29,8 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from kafkaproto.constants import METADATA_TOPIC, AclOperation, AclResourceType, ConfigResourceType
+from kafkaproto.kraft.metadata.acls import AclPattern
+from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import ConfigRecord, CreateTopicsRequest, CreateTopicsResponse, TopicRecord
 from kafkaproto.messages.base import ZERO_UUID, Message
 from kafkaproto.messages.create_topics_request import CreatableTopic
@@ -44,8 +46,6 @@ from mockcontroller.exchange.api_error import ApiError, Rejection
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.describe_configs import Configured, TopicDefaults, find_topic_defaults
 from mockcontroller.handlers.registry import decides_itself
-from mockcontroller.metadata.acls import AclPattern
-from mockcontroller.metadata.configs import Resource
 from mockcontroller.options.configs import PARTITIONS_MAX, check_topic_name
 from mockcontroller.state.node import NodeState
 

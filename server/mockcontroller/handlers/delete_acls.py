@@ -17,6 +17,9 @@ from __future__ import annotations
 import uuid
 
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.kraft.metadata.acl_search import AclFilter, AclSearch
+from kafkaproto.kraft.metadata.acls import Acl
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import DeleteAclsRequest, DeleteAclsResponse, RemoveAccessControlEntryRecord
 from kafkaproto.messages.delete_acls_response import DeleteAclsFilterResult, DeleteAclsMatchingAcl
 from kafkaproto.protocol.api_keys import ApiKey
@@ -27,9 +30,6 @@ from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
-from mockcontroller.metadata.acl_search import AclFilter, AclSearch
-from mockcontroller.metadata.acls import Acl
-from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.node import NodeState
 
 

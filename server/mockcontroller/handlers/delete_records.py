@@ -10,6 +10,7 @@ Every log is empty, so nothing is deleted. After the errors of ``TopicAccess``, 
 from __future__ import annotations
 
 from kafkaproto.constants import AclOperation, ConfigResourceType
+from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import DeleteRecordsRequest, DeleteRecordsResponse
 from kafkaproto.messages.delete_records_request import DeleteRecordsPartition, DeleteRecordsTopic
 from kafkaproto.messages.delete_records_response import DeleteRecordsPartitionResult, DeleteRecordsTopicResult
@@ -20,7 +21,6 @@ from mockcontroller.broker_role.replicas import TopicAccess, find_dynamic_config
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
-from mockcontroller.metadata.configs import Resource
 from mockcontroller.state.node import NodeState
 
 _HIGH_WATERMARK = -1

@@ -22,6 +22,7 @@ from collections.abc import Hashable, Iterable
 from typing import NamedTuple
 
 from kafkaproto.constants import AclOperation, AclResourceType
+from kafkaproto.kraft.metadata.acls import AclPattern
 from kafkaproto.messages import DeleteTopicsRequest, DeleteTopicsResponse, RemoveTopicRecord
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.messages.delete_topics_response import DeletableTopicResult
@@ -32,7 +33,6 @@ from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import Rejection
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
-from mockcontroller.metadata.acls import AclPattern
 from mockcontroller.state.node import NodeState
 
 FIRST_VERSION_WITH_IDS = 6

@@ -17,6 +17,8 @@ from itertools import groupby
 from operator import attrgetter
 
 from kafkaproto.constants import AclOperation, AclResourceType
+from kafkaproto.kraft.metadata.acl_search import AclSearch
+from kafkaproto.kraft.metadata.acls import Acl, AclPattern
 from kafkaproto.messages import DescribeAclsRequest, DescribeAclsResponse
 from kafkaproto.messages.describe_acls_response import AclDescription, DescribeAclsResource
 from kafkaproto.protocol.api_keys import ApiKey
@@ -25,8 +27,6 @@ from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
-from mockcontroller.metadata.acl_search import AclSearch
-from mockcontroller.metadata.acls import Acl, AclPattern
 from mockcontroller.state.node import NodeState
 
 

@@ -15,20 +15,20 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from kafkaproto.constants import AclOperation
+from kafkaproto.kraft.controller_rules.release_changes import INDEXES_QUOTAS
+from kafkaproto.kraft.metadata.java_hash import choose_copy_capacity, hash_string, sort_by_hash
+from kafkaproto.kraft.metadata.keyed_records import ClientQuotas
+from kafkaproto.kraft.metadata.quota_order import EntityKey, hash_entity
 from kafkaproto.messages import ClientQuotaRecord, DescribeClientQuotasRequest, DescribeClientQuotasResponse
 from kafkaproto.messages.describe_client_quotas_request import ComponentData
 from kafkaproto.messages.describe_client_quotas_response import EntityData, EntryData, ValueData
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import is_since
-from mockcontroller.decisions.release_changes import INDEXES_QUOTAS
 from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
-from mockcontroller.metadata.java_hash import choose_copy_capacity, hash_string, sort_by_hash
-from mockcontroller.metadata.keyed_records import ClientQuotas
-from mockcontroller.metadata.quota_order import EntityKey, hash_entity
 from mockcontroller.state.node import NodeState
 
 # The match types of a filter component.

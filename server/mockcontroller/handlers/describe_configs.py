@@ -24,6 +24,9 @@ from typing import NamedTuple
 from kafkaproto.config.definitions import ConfigDef
 from kafkaproto.config.values import whole_number
 from kafkaproto.constants import AclOperation, ConfigResourceType
+from kafkaproto.kraft.controller_rules.configs.rules import rules_of
+from kafkaproto.kraft.controller_rules.release_changes import CLIENT_METRICS_DEFAULTS
+from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Configs, Resource
 from kafkaproto.messages import DescribeConfigsRequest, DescribeConfigsResponse
 from kafkaproto.messages.describe_configs_response import (
     DescribeConfigsResourceResult,
@@ -35,16 +38,13 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.decisions.configs.changes import check_name, check_permission, is_known_type
 from mockcontroller.decisions.configs.loggers import describe_loggers
-from mockcontroller.decisions.configs.rules import rules_of
 from mockcontroller.decisions.configs.sources import Entry, NodeConfigs, metrics_entries
 from mockcontroller.decisions.configs.static_configs import list_controller_settings, list_static_configs
-from mockcontroller.decisions.release_changes import CLIENT_METRICS_DEFAULTS
 from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
-from mockcontroller.metadata.configs import ALL_BROKERS, Configs, Resource
 from mockcontroller.state.node import NodeState
 
 Configured = tuple[tuple[str, str], ...]

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from kafkaproto.constants import AclOperation, AclResourceType
+from kafkaproto.kraft.controller_rules.release_changes import GROUP_CONFIGS
+from kafkaproto.kraft.metadata.acls import AclPattern
 from kafkaproto.messages import DescribeGroupsRequest, DescribeGroupsResponse
 from kafkaproto.messages.describe_groups_response import DescribedGroup
 from kafkaproto.protocol.api_keys import ApiKey
@@ -10,11 +12,9 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.broker_role.coordinator import check_key
 from mockcontroller.broker_role.replicas import respond_paced
-from mockcontroller.decisions.release_changes import GROUP_CONFIGS
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
-from mockcontroller.metadata.acls import AclPattern
 from mockcontroller.state.node import NodeState
 
 _GROUP_NOT_FOUND_VERSION = 6

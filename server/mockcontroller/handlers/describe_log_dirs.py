@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import lru_cache, partial
 
 from kafkaproto.constants import AclOperation
+from kafkaproto.kraft.metadata.topics import Topic
 from kafkaproto.messages import DescribeLogDirsRequest, DescribeLogDirsResponse
 from kafkaproto.messages.describe_log_dirs_response import (
     DescribeLogDirsPartition,
@@ -17,7 +18,6 @@ from mockcontroller.broker_role.replicas import LOG_DIR, is_broker, respond_pace
 from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
-from mockcontroller.metadata.topics import Topic
 from mockcontroller.state.broker_state import VOLUME_BYTES
 from mockcontroller.state.node import NodeState
 

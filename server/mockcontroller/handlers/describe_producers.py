@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from kafkaproto.constants import AclOperation, ConfigResourceType
+from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import DescribeProducersRequest, DescribeProducersResponse
 from kafkaproto.messages.describe_producers_request import TopicRequest
 from kafkaproto.messages.describe_producers_response import PartitionResponse, TopicResponse
@@ -13,7 +14,6 @@ from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
-from mockcontroller.metadata.configs import Resource
 from mockcontroller.state.node import NodeState
 
 

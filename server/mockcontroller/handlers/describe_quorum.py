@@ -18,6 +18,7 @@ from __future__ import annotations
 import uuid
 
 from kafkaproto.constants import METADATA_TOPIC, AclOperation
+from kafkaproto.kraft.metadata.quorum import ReplicaKey
 from kafkaproto.messages import DescribeQuorumRequest, DescribeQuorumResponse
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.messages.describe_quorum_request import TopicData as RequestedTopic
@@ -28,7 +29,6 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
-from mockcontroller.metadata.quorum import ReplicaKey
 from mockcontroller.state.node import NodeState
 
 VOTER_IDENTITY_FIRST_VERSION = 2

@@ -17,6 +17,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from kafkaproto.constants import AclResourceType
+from kafkaproto.kraft.metadata.acls import AclPattern
+from kafkaproto.kraft.metadata.topics import Topic
 from kafkaproto.messages import DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse
 from kafkaproto.messages.describe_topic_partitions_response import (
     Cursor,
@@ -36,8 +38,6 @@ from mockcontroller.decisions.partitions.change_builder import NO_LEADER
 from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
-from mockcontroller.metadata.acls import AclPattern
-from mockcontroller.metadata.topics import Topic
 from mockcontroller.options.configs import check_topic_name
 from mockcontroller.state.node import NodeState
 

@@ -19,6 +19,7 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from kafkaproto.constants import ConfigOperation, ConfigResourceType
+from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig, AlterConfigsResource
 from kafkaproto.messages.incremental_alter_configs_response import AlterConfigsResourceResponse
@@ -32,7 +33,6 @@ from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
 from mockcontroller.exchange.api_error import ApiError, Rejection
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
-from mockcontroller.metadata.configs import Resource
 from mockcontroller.state.node import NodeState
 
 if TYPE_CHECKING:
@@ -171,7 +171,7 @@ def _apply_change(node: NodeState, resource: Resource, change: AlterableConfig, 
 def _find_list_definition(node: NodeState, resource: Resource, name: str) -> ConfigKey | None:
     """Return the definition of a config, or ``None`` if the config is not a list."""
     # Imported only when a list is changed, because the definitions take time to read.
-    from mockcontroller.decisions.configs.rules import rules_of
+    from kafkaproto.kraft.controller_rules.configs.rules import rules_of
 
     return rules_of(node.config.configs).list_of(resource.type, name)
 

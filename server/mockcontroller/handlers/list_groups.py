@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 from kafkaproto.constants import AclOperation, AclResourceType
+from kafkaproto.kraft.controller_rules.release_changes import TRIMS_STATE_FILTERS
+from kafkaproto.kraft.metadata.acls import AclPattern
 from kafkaproto.messages import ListGroupsRequest, ListGroupsResponse
 from kafkaproto.messages.list_groups_response import ListedGroup
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.broker_role.coordinator import is_coordinator
 from mockcontroller.broker_role.replicas import respond_paced
-from mockcontroller.decisions.release_changes import TRIMS_STATE_FILTERS
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
-from mockcontroller.metadata.acls import AclPattern
 from mockcontroller.state.node import NodeState
 
 

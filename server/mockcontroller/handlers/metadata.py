@@ -22,6 +22,8 @@ from collections.abc import Iterable, Iterator
 from copy import copy
 
 from kafkaproto.constants import METADATA_TOPIC, AclOperation, AclResourceType
+from kafkaproto.kraft.metadata.acls import AclPattern
+from kafkaproto.kraft.metadata.topics import Topic
 from kafkaproto.messages import CreateTopicsRequest, MetadataRequest, MetadataResponse
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.messages.create_topics_request import CreatableTopic
@@ -47,8 +49,6 @@ from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
-from mockcontroller.metadata.acls import AclPattern
-from mockcontroller.metadata.topics import Topic
 from mockcontroller.options.configs import check_topic_name
 from mockcontroller.state.node import NodeState
 

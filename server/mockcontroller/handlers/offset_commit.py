@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from kafkaproto.constants import AclOperation
+from kafkaproto.kraft.controller_rules.release_changes import COMMIT_GROUP_NOT_FOUND
 from kafkaproto.messages import OffsetCommitRequest, OffsetCommitResponse
 from kafkaproto.messages.offset_commit_request import OffsetCommitRequestTopic
 from kafkaproto.messages.offset_commit_response import OffsetCommitResponsePartition, OffsetCommitResponseTopic
@@ -11,7 +12,6 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.broker_role.coordinator import authorize_key, is_coordinator
 from mockcontroller.broker_role.replicas import TopicAccess, respond_paced
-from mockcontroller.decisions.release_changes import COMMIT_GROUP_NOT_FOUND
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads

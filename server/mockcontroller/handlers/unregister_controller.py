@@ -29,17 +29,17 @@ import logging
 from typing import TYPE_CHECKING, cast
 
 from kafkaproto.constants import AclOperation
+from kafkaproto.kraft.controller_rules.decommission import build_removal_record
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import UnregisterControllerResponse
 from kafkaproto.messages.decommission import DecommissionControllerResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.quorum.decommission import build_removal_record
+from kafkaupgrade.text import remedies
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
-from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.node import NodeState
-from mockcontroller.upgrade.text import remedies
 
 if TYPE_CHECKING:
     from kafkaproto.messages import UnregisterControllerRequest

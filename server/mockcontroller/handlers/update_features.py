@@ -21,6 +21,9 @@ import logging
 from collections.abc import Sequence
 
 from kafkaproto.constants import AclOperation
+from kafkaproto.kraft.controller_rules.features import FeatureContext, Update, range_map
+from kafkaproto.kraft.controller_rules.release_changes import ATOMIC_FEATURE_UPDATES, KRAFT_VERSION_UPGRADE
+from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.layout.nodes import MAX_TEXT
 from kafkaproto.messages import UpdateFeaturesRequest, UpdateFeaturesResponse
 from kafkaproto.messages.base import ZERO_UUID
@@ -28,16 +31,13 @@ from kafkaproto.messages.update_features_response import UpdatableFeatureResult
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import infer_release, is_since
+from kafkaupgrade.checks.blocker_report import Report
+from kafkaupgrade.checks.blockers import UpgradeContext, find_blockers
 from mockcontroller.decisions.features.records import update_batches
-from mockcontroller.decisions.features.validation import FeatureContext, Update, range_map
-from mockcontroller.decisions.release_changes import ATOMIC_FEATURE_UPDATES, KRAFT_VERSION_UPGRADE
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
-from mockcontroller.metadata.quorum import Voter
 from mockcontroller.state.node import NodeState
-from mockcontroller.upgrade.checks.blocker_report import Report
-from mockcontroller.upgrade.checks.blockers import UpgradeContext, find_blockers
 
 RESULTS_LAST_VERSION = 1
 """The last version whose response has a result for each feature."""

@@ -25,6 +25,8 @@ A real leader from 4.1 on crashes on an update of itself. The mock applies it, a
 from __future__ import annotations
 
 from kafkaproto.constants import AclOperation
+from kafkaproto.kraft.controller_rules.release_changes import KRAFT_VERSION_UPGRADE
+from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.messages import UpdateRaftVoterRequest, UpdateRaftVoterResponse
 from kafkaproto.messages.update_raft_voter_response import CurrentLeader
 from kafkaproto.protocol.api_keys import ApiKey
@@ -32,11 +34,9 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.decisions.quorum import voter_changes as changes
 from mockcontroller.decisions.quorum.raft_responses import check_epoch
-from mockcontroller.decisions.release_changes import KRAFT_VERSION_UPGRADE
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
-from mockcontroller.metadata.quorum import Voter
 from mockcontroller.state.node import NodeState
 
 FIRST_RELEASE = "4.0"

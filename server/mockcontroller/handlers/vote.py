@@ -20,6 +20,7 @@ fetches, so such a leader could commit nothing.
 
 from __future__ import annotations
 
+from kafkaproto.kraft.metadata.quorum import ReplicaKey
 from kafkaproto.messages import VoteResponse
 from kafkaproto.messages.vote_request import PartitionData as Candidate
 from kafkaproto.messages.vote_response import PartitionData
@@ -28,7 +29,6 @@ from mockcontroller.decisions.quorum.raft_responses import check_new_epoch, resp
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
-from mockcontroller.metadata.quorum import ReplicaKey
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NO_LEADER, LeaderAndEpoch
 

@@ -14,12 +14,13 @@ from typing import TYPE_CHECKING
 
 import trio
 
+from kafkaproto.constants import ANONYMOUS
 from kafkaproto.protocol import reauthentication
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import with_length
 from mockcontroller.exchange.errors import error_response
-from mockcontroller.exchange.requests import ANONYMOUS, Client, FaultyResponse, Reply, RequestContext
+from mockcontroller.exchange.requests import Client, FaultyResponse, Reply, RequestContext
 from mockcontroller.listener.connection import NEED_DATA, Closed, Connection
 from mockcontroller.listener.tls import HandshakeError, with_tls
 from mockcontroller.security.principal_mapping import NoRuleError

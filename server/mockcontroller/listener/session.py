@@ -33,8 +33,10 @@ from typing import TYPE_CHECKING, Final
 
 import trio
 
+from kafkaproto.constants import ANONYMOUS
+from kafkaproto.kraft.controller_rules.acl_hosts import client_host
 from kafkaproto.protocol.frames import Request
-from mockcontroller.exchange.requests import ANONYMOUS, Client, FaultyResponse, Reply, RequestContext
+from mockcontroller.exchange.requests import Client, FaultyResponse, Reply, RequestContext
 from mockcontroller.listener.connection import NEED_DATA, Closed, Connection
 from mockcontroller.listener.departed_peers import has_peer_closed
 from mockcontroller.listener.interfaces import AnswerFunction, RequestHandler, RequestObserver
@@ -43,7 +45,6 @@ from mockcontroller.listener.muting import Mute
 from mockcontroller.listener.response_queue import PeerGoneError, ResponseQueue, close_stream
 from mockcontroller.listener.sockets import TURN_S
 from mockcontroller.logs.formatters import request_log
-from mockcontroller.security.hosts import client_host
 
 if TYPE_CHECKING:
     from mockcontroller.listener.handshake import LimitedSession

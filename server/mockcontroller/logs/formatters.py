@@ -123,7 +123,7 @@ def _format_request_prefix(
     peer: str, principal: str, client_id: str | None, request_name: str, api_version: int
 ) -> str:
     # This is most of the work of a line, and the same for all requests of one kind on a connection.
-    from mockcontroller.exchange.requests import ANONYMOUS
+    from kafkaproto.constants import ANONYMOUS
 
     sender = escape(peer) if principal == ANONYMOUS else quote(f"{principal}@{peer}")
     client_id_field = "-" if client_id is None else quote(client_id)

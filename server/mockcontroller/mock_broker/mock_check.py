@@ -5,9 +5,9 @@ from __future__ import annotations
 from ipaddress import ip_address
 
 from kafkaproto.client import Address, Connection
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages import ApiVersionsRequest, ApiVersionsResponse
 from mockcontroller.exchange.identification import MOCK_TAG
-from mockcontroller.options.table import OptionError
 
 
 class NotAMockError(OptionError):

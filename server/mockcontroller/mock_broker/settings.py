@@ -24,13 +24,13 @@ from kafkaproto.config.node_listeners import (
 from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.server_properties import ServerProperties
 from kafkaproto.constants import SecurityProtocol
+from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.addresses import Address, parse_addresses
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import RELEASES, release_facts, release_of
-from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.mock_broker.mock_check import require_loopback
 from mockcontroller.options.node_settings import read
-from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
     from kafkaproto.config.definitions import ConfigDef

@@ -15,6 +15,7 @@ import trio
 
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.uuids import random_uuid, uuid_to_text
+from mockcontroller.node.errors import ClusterStateError, RealBrokerError  # noqa: F401 - both are released under this module
 from mockcontroller.node.ports import close_listeners, listen_for
 from mockcontroller.node.running_nodes import RunningNodes
 from mockcontroller.options.listener_config import ListenerConfig, loopback_of
@@ -23,27 +24,16 @@ if TYPE_CHECKING:
     from mockcontroller.exchange.requests import RequestContext
     from mockcontroller.faults.registry import FaultRegistry
     from mockcontroller.listener.server import OpenListener
-    from mockcontroller.node.broker_runner import BrokerRunner
     from mockcontroller.node.cluster_faults import ClusterFaults
     from mockcontroller.node.node import Node
     from mockcontroller.node.notifier import Notifier
     from mockcontroller.node.plan import Plan
-    from mockcontroller.node.real_brokers import RealBrokers
+    from mockcontroller.node.real_brokers.brokers import RealBrokers
+    from mockcontroller.node.real_brokers.runner import BrokerRunner
     from mockcontroller.options.listener_config import ListenerKind
     from mockcontroller.state.committer import HeldCommitter
     from mockcontroller.state.node import NodeState
     from mockcontroller.state.raft import Raft
-
-
-class RealBrokerError(RuntimeError):
-    """The brokers of ``--real-brokers`` did not start."""
-
-    def __str__(self) -> str:
-        return f"cannot start real brokers: {super().__str__()}"
-
-
-class ClusterStateError(ValueError):
-    """The operation is impossible in the cluster's current state."""
 
 
 class Cluster:
@@ -429,7 +419,7 @@ class Cluster:
         """Start the brokers of ``--real-brokers``, if any. If that fails, stop the cluster before raising."""
         if self.plan.real_brokers is None:
             return
-        from mockcontroller.node.real_brokers import RealBrokers
+        from mockcontroller.node.real_brokers.brokers import RealBrokers
 
         self._real_brokers = RealBrokers(self, self.plan.real_brokers)
         try:

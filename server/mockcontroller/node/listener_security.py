@@ -12,11 +12,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from kafkaproto.config.node_listeners import split_list
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.security.jaas import SETTING as JAAS
 from kafkaproto.security.jaas import build_sasl_properties, jaas_from_environment
 from mockcontroller.node.node import Security
 from mockcontroller.options.node_settings import CLIENT_AUTH, ENABLED_MECHANISMS, Settings
-from mockcontroller.options.table import OptionError
 from mockcontroller.security.listener_security import ListenerSecurity
 
 if TYPE_CHECKING:

@@ -16,10 +16,10 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar
 import trio
 
 from kafkaproto.constants import SecurityProtocol
+from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.controller.controller import Controller
 from mockcontroller.listener.server import Server
-from mockcontroller.metadata.registrations import Endpoint
 
 if TYPE_CHECKING:
     from kafkaproto.messages import ApiVersionsResponse
@@ -172,6 +172,6 @@ def _derive_seed(seed: int | str | None, raft: Raft | None) -> int | str | None:
 
 def _adapt_to_release(security: ListenerSecurity, release: str) -> ListenerSecurity:
     # Imported here, so that a mock without secured listeners starts without it.
-    from mockcontroller.decisions.release_changes import REJECTS_LONG_SESSIONS
+    from kafkaproto.kraft.controller_rules.release_changes import REJECTS_LONG_SESSIONS
 
     return security.copy_for_node(rejects_long_sessions=is_since(release, REJECTS_LONG_SESSIONS))

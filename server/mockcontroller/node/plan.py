@@ -10,6 +10,7 @@ import time
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.addresses import parse_addresses
 from mockcontroller.listener.limits import Limits
 from mockcontroller.node.node import OPEN_TO_ALL, Security
@@ -17,13 +18,13 @@ from mockcontroller.options.configs import check_replicas
 from mockcontroller.options.listeners import OF_SECURITY, listeners_of
 from mockcontroller.options.node import NodeConfig, ids_of
 from mockcontroller.options.scenario import warn_of_process_options, with_scenario
-from mockcontroller.options.table import OF_ONE_NODE, OptionError, check, default_of
+from mockcontroller.options.table import OF_ONE_NODE, check, default_of
 from mockcontroller.state.raft import Raft
 
 if TYPE_CHECKING:
     from kafkaproto.client import ClientConfig
     from mockcontroller.faults.reach import FaultReach
-    from mockcontroller.node.real_broker_config import RealBrokerConfig
+    from mockcontroller.node.real_brokers.config import RealBrokerConfig
     from mockcontroller.options.listener_config import ListenerConfig
     from mockcontroller.storage.options import StorageOptions
     from mockcontroller.storage.store import Store
@@ -232,7 +233,7 @@ def _add_real_brokers(plan: Plan, options: Mapping[str, Any]) -> Plan:
     """Return the plan with the brokers of ``--real-brokers``, if there are any."""
     if not options.get("real_brokers"):
         return plan
-    from mockcontroller.node.real_broker_config import add_real_brokers
+    from mockcontroller.node.real_brokers.config import add_real_brokers
 
     return add_real_brokers(
         plan,
@@ -293,7 +294,7 @@ def _load_nodes(options: Mapping[str, Any], listener_name: str) -> tuple[tuple[N
 
 def _open_store(options: Mapping[str, Any], node_options: Mapping[str, Any]) -> Store:
     """Open the store. On a terminal, a line shows the progress of a long load."""
-    from mockcontroller.storage.progress import ProgressLine
+    from kafkaproto.kraft.log_reading.progress import ProgressLine
     from mockcontroller.storage.startup import open_store
 
     source = options.get("from_controller") or options.get("from_") or options["data_dir"]

@@ -6,12 +6,13 @@ import re
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.releases import ReleaseFacts, is_since, release_facts
 from kafkaproto.schema.definitions import overlay_entries
 from kafkaproto.schema.model import MessageKind
 from mockcontroller.options.api_names import api_keys
 from mockcontroller.options.listener_config import ListenerKind
-from mockcontroller.options.table import OptionError, suggest_name
+from mockcontroller.options.table import suggest_name
 
 _TELEMETRY_API_KEYS = frozenset({71, 72})
 """GetTelemetrySubscriptions and PushTelemetry, which a broker advertises only with a client telemetry plugin."""

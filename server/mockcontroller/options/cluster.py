@@ -12,10 +12,11 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.releases import RELEASES, release_facts, release_of
 from kafkaproto.uuids import random_uuid, uuid_to_text
 from mockcontroller.options.node import NODES_MAX, NodeConfig, StaleRegistration
-from mockcontroller.options.table import OPTIONS, Option, OptionError, default_of
+from mockcontroller.options.table import OPTIONS, Option, default_of
 
 _EXPECTED_FORM = "expected ID=RELEASE[/patched|vanilla][/SETTING=VALUE]..., for example 3000=4.2/patched"
 _NODE_SETTINGS = {option.flag.removeprefix("--"): option for option in OPTIONS.values() if option.in_nodes}

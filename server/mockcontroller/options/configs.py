@@ -6,8 +6,9 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from kafkaproto.constants import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS
+from kafkaproto.kraft.controller_rules.options import OptionError, parse_validation_options
 from kafkaproto.protocol.releases import RELEASES, release_of
-from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
     from kafkaproto.config.constraints import Constraints
@@ -22,8 +23,6 @@ _COUNT_LIMITS = {"partitions": PARTITIONS_MAX, "replicas": 2**15 - 1}
 _TOPIC_NAME_PATTERN = r"[a-zA-Z0-9._-]+"
 
 AUTO_CREATE_TOPICS = "auto.create.topics.enable"
-MIN_INSYNC_REPLICAS = "min.insync.replicas"
-DEFAULT_MIN_INSYNC_REPLICAS = "1"
 APPLIED_CONFIGS = (AUTO_CREATE_TOPICS, MIN_INSYNC_REPLICAS)
 """The properties of ``--config`` and ``--override`` that take effect, besides those of listeners."""
 
@@ -64,26 +63,8 @@ class ConfigSettings(NamedTuple):
 
     @classmethod
     def of(cls, options: Mapping[str, Any]) -> ConfigSettings:
-        """Build the settings from a node's options. Raises ``OptionError``.
-
-        The constraints file is read once, here. Its errors are therefore reported before the node runs, and later
-        changes to it take effect at the next start.
-        """
-        validation = options.get("config_validation")
-        constraints_path = options.get("config_constraints")
-        if validation not in (None, True, False, "on", "off"):
-            raise OptionError(f"--config-validation {validation}: must be on or off")
-        if validation is None:
-            validates = constraints_path is not None
-        else:
-            validates = validation in (True, "on")
-
-        constraints = None
-        if constraints_path is not None:
-            if not validates:
-                raise OptionError("--config-constraints has no effect with --config-validation off")
-            constraints = _load_constraints(str(constraints_path))
-
+        """Build the settings from a node's options. Raises ``OptionError``."""
+        validates, constraints = parse_validation_options(options)
         return cls(
             static_configs=bool(options.get("static_configs")),
             validation=validates,
@@ -91,16 +72,6 @@ class ConfigSettings(NamedTuple):
             topics=_parse_topics(options.get("topic") or ()),
             release=release_of(str(options.get("release") or RELEASES[-1])),
         )
-
-
-def _load_constraints(path: str) -> Constraints:
-    # Imported only if there is a file, because the definitions take time to read.
-    from kafkaproto.config.constraints import describe_load_error, load_constraints
-
-    try:
-        return load_constraints(path)
-    except (OSError, ValueError) as error:
-        raise OptionError(f"--config-constraints {describe_load_error(path, error)}") from None
 
 
 def _parse_topics(texts: str | Iterable[str]) -> tuple[InitialTopic, ...]:

@@ -13,9 +13,10 @@ import re
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.text_files import parse_json
 from mockcontroller.options.faults import ACTIONS, MODIFIERS, PARAMETERS
-from mockcontroller.options.table import OptionError, suggest_name
+from mockcontroller.options.table import suggest_name
 
 _PARAMETER = re.compile(r"\s*(?P<name>[^\s=]+)(?:=(?P<value>\S*))?")
 """``NAME`` or ``NAME=VALUE``, after any white space."""

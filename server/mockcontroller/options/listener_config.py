@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Literal, NamedTuple, get_args
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.addresses import Address
-from mockcontroller.options.table import OptionError
 
 ListenerKind = Literal["controller", "broker"]
 """The kinds of listeners, by their names in the release facts."""

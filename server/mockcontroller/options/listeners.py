@@ -10,9 +10,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.options.listener_config import LISTENER_KINDS, ListenerAddresses, ListenerConfig, ListenerKind
-from mockcontroller.options.table import OptionError, default_of, flag
+from mockcontroller.options.table import default_of, flag
 
 if TYPE_CHECKING:
     from mockcontroller.options.node_settings import NodeSettings

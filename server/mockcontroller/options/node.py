@@ -10,6 +10,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple, Unpack
 
+from kafkaproto.kraft.controller_rules.behaviour import Behaviour, behaviour_of
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.addresses import Address, parse_voter
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.protocol.releases import (
@@ -20,10 +22,9 @@ from kafkaproto.protocol.releases import (
     release_facts,
     release_of,
 )
-from mockcontroller.options.behaviour import Behaviour, behaviour_of
 from mockcontroller.options.configs import ConfigSettings
 from mockcontroller.options.listener_config import LISTENER_KINDS, ListenerKind
-from mockcontroller.options.table import OptionError, node_values
+from mockcontroller.options.table import node_values
 
 if TYPE_CHECKING:
     from mockcontroller.options.typed import NodeOptions

@@ -24,10 +24,11 @@ from kafkaproto.config.node_listeners import (
 from kafkaproto.config.providers import PROVIDERS, ResolvedProperties
 from kafkaproto.config.values import ConfigError
 from kafkaproto.constants import SecurityProtocol
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.schema.config_facts import config_facts, listener_suffix
 from mockcontroller.options.configs import APPLIED_CONFIGS
 from mockcontroller.options.listener_config import ListenerAddresses, ListenerConfig, is_wildcard, loopback_of
-from mockcontroller.options.table import CONTROLLER_SETTINGS, OptionError, flag
+from mockcontroller.options.table import CONTROLLER_SETTINGS, flag
 
 if TYPE_CHECKING:
     from kafkaproto.protocol.addresses import Address

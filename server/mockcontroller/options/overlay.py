@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from kafkaproto.errors import SchemaError
-from mockcontroller.options.table import OptionError
+from kafkaproto.kraft.controller_rules.options import OptionError
 
 if TYPE_CHECKING:
     from kafkaproto.sets import SchemaSet

@@ -11,9 +11,9 @@ from typing import Any
 
 from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.values import ConfigError
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.options.configs import APPLIED_CONFIGS
 from mockcontroller.options.node_settings import read
-from mockcontroller.options.table import OptionError
 
 _log = logging.getLogger("mockcontroller.options")
 

@@ -17,6 +17,13 @@ from itertools import chain
 from os import PathLike
 from typing import Any, Literal, NamedTuple
 
+from kafkaproto.kraft.controller_rules.options import (
+    CONSTRAINTS_DEFAULT,
+    CONSTRAINTS_HELP,
+    VALIDATION_DEFAULT,
+    VALIDATION_HELP,
+    OptionError,
+)
 from kafkaproto.protocol.releases import RELEASES
 from kafkaproto.tools.connection_options import CONNECT_TO_HELP, EXPECT_CLUSTER_ID_HELP
 
@@ -459,16 +466,12 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             PATH, otherwise="Kafka's own messages",
         ),
         Option(
-            "config_validation", "on|off",
-            "validate configs against metadata.version; on: broker and topic configs are checked when altered, and "
-            "all of them when metadata.version changes, by Kafka's rules and the constraints of that level; off: "
-            "only topic configs are checked, as in Kafka 4.4",
-            ON_OR_OFF, otherwise="off, on with --config-constraints",
+            "config_validation", "on|off", VALIDATION_HELP,
+            ON_OR_OFF, otherwise=VALIDATION_DEFAULT,
         ),
         Option(
-            "config_constraints", "FILE",
-            "TOML or Python file of config constraints by metadata.version, or builtin for the limits of each release",
-            PATH, otherwise="only Kafka's own rules",
+            "config_constraints", "FILE", CONSTRAINTS_HELP,
+            PATH, otherwise=CONSTRAINTS_DEFAULT,
         ),
         Option(
             "topic", "NAME[:PARTITIONS[:REPLICAS]]",
@@ -559,10 +562,6 @@ OF_ONE_NODE = frozenset(
     name for name, option in OPTIONS.items() if option.scope in (Scope.NODE, Scope.CLUSTER) and name != "nodes"
 )
 """The options that configure a single node."""
-
-
-class OptionError(ValueError):
-    """An option is invalid, or contradicts another. The message is one line that names the option."""
 
 
 class UnknownOptionError(OptionError, TypeError):

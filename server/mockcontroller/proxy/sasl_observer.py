@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 
+from kafkaproto.constants import ANONYMOUS
 from kafkaproto.messages import (
     SaslAuthenticateRequest,
     SaslAuthenticateResponse,
@@ -17,7 +18,6 @@ from kafkaproto.messages import (
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.frames import Request
 from kafkaproto.protocol.scram import MECHANISMS as SCRAM_MECHANISMS
-from mockcontroller.exchange.requests import ANONYMOUS
 
 _SCRAM_ROUND_TRIPS = 2
 _PLAIN_ROUND_TRIPS = 1

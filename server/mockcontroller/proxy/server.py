@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 
 import trio
 
+from kafkaproto.kraft.controller_rules.acl_hosts import client_host
 from mockcontroller.exchange.requests import Client
 from mockcontroller.listener.server import SessionServer
 from mockcontroller.proxy.session import ProxyHooks, ProxySession
-from mockcontroller.security.hosts import client_host
 
 if TYPE_CHECKING:
     from kafkaproto.protocol.addresses import Address

@@ -23,9 +23,9 @@ from pathlib import Path
 
 from javaproperties import dumps
 
+from kafkaproto.kraft.binaries.java import java_environment
 from mockcontroller.real_kafka import supervisor
 from mockcontroller.real_kafka.class_archive import DISABLING_VARIABLE
-from mockcontroller.real_kafka.java import java_environment
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.process import CLUSTER_ID, NodeFailedError, reserve_port
 from mockcontroller.real_kafka.process_group import kill_group

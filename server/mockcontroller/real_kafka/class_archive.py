@@ -20,8 +20,9 @@ from functools import cache
 from pathlib import Path
 from typing import Self
 
+from kafkaproto.kraft.binaries.java import JVM_OPTION_VARIABLES
+
 DISABLING_VARIABLE = "KAFKAPROTO_NO_CLASS_ARCHIVE"
-JVM_OPTION_VARIABLES = ("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS")
 
 KEPT_ARCHIVES = 3
 """The number of archives kept per release, so that JVMs that take turns do not remove one another's archive."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from mockcontroller.real_kafka.distribution import parse_version
+from kafkaproto.kraft.binaries.distribution import parse_version
 
 _TOOLS = "org.apache.kafka.tools"
 

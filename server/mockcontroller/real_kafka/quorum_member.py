@@ -17,6 +17,7 @@ from typing import Literal, NamedTuple, Protocol, TypeVar
 
 import kafkaproto
 from kafkaproto.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS, METADATA_PARTITION
+from kafkaproto.kraft.binaries.distribution import parse_version
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,
@@ -29,7 +30,6 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, MetaProperties, write_meta_properties
 from kafkaproto.uuids import uuid_from_text
-from mockcontroller.real_kafka.distribution import parse_version
 from mockcontroller.real_kafka.process import NodeFailedError, RealNode, random_uuid
 
 Role = Literal["broker", "controller"]

@@ -19,10 +19,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TypedDict, Unpack
 
+from kafkaproto.kraft.binaries.distribution import KafkaDistribution, default_cache
+from kafkaproto.kraft.binaries.errors import KafkaUnavailable
+from kafkaproto.kraft.binaries.java import find_java, java_environment, read_java_version
 from mockcontroller.real_kafka.class_archive import ClassArchive, is_archive_allowed
-from mockcontroller.real_kafka.distribution import KafkaDistribution, default_cache
-from mockcontroller.real_kafka.errors import KafkaUnavailable
-from mockcontroller.real_kafka.java import find_java, java_environment, read_java_version
 from mockcontroller.real_kafka.main_classes import main_class
 
 __all__ = [

@@ -9,8 +9,8 @@ from __future__ import annotations
 import uuid
 from collections.abc import Iterator
 
+from kafkaproto.kraft.metadata.quorum import ReplicaKey
 from kafkaproto.messages.base import ZERO_UUID
-from mockcontroller.metadata.quorum import ReplicaKey
 
 SESSION_MS = 300_000
 """An observer expires after this time without a fetch."""

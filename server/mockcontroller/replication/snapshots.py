@@ -12,9 +12,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO, NamedTuple
 
 if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.image import Image
     from kafkaproto.records.snapshot import SnapshotId
     from kafkaproto.sets import SchemaSet
-    from mockcontroller.metadata.image import Image
 
 _MAX_OPEN_FILES = 4
 """Followers do not report when they have finished a snapshot, so beyond this limit the oldest file is closed."""
@@ -122,7 +122,7 @@ def _write_temporary_snapshot(source: InitialImage, codec: SchemaSet) -> BinaryI
     """Write an image as a snapshot, and return the open file, which stays readable after its directory is removed."""
     import tempfile
 
-    from mockcontroller.metadata.snapshot import write_snapshot
+    from kafkaproto.kraft.metadata.snapshot import write_snapshot
 
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
         path = write_snapshot(

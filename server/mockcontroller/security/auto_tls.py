@@ -16,7 +16,7 @@ from pathlib import Path
 import trustme
 from javaproperties import join_key_value
 
-from mockcontroller.options.table import OptionError
+from kafkaproto.kraft.controller_rules.options import OptionError
 
 _AUTHORITY_FILE_NAME = "authority.pem"
 _WORLD_READABLE_MODE = 0o644

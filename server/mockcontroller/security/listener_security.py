@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from kafkaproto.config.node_listeners import build_config_prefix
 from kafkaproto.config.values import ConfigError
+from kafkaproto.constants import ANONYMOUS
 from kafkaproto.protocol.scram import MECHANISMS, ScramKeys
 from kafkaproto.schema.config_facts import config_facts
 from kafkaproto.security.jaas import SETTING as JAAS
 from kafkaproto.security.jaas import jaas_from_environment, parse_jaas
-from mockcontroller.exchange.requests import ANONYMOUS
 from mockcontroller.options.node_settings import ENABLED_MECHANISMS
 from mockcontroller.security.oauth_tokens import HANDLER, TokenRules
 from mockcontroller.security.principal_mapping import SETTING as RULES

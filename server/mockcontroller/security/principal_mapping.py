@@ -10,11 +10,12 @@ from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from kafkaproto.config.values import ConfigError
+from kafkaproto.constants import PRINCIPAL_MAPPING_RULES
 
 if TYPE_CHECKING:
     from cryptography.x509 import Name, NameAttribute
 
-SETTING = "ssl.principal.mapping.rules"
+SETTING = PRINCIPAL_MAPPING_RULES
 
 _SHORT_NAMES = {
     "2.5.4.3": "CN",

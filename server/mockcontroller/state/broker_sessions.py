@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Iterator
 import trio
 
 from kafkaproto._compat import alias_attribute
-from mockcontroller.metadata.brokers import BrokerRegistration, Brokers
+from kafkaproto.kraft.metadata.brokers import BrokerRegistration, Brokers
 
 FENCED_BROKERS_HAVE_SESSIONS = "4.0"
 """The first release in which a broker keeps its session while it is fenced."""

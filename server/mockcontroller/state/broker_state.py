@@ -7,8 +7,8 @@ from collections.abc import Callable, Container
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.registrations import Endpoint
     from kafkaproto.protocol.releases import ReleaseFacts
-    from mockcontroller.metadata.registrations import Endpoint
 
 CommittedOffset = tuple[int, int, str]
 """An offset that a group committed, its leader epoch, and its metadata."""

@@ -9,23 +9,23 @@ from functools import cached_property
 from random import Random
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
+from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST
+from kafkaproto.kraft.metadata.brokers import BrokerRegistration, own_incarnation
+from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.protocol.releases import ReleaseFacts, is_since
-from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
-from mockcontroller.metadata.brokers import BrokerRegistration, own_incarnation
-from mockcontroller.metadata.image import Image
 from mockcontroller.options.listener_config import ListenerConfig, ListenerKind
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.broker_sessions import FENCED_BROKERS_HAVE_SESSIONS, BrokerSessions
 from mockcontroller.state.raft import NO_LEADER, Raft
 
 if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.acls import AclPattern
+    from kafkaproto.kraft.metadata.quorum import Voter
     from kafkaproto.messages import ApiVersionsResponse
     from kafkaproto.messages.base import Message
     from kafkaproto.protocol.error_codes import ErrorCode
     from kafkaproto.sets import SchemaSet
     from mockcontroller.exchange.requests import RequestContext
-    from mockcontroller.metadata.acls import AclPattern
-    from mockcontroller.metadata.quorum import Voter
     from mockcontroller.security import Authorizer
 
 M = TypeVar("M", bound="Message")
@@ -176,8 +176,8 @@ class NodeState:
             return True
         # Imported only here, because most nodes have no authorizer.
         from kafkaproto.constants import AclOperation
-        from mockcontroller.metadata.acls import CLUSTER
-        from mockcontroller.security.authorizer import Requester, format_pattern
+        from kafkaproto.kraft.controller_rules.authorizer import Requester, format_pattern
+        from kafkaproto.kraft.metadata.acls import CLUSTER
 
         if resource is None:
             resource = CLUSTER

@@ -22,15 +22,15 @@ from random import Random
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from kafkaproto._compat import alias_attribute
+from kafkaproto.kraft.metadata.log import InMemoryLog, PendingBatch
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.uuids import random_uuid
-from mockcontroller.metadata.log import InMemoryLog, PendingBatch
 from mockcontroller.state.broker_state import BrokerState
 
 if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.image import Image
+    from kafkaproto.kraft.metadata.quorum import ReplicaKey, Voter
     from mockcontroller.exchange.requests import Reply, RequestContext
-    from mockcontroller.metadata.image import Image
-    from mockcontroller.metadata.quorum import ReplicaKey, Voter
     from mockcontroller.replication.replication import Replication
     from mockcontroller.replication.snapshots import InitialImage
     from mockcontroller.state.node import NodeState

@@ -12,22 +12,23 @@ from pathlib import Path
 
 from kafkaproto.constants import METADATA_PARTITION
 from kafkaproto.errors import SchemaError
+from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.errors import DirectoryError
+from kafkaproto.kraft.log_reading.replay import LoadResult
+from kafkaproto.kraft.log_reading.unknown_records import UnknownRecords
+from kafkaproto.kraft.metadata.log import InMemoryLog
+from kafkaproto.kraft.metadata.snapshot import write_snapshot
 from kafkaproto.records.files import sync_directory
 from kafkaproto.sets import SchemaSet
 from kafkaproto.uuids import random_uuid
-from mockcontroller.metadata.log import InMemoryLog
-from mockcontroller.metadata.snapshot import write_snapshot
 from mockcontroller.options.node import NodeConfig
-from mockcontroller.options.table import OptionError, flag
+from mockcontroller.options.table import flag
 from mockcontroller.storage.data_directory import UNFINISHED_COPY
-from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.effective_options import FIRST_START_OPTIONS, EffectiveOptions
-from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.options import StorageOptions
-from mockcontroller.storage.replay import LoadResult
 from mockcontroller.storage.store import Store
 from mockcontroller.storage.store_builder import StoreBuilder, create_partition, list_voter_directories, log_load_result
-from mockcontroller.storage.unknown_records import UnknownRecords
 
 logger = logging.getLogger("mockcontroller.storage")
 
@@ -125,7 +126,7 @@ def _load_running_cluster(
     builder: StoreBuilder, unknown_records: UnknownRecords
 ) -> tuple[MetadataDirectory, LoadResult]:
     # Imported only here, because the client takes time to import.
-    from mockcontroller.storage.remote_log import read_cluster
+    from kafkaproto.client.remote_log import read_cluster
 
     options = builder.options
     assert options.controllers is not None

@@ -9,11 +9,11 @@ from __future__ import annotations
 from pathlib import Path
 
 from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.records.files import UNFINISHED, make_directory
 from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT
 from kafkaproto.records.state_files import META_PROPERTIES_FILE
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.lock import LOCK_FILE, DirectoryLock
 
 UNFINISHED_COPY = "copy-unfinished"

@@ -9,20 +9,21 @@ import logging
 from pathlib import Path
 
 from kafkaproto.constants import METADATA_TOPIC_ID
+from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.errors import DirectoryError
+from kafkaproto.kraft.log_reading.loader import formatted_level
+from kafkaproto.kraft.log_reading.replay import LoadResult
+from kafkaproto.kraft.metadata.features import FinalizedFeatures
+from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.records.state_files import PARTITION_METADATA_FILE, MetaProperties, write_partition_metadata
 from kafkaproto.uuids import uuid_to_text
-from mockcontroller.metadata.features import FinalizedFeatures
-from mockcontroller.metadata.image import Image
 from mockcontroller.options.node import NodeConfig
-from mockcontroller.options.table import OptionError, flag
+from mockcontroller.options.table import flag
 from mockcontroller.state.raft import Raft
-from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.disk_log import DiskLog
 from mockcontroller.storage.effective_options import EffectiveOptions
-from mockcontroller.storage.errors import DirectoryError
-from mockcontroller.storage.loader import formatted_level
 from mockcontroller.storage.recovery import align, remove_leftovers
-from mockcontroller.storage.replay import LoadResult
 from mockcontroller.storage.store import Store
 from mockcontroller.storage.store_builder import (
     StoreBuilder,

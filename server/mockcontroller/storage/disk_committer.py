@@ -7,9 +7,9 @@ from collections.abc import Callable
 
 import trio
 
+from kafkaproto.kraft.log_reading.errors import os_reason
 from mockcontroller.state.committer import CommitFailedError, Committer
 from mockcontroller.storage.disk_log import DiskLog
-from mockcontroller.storage.errors import os_reason
 
 logger = logging.getLogger("mockcontroller.storage")
 

@@ -25,6 +25,8 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
+from kafkaproto.kraft.log_reading.batches import BatchReader
+from kafkaproto.kraft.metadata.log import Batch, EpochOffset, InMemoryLog, PendingBatch
 from kafkaproto.messages import KRaftVersionRecord, LeaderChangeMessage, QuorumStateData
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.messages.quorum_state_data import Voter
@@ -41,8 +43,6 @@ from kafkaproto.records.state_files import (
     write_quorum_state,
 )
 from kafkaproto.sets import SchemaSet
-from mockcontroller.metadata.log import Batch, EpochOffset, InMemoryLog, PendingBatch
-from mockcontroller.storage.batches import BatchReader
 from mockcontroller.storage.segments import Segments
 
 REMEMBERED_BATCHES = 1024

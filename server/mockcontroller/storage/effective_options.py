@@ -12,15 +12,16 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.errors import DirectoryError
+from kafkaproto.kraft.log_reading.loader import voters_of
+from kafkaproto.kraft.log_reading.replay import LoadResult
+from kafkaproto.kraft.metadata.image import Image
+from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.messages import UnregisterControllerRecord
 from kafkaproto.protocol.releases import METADATA_VERSION, RELEASES, ReleaseFacts, release_facts
-from mockcontroller.metadata.image import Image
-from mockcontroller.metadata.quorum import Voter
 from mockcontroller.options.node import NodeConfig, StaleRegistration
-from mockcontroller.options.table import OptionError
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.errors import DirectoryError
-from mockcontroller.storage.replay import LoadResult
 
 FIRST_START_OPTIONS = ("metadata_version", "quorum", "voters", "register")
 """The options that apply only to a new log, except that the voters of a static quorum may be given for any log."""
@@ -191,22 +192,6 @@ class EffectiveOptions:
     led_by = replace_voters
     lacks = is_unknown_node
     config = build_config
-
-
-def voters_of(directory: MetadataDirectory, loaded: LoadResult) -> tuple[int, ...]:
-    """Return the ids of the quorum's voters, or an empty tuple if nothing names them.
-
-    In a dynamic quorum the log records them. In a static quorum the leader names them after each election. If a
-    snapshot has replaced that part of the log, they come from the quorum state.
-    """
-    quorum = loaded.image.quorum
-    if quorum.kraft_version > 0:
-        return tuple(voter.voter_id for voter in quorum.recorded_voters)
-    if loaded.announced_voters:
-        return loaded.announced_voters
-    if directory.quorum_state is None:
-        return ()
-    return tuple(voter.voter_id for voter in directory.quorum_state.current_voters or ())
 
 
 def _choose_node_id(directory: MetadataDirectory, voters: Sequence[int]) -> int | None:

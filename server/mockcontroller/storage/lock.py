@@ -11,8 +11,8 @@ import os
 import sys
 from pathlib import Path
 
+from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.records.files import open_private
-from mockcontroller.storage.errors import DirectoryError
 
 LOCK_FILE = ".lock"
 

@@ -8,12 +8,12 @@ from __future__ import annotations
 import shlex
 from pathlib import Path
 
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.errors import DamagedLogError
+from kafkaproto.kraft.log_reading.replay import LoadResult
 from kafkaproto.records.files import UNFINISHED
 from kafkaproto.records.log import log_segments
 from kafkaproto.records.segment import recover_segment, remove_segment, segment_base_offset, truncate_segment
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.errors import DamagedLogError
-from mockcontroller.storage.replay import LoadResult
 
 
 def align(directory: MetadataDirectory, loaded: LoadResult) -> int:

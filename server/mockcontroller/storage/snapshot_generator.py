@@ -15,13 +15,13 @@ from typing import NamedTuple
 
 import trio
 
+from kafkaproto.kraft.log_reading.errors import os_reason
+from kafkaproto.kraft.metadata.image import Image
+from kafkaproto.kraft.metadata.snapshot import write_snapshot
 from kafkaproto.records.snapshot import SnapshotId, snapshot_id, snapshots
 from kafkaproto.sets import SchemaSet
-from mockcontroller.metadata.image import Image
-from mockcontroller.metadata.snapshot import write_snapshot
 from mockcontroller.options.table import default_of
 from mockcontroller.storage.disk_log import DiskLog
-from mockcontroller.storage.errors import os_reason
 
 logger = logging.getLogger("mockcontroller.storage")
 

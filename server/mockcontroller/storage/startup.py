@@ -11,11 +11,11 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
+from kafkaproto.kraft.log_reading.errors import DirectoryError, os_reason
+from kafkaproto.kraft.log_reading.replay import Progress
 from mockcontroller.storage.copied_store import open_copy
 from mockcontroller.storage.directory_store import open_data_directory
-from mockcontroller.storage.errors import DirectoryError, os_reason
 from mockcontroller.storage.options import StorageOptions
-from mockcontroller.storage.replay import Progress
 from mockcontroller.storage.store import Store
 from mockcontroller.storage.store_builder import StoreBuilder
 

@@ -7,14 +7,14 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from mockcontroller.metadata.image import Image
+from kafkaproto.kraft.log_reading.errors import os_reason
+from kafkaproto.kraft.metadata.image import Image
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.committer import Committer
 from mockcontroller.state.raft import Raft
 from mockcontroller.storage.disk_committer import DiskCommitter
 from mockcontroller.storage.disk_log import DiskLog
 from mockcontroller.storage.effective_options import EffectiveOptions
-from mockcontroller.storage.errors import os_reason
 from mockcontroller.storage.lock import DirectoryLock
 from mockcontroller.storage.snapshot_generator import SnapshotGenerator, SnapshotLimits
 

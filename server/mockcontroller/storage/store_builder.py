@@ -10,6 +10,13 @@ from pathlib import Path
 from typing import Any
 
 from kafkaproto.constants import METADATA_PARTITION, METADATA_TOPIC_ID
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.errors import DamagedLogError, DirectoryError
+from kafkaproto.kraft.log_reading.loader import load
+from kafkaproto.kraft.log_reading.replay import LoadResult, Progress
+from kafkaproto.kraft.log_reading.unknown_records import UnknownRecords
+from kafkaproto.kraft.metadata.log import InMemoryLog
+from kafkaproto.kraft.metadata.quorum import ReplicaKey
 from kafkaproto.records.files import make_directory, sync_directory
 from kafkaproto.records.state_files import (
     META_PROPERTIES_FILE,
@@ -21,23 +28,16 @@ from kafkaproto.records.state_files import (
 )
 from kafkaproto.sets import SchemaSet
 from kafkaproto.uuids import random_uuid, uuid_to_text
-from mockcontroller.metadata.log import InMemoryLog
-from mockcontroller.metadata.quorum import ReplicaKey
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.replication.snapshots import InitialImage
 from mockcontroller.state.raft import Raft
 from mockcontroller.storage.data_directory import lock_data_directory
-from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.disk_log import DiskLog
 from mockcontroller.storage.effective_options import EffectiveOptions
-from mockcontroller.storage.errors import DamagedLogError, DirectoryError
-from mockcontroller.storage.loader import load
 from mockcontroller.storage.lock import DirectoryLock
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.recovery import cut_command
-from mockcontroller.storage.replay import LoadResult, Progress
 from mockcontroller.storage.store import Store
-from mockcontroller.storage.unknown_records import UnknownRecords
 
 logger = logging.getLogger("mockcontroller.storage")
 

@@ -226,7 +226,7 @@ def kafka_tools() -> GetKafkaTools:
     tools_by_version: dict[str, KafkaTools | str] = {}
 
     def get_tools(version: str) -> KafkaTools:
-        from mockcontroller.real_kafka.errors import KafkaUnavailable
+        from kafkaproto.kraft.binaries.errors import KafkaUnavailable
         from mockcontroller.real_kafka.tools import KafkaTools
 
         if version not in tools_by_version:

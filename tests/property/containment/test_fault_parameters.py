@@ -8,10 +8,10 @@ import pytest
 import trio.testing
 
 from kafkaproto import messages
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import arunning, arunning_cluster
 from mockcontroller.embedded.handle import FaultNotTriggeredError
 from mockcontroller.options.faults import ACTIONS, MODIFIERS, PARAMETERS
-from mockcontroller.options.table import OptionError
 from tests.property.containment.boundaries import BOUNDARY_VALUES
 from tests.property.containment.clients import CODEC, connect, is_served, list_logged_exceptions, send
 from tests.seeding import SEED

@@ -12,11 +12,11 @@ from unittest import mock
 from kafkaproto.messages import FetchResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaupgrade import Assessment, plan_upgrade, render_text
+from kafkaupgrade.inspection.command_options import PLACEHOLDER
+from kafkaupgrade.planning.gate_access import describe_missing_access
 from mockcontroller.controller.controller import Controller
 from mockcontroller.exchange.requests import Reply, RequestContext
-from mockcontroller.planner import Assessment, plan_upgrade, render_text
-from mockcontroller.planner.command_options import PLACEHOLDER
-from mockcontroller.upgrade.planning.gate_access import describe_missing_access
 from tests.property.upgrades.gates import run_gate
 from tests.property.upgrades.generator import LEFTOVER_ID, generate_healthy_cluster
 from tests.property.upgrades.observer import has_target_level, list_unsupported_levels

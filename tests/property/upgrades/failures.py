@@ -8,8 +8,8 @@ from enum import StrEnum
 import trio
 
 from kafkaproto.protocol.api_keys import ApiKey
+from kafkaupgrade import Event, EventKind
 from mockcontroller.controller.controller import Controller
-from mockcontroller.rollout import Event, EventKind
 from tests.property.upgrades.hosts import Hosts
 from tests.property.upgrades.reports import Json, to_json
 from tests.property.upgrades.restart_command import RestartCommand

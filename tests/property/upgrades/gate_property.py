@@ -8,9 +8,8 @@ from functools import partial
 
 import trio
 
-from mockcontroller.planner import Goal
-from mockcontroller.rollout import Event, EventKind
-from mockcontroller.rollout.state.state_file import read_state
+from kafkaupgrade import Event, EventKind, Goal
+from kafkaupgrade.rollout.state.state_file import read_state
 from tests.property.upgrades.failures import Failure, FailureInjector
 from tests.property.upgrades.gates import parse_gate
 from tests.property.upgrades.generator import generate_healthy_cluster

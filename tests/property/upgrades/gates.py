@@ -9,8 +9,8 @@ import shlex
 from typing import NamedTuple
 
 from kafkaproto.client import ClientError
-from mockcontroller.command import gate_commands, kafka_upgrade
-from mockcontroller.planner import render_text
+from kafkaupgrade import render_text
+from kafkaupgrade.commands import gate_commands, kafka_upgrade
 
 _PARSER = kafka_upgrade.build_parser()
 _ERROR_EXIT_CODE = 2

@@ -8,8 +8,8 @@ from __future__ import annotations
 import random
 from dataclasses import replace
 
+from kafkaproto.kraft.controller_rules.release_changes import KRAFT_VERSION_UPGRADE
 from kafkaproto.protocol.releases import RELEASES, is_since
-from mockcontroller.decisions.release_changes import KRAFT_VERSION_UPGRADE
 from tests.property.upgrades.specs import NEVER_RAN, ClusterSpec, Condition, NodeSpec, TopicSpec
 
 VOTER_COUNTS = (1, 2, 3, 3, 3, 4, 5, 5)

@@ -7,8 +7,8 @@ from collections import Counter
 from collections.abc import Callable
 from functools import partial
 
-from mockcontroller.planner import Assessment, Goal, check_cluster, check_health, check_stop, plan_upgrade, render_text
-from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from kafkaupgrade import Assessment, Goal, check_cluster, check_health, check_stop, plan_upgrade, render_text
+from kafkaupgrade.facts.cluster import ClusterFacts
 from tests.property.upgrades.hiding import HIDDEN, hide_each_fact
 from tests.property.upgrades.reports import Json, build_goal, inspect, to_json
 from tests.property.upgrades.specs import ClusterSpec

@@ -11,8 +11,8 @@ from functools import cache
 from types import UnionType
 from typing import Any, Union, get_args, get_origin, get_type_hints
 
-from mockcontroller.upgrade.facts.partitions import Partitions
-from mockcontroller.upgrade.facts.unknown import Unknown
+from kafkaupgrade.facts.partitions import Partitions
+from kafkaupgrade.facts.unknown import Unknown
 
 HIDDEN = Unknown("hidden by the test")
 

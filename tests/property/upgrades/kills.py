@@ -6,9 +6,9 @@ from collections.abc import Collection
 from pathlib import Path
 from unittest import mock
 
-from mockcontroller.rollout import Event
-from mockcontroller.rollout.state.records import State
-from mockcontroller.rollout.state.state_file import write_state
+from kafkaupgrade import Event
+from kafkaupgrade.rollout.state.records import State
+from kafkaupgrade.rollout.state.state_file import write_state
 from tests.property.upgrades.rollouts import Rollout
 
 
@@ -31,7 +31,7 @@ class Killer:
     async def advance(self) -> Event | None:
         """Advance the rollout, and return its last event, or ``None`` if it was killed."""
         try:
-            with mock.patch("mockcontroller.rollout.state.journal.write_state", self._write_state):
+            with mock.patch("kafkaupgrade.rollout.state.journal.write_state", self._write_state):
                 return await self._rollout.advance()
         except _Killed:
             self._is_dead = False

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from mockcontroller.metadata.image import Image
+from kafkaproto.kraft.metadata.image import Image
 from tests.property.upgrades.observer import iter_partitions
 from tests.property.upgrades.simulation import SimulatedCluster
 

@@ -7,10 +7,10 @@ from enum import IntEnum
 from typing import NamedTuple
 
 from kafkaproto.constants import ConfigResourceType
+from kafkaproto.kraft.metadata.configs import Resource
+from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.messages import NoOpRecord, PartitionRecord
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, release_facts
-from mockcontroller.metadata.configs import Resource
-from mockcontroller.metadata.image import Image
 from tests.property.upgrades.simulation import ALL_BROKERS, SimulatedCluster
 
 DEFAULT_MIN_ISR = 1

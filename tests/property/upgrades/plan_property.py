@@ -10,7 +10,7 @@ from collections import Counter
 from dataclasses import replace
 from enum import StrEnum
 
-from mockcontroller.planner import Assessment, check_cluster, plan_upgrade, render_text
+from kafkaupgrade import Assessment, check_cluster, plan_upgrade, render_text
 from tests.property.upgrades.execution import PlanExecution, VoterListConflictError
 from tests.property.upgrades.membership import find_only_copies
 from tests.property.upgrades.observer import Observation, has_target_level, observe

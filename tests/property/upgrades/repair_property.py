@@ -8,9 +8,9 @@ from collections import Counter
 from dataclasses import replace
 from functools import partial
 
+from kafkaupgrade import Event, EventKind
+from kafkaupgrade.rollout.state.state_file import read_state
 from mockcontroller.controller.controller import Controller
-from mockcontroller.rollout import Event, EventKind
-from mockcontroller.rollout.state.state_file import read_state
 from tests.property.upgrades.convergence_property import deny_log
 from tests.property.upgrades.execution import PlanExecution
 from tests.property.upgrades.generator import generate_cluster

@@ -6,8 +6,8 @@ import json
 from itertools import takewhile
 from typing import Any
 
-from mockcontroller.planner import Assessment, Goal, inspect_cluster_async, render_json
-from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from kafkaupgrade import Assessment, Goal, inspect_cluster_async, render_json
+from kafkaupgrade.facts.cluster import ClusterFacts
 from tests.property.upgrades.membership import list_visible_voters
 from tests.property.upgrades.observer import Outage
 from tests.property.upgrades.simulation import SimulatedCluster

@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 import trio
 
-from mockcontroller.rollout import NodeRestart
+from kafkaupgrade import NodeRestart
 from tests.property.upgrades.hosts import Hosts
 from tests.property.upgrades.simulation import SESSION_S
 

@@ -9,10 +9,9 @@ from enum import StrEnum
 
 import trio
 
-from mockcontroller.planner import Goal
-from mockcontroller.planner.liveness import DETECTION_S
-from mockcontroller.rollout import Event, EventKind
-from mockcontroller.rollout.state.state_file import read_state
+from kafkaupgrade import Event, EventKind, Goal
+from kafkaupgrade.inspection.liveness import DETECTION_S
+from kafkaupgrade.rollout.state.state_file import read_state
 from tests.property.upgrades.generator import generate_healthy_cluster
 from tests.property.upgrades.kills import Killer
 from tests.property.upgrades.reports import build_goal

@@ -8,9 +8,9 @@ from unittest import mock
 
 import trio
 
-from mockcontroller.planner.live import ClusterInspector
-from mockcontroller.planner.liveness import DETECTION_S
-from mockcontroller.rollout import Event, EventKind
+from kafkaupgrade import Event, EventKind
+from kafkaupgrade.inspection.live import ClusterInspector
+from kafkaupgrade.inspection.liveness import DETECTION_S
 from tests.property.upgrades.defects import DefectHistory
 from tests.property.upgrades.hosts import Hosts
 from tests.property.upgrades.observer import list_unsupported_levels

@@ -13,8 +13,7 @@ from pathlib import Path
 import trio
 
 from kafkaproto.client import ClientError
-from mockcontroller.planner import Goal
-from mockcontroller.rollout import Event, EventKind, RunOptions, apply_plan_async
+from kafkaupgrade import Event, EventKind, Goal, RunOptions, apply_plan_async
 from tests.property.upgrades.hosts import Hosts
 from tests.property.upgrades.observer import has_target_level
 from tests.property.upgrades.reports import choose_connection

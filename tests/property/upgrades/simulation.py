@@ -14,12 +14,12 @@ import trio
 import trio.testing
 
 from kafkaproto import messages
+from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.controller.combined_nodes import reconcile
 from mockcontroller.controller.controller import Controller
 from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.listener.server import Server
-from mockcontroller.metadata.image import Image
 from mockcontroller.node.node import endpoint_of
 from mockcontroller.node.peer_client import probe_api_versions
 from mockcontroller.options.listener_config import ListenerConfig

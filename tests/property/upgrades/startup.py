@@ -10,11 +10,10 @@ import trio
 import trio.testing
 
 from kafkaproto import messages
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.constants import MIN_INSYNC_REPLICAS, ConfigResourceType
+from kafkaproto.kraft.controller_rules.decommission import mark_decommissioned
 from kafkaproto.messages.create_topics_request import CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.quorum.decommission import mark_decommissioned
-from mockcontroller.options.configs import MIN_INSYNC_REPLICAS
 from tests.property.upgrades.simulation import ALL_BROKERS, SimulatedCluster, read_clock
 from tests.property.upgrades.specs import NEVER_RAN, ClusterSpec, Condition, TopicSpec
 from tests.unit.controller.harness import Peer

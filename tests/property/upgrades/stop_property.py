@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 from collections import Counter
 
-from mockcontroller.planner import check_stop
+from kafkaupgrade import check_stop
 from tests.property.upgrades.observer import observe
 from tests.property.upgrades.reports import inspect
 from tests.property.upgrades.specs import ClusterSpec

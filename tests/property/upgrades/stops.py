@@ -7,8 +7,8 @@ unavoidable only if the same stop causes it in the twin too.
 from __future__ import annotations
 
 from kafkaproto.messages import PartitionRecord
-from mockcontroller.planner import check_stop
-from mockcontroller.upgrade.facts.cluster import ClusterFacts
+from kafkaupgrade import check_stop
+from kafkaupgrade.facts.cluster import ClusterFacts
 from tests.property.upgrades.observer import (
     QUORUM_OUTAGE,
     Observation,

@@ -10,9 +10,9 @@ from functools import cache
 from itertools import permutations
 from typing import NamedTuple
 
-from mockcontroller.upgrade.planning.transitions import change_log
+from kafkaupgrade.planning.transitions import change_log
 from tests.property.upgrades.runner import REQUESTED_CLUSTERS
-from tests.unit.upgrade.clusters import build_static_cluster, plan
+from tests.unit.kafkaupgrade.clusters import build_static_cluster, plan
 
 CLUSTER_COUNT = 100 if REQUESTED_CLUSTERS else 50
 LEADER_ID = 1

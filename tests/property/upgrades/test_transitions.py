@@ -12,16 +12,16 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.client.errors import GuardError
-from mockcontroller.planner import Goal
-from mockcontroller.rollout.cluster import admin_steps
-from mockcontroller.rollout.errors import LaunchError
-from mockcontroller.rollout.processes.restarters import FunctionRestarter
-from mockcontroller.rollout.state.journal import Journal
-from mockcontroller.rollout.state.state_file import write_state
-from mockcontroller.rollout.state.transitions import TRANSITIONS
-from mockcontroller.upgrade.facts.situation import Situation
+from kafkaupgrade import Goal
+from kafkaupgrade.facts.situation import Situation
+from kafkaupgrade.rollout.cluster import admin_steps
+from kafkaupgrade.rollout.errors import LaunchError
+from kafkaupgrade.rollout.processes.restarters import FunctionRestarter
+from kafkaupgrade.rollout.state.journal import Journal
+from kafkaupgrade.rollout.state.state_file import write_state
+from kafkaupgrade.rollout.state.transitions import TRANSITIONS
 from tests.compatibility.modelled_rollouts import ROLLOUTS, LoggedCluster, Rollout
-from tests.unit.upgrade.clusters import build_cluster, stop, with_topic_configs
+from tests.unit.kafkaupgrade.clusters import build_cluster, stop, with_topic_configs
 
 ROWS = [(stage, trigger) for stage, triggers in TRANSITIONS.items() for trigger in triggers]
 RESTART_ALL = Goal(restart_all=True)
@@ -68,7 +68,7 @@ class WatchedCluster(LoggedCluster):
                 raise Killed
 
         monkeypatch.setattr(Journal, "_follow", note_row)
-        monkeypatch.setattr("mockcontroller.rollout.state.journal.write_state", write)
+        monkeypatch.setattr("kafkaupgrade.rollout.state.journal.write_state", write)
 
     def apply(self, *arguments, **options):
         with suppress(Killed):

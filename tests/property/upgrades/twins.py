@@ -9,8 +9,8 @@ from collections.abc import Collection, Mapping
 from dataclasses import replace
 
 from kafkaproto.constants import ConfigResourceType
+from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.protocol.releases import RELEASES
-from mockcontroller.metadata.image import Image
 from tests.property.upgrades.observer import DEFAULT_MIN_ISR, read_min_isr
 from tests.property.upgrades.simulation import ALL_BROKERS, SimulatedCluster
 from tests.property.upgrades.specs import ClusterSpec, Condition, NodeSpec, TopicSpec

@@ -4,12 +4,12 @@ import uuid
 
 import trio.testing
 
+from kafkaproto.kraft.controller_rules.features import range_map
+from kafkaproto.kraft.metadata.log import PendingBatch
+from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.messages import PartitionRecord, TopicRecord
 from kafkaproto.protocol.releases import release_facts
 from mockcontroller import running_cluster
-from mockcontroller.decisions.features.validation import range_map
-from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.state.raft import Raft
 from tests.unit.controller.harness import running_controller
 

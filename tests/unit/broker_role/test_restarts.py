@@ -2,10 +2,10 @@
 
 import pytest
 
-from mockcontroller.planner import inspect_cluster, wait_until_passed
-from mockcontroller.upgrade.gates import check_health
-from tests.unit.command.kafka_upgrade_runs import running_combined_cluster, shorten_waits
+from kafkaupgrade import inspect_cluster, wait_until_passed
+from kafkaupgrade.gates import check_health
 from tests.unit.control.harness import control_port
+from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import running_combined_cluster, shorten_waits
 
 
 @pytest.fixture

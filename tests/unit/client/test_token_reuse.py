@@ -15,7 +15,7 @@ from kafkaproto.client.credential_cache import CredentialCache, Issued
 from kafkaproto.client.errors import SaslError
 from kafkaproto.messages import SaslAuthenticateResponse, SaslHandshakeResponse
 from kafkaproto.protocol.api_keys import ApiKey
-from mockcontroller.planner.partial_client import is_transient, is_worth_waiting
+from kafkaupgrade.inspection.partial_client import is_transient, is_worth_waiting
 from tests.unit.client.scripted import CONTROLLER_APIS, Network, ScriptedNode, build_cluster_response
 
 ADDRESS = Address("a", 1)

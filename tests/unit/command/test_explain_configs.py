@@ -24,6 +24,7 @@ from mockcontroller import running
 from tests.unit.command.explain_upgrade_runs import BLOCKED, NO_VERDICT, NOT_BLOCKED, Capture, explain
 from tests.unit.handlers.broker_requests import CLUSTER_ID
 from tests.unit.handlers.config_requests import BROKER, CANARY, SET
+from tests.unit.kraft.log_reading.samples import fingerprint_files
 from tests.unit.storage.config_logs import (
     CONSTRAINTS_SOURCE,
     PASSWORD_CONFIG,
@@ -32,7 +33,6 @@ from tests.unit.storage.config_logs import (
     alter,
     upgrade,
 )
-from tests.unit.storage.samples import fingerprint_files
 
 VIOLATION_COUNT = 4
 SECRET_RULE = 'CONSTRAINTS.append(Constraint("ssl.key.password", 31, at_least(8)))\n'

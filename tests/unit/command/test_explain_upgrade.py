@@ -16,9 +16,9 @@ import pytest
 from kafkaproto.constants import ConfigResourceType
 from mockcontroller import running
 from tests.unit.command.explain_upgrade_runs import BLOCKED, NO_VERDICT, NOT_BLOCKED, Capture, explain, explain_as_json
-from tests.unit.command.upgrade_logs import append_records, write_log
-from tests.unit.decisions.features.contexts import RANGES_4_0, build_broker, build_controller
-from tests.unit.upgrade.config_records import build_config
+from tests.unit.kafkaupgrade.commands.upgrade_logs import append_records, write_log
+from tests.unit.kafkaupgrade.config_records import build_config
+from tests.unit.kraft.controller_rules.contexts import RANGES_4_0, build_broker, build_controller
 
 LEVEL_4_2 = 29
 

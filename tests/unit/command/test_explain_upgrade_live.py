@@ -28,8 +28,8 @@ from kafkaproto.messages import (
 from kafkaproto.tools.kafka import kafka_cluster, kafka_features, kafka_metadata_quorum
 from mockcontroller import running, running_cluster
 from tests.unit.command.explain_upgrade_runs import BLOCKED, NO_VERDICT, NOT_BLOCKED, Capture, explain, explain_as_json
-from tests.unit.command.upgrade_logs import write_log
-from tests.unit.decisions.features.contexts import RANGES_4_0, build_broker, build_controller
+from tests.unit.kafkaupgrade.commands.upgrade_logs import write_log
+from tests.unit.kraft.controller_rules.contexts import RANGES_4_0, build_broker, build_controller
 
 LEVEL_3_3_IV3 = 7
 LEVEL_4_2 = 29

@@ -14,8 +14,13 @@ LAZY_PACKAGES = (
     "kafkaproto.client",
     "kafkaproto.compiler",
     "kafkaproto.config",
+    "kafkaproto.kraft.binaries",
+    "kafkaproto.kraft.controller_rules.configs",
+    "kafkaproto.kraft.controller_rules.features",
+    "kafkaproto.kraft.log_reading",
     "kafkaproto.sets",
     "kafkaproto.schema.sources",
+    "kafkaupgrade",
     "mockcontroller.decisions",
     "mockcontroller.exchange",
     "mockcontroller.handlers",
@@ -35,7 +40,7 @@ UNNEEDED_LIBRARIES = {
     # A dataclass takes a quarter of a millisecond or more to make, a NamedTuple or a plain class far less.
     "dataclasses",
 }
-MAX_OWN_MODULES = 83
+MAX_OWN_MODULES = 87
 """The budget for startup. Each module takes about a third of a millisecond to import."""
 PRINT_MODULES_WHEN_READY = """
 import sys
@@ -76,5 +81,5 @@ def test_startup_imports_no_lazy_package(modules):
 
 
 def test_startup_stays_within_its_module_budget(modules):
-    own_modules = [name for name in modules if name.startswith(("kafkaproto", "mockcontroller"))]
+    own_modules = [name for name in modules if name.startswith(("kafkaproto", "kafkaupgrade", "mockcontroller"))]
     assert len(own_modules) <= MAX_OWN_MODULES, own_modules

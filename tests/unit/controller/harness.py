@@ -10,6 +10,7 @@ from typing import Any, TypeVar
 import trio
 
 from kafkaproto.constants import CONTROLLER_ENDPOINTS, AclOperation, SecurityProtocol
+from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,
@@ -23,7 +24,6 @@ from kafkaproto.messages.controller_registration_request import Feature, Listene
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.controller.controller import Controller
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
-from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.security import Authorizer, Decision
 from mockcontroller.state.committer import Committer

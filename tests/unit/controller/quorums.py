@@ -10,6 +10,7 @@ from typing import Any
 
 import trio
 
+from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.messages import (
     AddRaftVoterRequest,
     AddRaftVoterResponse,
@@ -29,7 +30,6 @@ from kafkaproto.messages.update_raft_voter_request import KRaftVersionFeature
 from kafkaproto.messages.update_raft_voter_request import Listener as UpdateListener
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.controller.controller import Controller
-from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.options.cluster import node_configs
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.committer import Committer

@@ -9,12 +9,12 @@ import trio
 import trio.testing
 
 from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.messages import (
     DescribeClusterRequest,
     DescribeClusterResponse,
 )
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import NO_LEADER
 from tests.unit.controller.harness import (

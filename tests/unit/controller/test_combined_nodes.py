@@ -16,6 +16,7 @@ from unittest.mock import Mock
 import trio
 import trio.testing
 
+from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.messages import (
     CreateTopicsRequest,
     CreateTopicsResponse,
@@ -26,7 +27,6 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.broker_registration_request import Listener
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import NO_LEADER, Raft
 from tests.unit.controller.harness import Peer, running_controller

@@ -15,6 +15,7 @@ import trio
 import trio.testing
 
 from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import (
     ApiVersionsRequest,
     DescribeClusterRequest,
@@ -23,7 +24,6 @@ from kafkaproto.messages import (
     RegisterControllerRecord,
 )
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import NotLeaderError
 from tests.unit.controller.harness import (

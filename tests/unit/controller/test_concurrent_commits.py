@@ -8,11 +8,11 @@ import pytest
 import trio
 import trio.testing
 
+from kafkaproto.kraft.metadata.log import PendingBatch
+from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.messages import NoOpRecord, UnregisterControllerRecord
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.controller.self_registration import REGISTRATION_DELAY_S
-from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.state.raft import Raft
 from tests.unit.controller.harness import running_controller
 from tests.unit.controller.quorums import running_quorum

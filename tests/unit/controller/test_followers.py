@@ -6,6 +6,7 @@ import pytest
 import trio
 import trio.testing
 
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import (
     CreateTopicsRequest,
     CreateTopicsResponse,
@@ -17,7 +18,6 @@ from kafkaproto.messages import (
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import NotLeaderError
 from tests.unit.controller.harness import (

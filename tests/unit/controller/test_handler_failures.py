@@ -9,6 +9,8 @@ import logging
 
 import pytest
 
+from kafkaproto.kraft.metadata.image import UnknownRecordError
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import (
     BeginQuorumEpochRequest,
     BrokerHeartbeatRequest,
@@ -21,8 +23,6 @@ from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers import registry
 from mockcontroller.handlers.registry import WriteHandler
-from mockcontroller.metadata.image import UnknownRecordError
-from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.node import NodeState
 from tests.unit.controller.harness import (
     running_controller,

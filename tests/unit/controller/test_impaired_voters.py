@@ -3,9 +3,9 @@
 import pytest
 import trio
 
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import NoOpRecord
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.raft import NO_LEADER
 from tests.unit.controller.quorums import add_voter, describe_quorum, get_directory_id, remove_voter, running_quorum
 

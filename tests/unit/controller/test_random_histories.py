@@ -17,9 +17,9 @@ import pytest
 import trio
 import trio.testing
 
+from kafkaproto.kraft.metadata.log import Batch
 from kafkaproto.messages import ControllerRegistrationResponse
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.metadata.log import Batch
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NO_LEADER

@@ -4,8 +4,8 @@ from collections import Counter
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import running, running_cluster
-from mockcontroller.options.table import OptionError
 from tests.unit.broker_role.requests import send
 
 CLUSTER_OPTIONS = {"nodes": "1=4.4,2=4.4,3=4.4", "broker_listen": "127.0.0.1:0"}

@@ -4,8 +4,8 @@ from uuid import UUID
 
 import trio
 
+from kafkaproto.kraft.metadata.quorum import ReplicaKey
 from kafkaproto.messages import VoteResponse
-from mockcontroller.metadata.quorum import ReplicaKey
 from mockcontroller.state.raft import NO_LEADER, Raft
 from tests.unit.controller.harness import running_controller
 from tests.unit.controller.quorums import running_quorum

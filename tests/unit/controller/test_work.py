@@ -13,14 +13,14 @@ from typing import Self
 
 import pytest
 
+from kafkaproto.kraft.metadata.image import Image
+from kafkaproto.kraft.metadata.log import InMemoryLog, PendingBatch
 from kafkaproto.messages import RequestHeader
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import Request
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
 from mockcontroller.handlers.registry import handler_of
 from mockcontroller.logs.formatters import TextFormatter
-from mockcontroller.metadata.image import Image
-from mockcontroller.metadata.log import InMemoryLog, PendingBatch
 from mockcontroller.state.raft import Raft
 from tests.unit.controller.plausible_requests import build_field_factories
 

@@ -25,7 +25,7 @@ from unittest import mock
 
 from kafkaproto.tools.inspect import kafkaproto_command
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum, kafka_storage
-from mockcontroller.command import kafka_upgrade
+from kafkaupgrade.commands import kafka_upgrade
 from mockcontroller.command import main as mock_controller
 
 PATH = os.pathsep.join([sysconfig.get_path("scripts"), os.environ["PATH"]])

@@ -11,7 +11,7 @@ from typing import NamedTuple
 import pytest
 
 ROOT = Path(__file__).resolve().parents[3]
-DIRECTORIES = ("server", "kafkaproto", "scripts", "tests", "docs")
+DIRECTORIES = ("server", "kafkaproto", "kafkaupgrade", "scripts", "tests", "docs")
 DEFAULT_PAGE = "kafka-behaviour"
 """The page of a citation that names none."""
 SIGN = "\N{SECTION SIGN}"

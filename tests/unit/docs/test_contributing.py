@@ -11,6 +11,7 @@ from .console import ROOT
 CONTRIBUTING = (ROOT / "CONTRIBUTING.md").read_text("utf-8")
 ARCHITECTURE = (ROOT / "docs/dev/architecture.md").read_text("utf-8")
 MOCK = ROOT / "server" / "mockcontroller"
+UPGRADE = ROOT / "kafkaupgrade"
 
 
 def list_documented_packages():
@@ -52,7 +53,7 @@ def test_named_files_exist(page):
     names -= {"node.py", "cluster.py"}
     paths = [name for name in sorted(names) if "/" in name or name.endswith((".py", ".toml"))]
 
-    missing = [path for path in paths if not (ROOT / path).exists() and not (MOCK / path).exists()]
+    missing = [path for path in paths if not any((base / path).exists() for base in (ROOT, MOCK, UPGRADE))]
 
     assert len(paths) > 10, "each page names many files, so the pattern must have missed them"
     assert missing == []

@@ -38,7 +38,11 @@ def test_page_has_no_dead_links(page: Path) -> None:
 
 
 def test_each_page_that_the_code_cites_exists() -> None:
-    sources = [path for name in ("kafkaproto", "server", "scripts", "tests") for path in (ROOT / name).rglob("*.py")]
+    sources = [
+        path
+        for name in ("kafkaproto", "kafkaupgrade", "server", "scripts", "tests")
+        for path in (ROOT / name).rglob("*.py")
+    ]
     cited_pages = {page for path in sources for page in re.findall(r"\bdocs/[\w/-]+\.md", path.read_text("utf-8"))}
 
     assert cited_pages

@@ -50,7 +50,7 @@ def test_index_of_commands_links_to_each_command():
 def test_each_error_under_troubleshooting_occurs_in_the_source():
     first_cells = re.findall(r"^\| (`.*?) \|", MANUAL["docs/guides/upgrades/troubleshooting.md"], re.MULTILINE)
     errors = re.findall(r"`(.+?)`", " ".join(first_cells))
-    paths = [*(ROOT / "kafkaproto").rglob("*.py"), *(ROOT / "server").rglob("*.py")]
+    paths = [path for name in ("kafkaproto", "kafkaupgrade", "server") for path in (ROOT / name).rglob("*.py")]
     source = "".join(path.read_text("utf-8") for path in paths)
 
     assert errors

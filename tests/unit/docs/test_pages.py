@@ -8,7 +8,7 @@ import pytest
 
 from mockcontroller import running, running_cluster
 from tests.golden.captures import load_capture
-from tests.unit.client_evidence.logs import RECORDED_LOG
+from tests.unit.kafkaupgrade.inspection.client_evidence.logs import RECORDED_LOG
 
 from .console import ROOT, Session
 from .pages import Reader, has_examples, read_manual

@@ -9,9 +9,9 @@ from pathlib import Path
 import jsonschema  # type: ignore[import-untyped]
 import pytest
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import running_cluster
 from mockcontroller.options.scenario import SCHEMA, list_scenarios
-from mockcontroller.options.table import OptionError
 
 
 def test_each_scenario_matches_the_json_schema() -> None:

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.constants import ConfigOperation, ConfigResourceType
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,
@@ -28,13 +29,12 @@ from kafkaproto.messages.incremental_alter_configs_request import AlterableConfi
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running, running_cluster
-from mockcontroller.options.table import OptionError
 from mockcontroller.real_kafka.process import wait_until
 from tests.releases import NEWEST
 from tests.unit.embedded.broker_metadata import ANY_PORT, parse_port, request_metadata
+from tests.unit.kraft.log_reading.samples import write_cluster_directory
 from tests.unit.storage.broker_sample import BROKER
 from tests.unit.storage.client import Client
-from tests.unit.storage.samples import write_cluster_directory
 
 DEFAULT_NODE_ID = 3000
 NODES = "3000=4.4,3001=4.4,3002=4.4"

@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 import trio
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller import arunning_cluster
-from mockcontroller.options.table import OptionError
 from mockcontroller.testing.plugin import MakeMockCluster
 from tests.unit.embedded.cluster_requests import decommission, read_leader_id
 

@@ -12,7 +12,7 @@ import pytest
 
 from mockcontroller.testing.plugin import MakeMockCluster
 from tests.unit.embedded.cluster_requests import read_leader_id
-from tests.unit.storage.samples import CLUSTER_ID, fingerprint_files, write_cluster_directory
+from tests.unit.kraft.log_reading.samples import CLUSTER_ID, fingerprint_files, write_cluster_directory
 
 NO_LEADER = -1
 COPIED_IDS = {1, 2, 3, 9990, 9991}

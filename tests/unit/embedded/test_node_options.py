@@ -11,10 +11,10 @@ import time
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller import arunning, running
-from mockcontroller.options.table import OptionError
 from tests.unit.embedded.node_requests import fetch_epoch, unregister
 
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"

@@ -9,9 +9,9 @@ import pytest
 import trio
 import trio.testing
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import AsyncMockCluster, aevery_fault
 from mockcontroller.failure_points.runner import BaselineFailedError
-from mockcontroller.options.table import OptionError
 from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS, unregister
 
 

@@ -5,10 +5,10 @@ from contextlib import aclosing
 import pytest
 
 from kafkaproto.constants import BROKER_ENDPOINTS
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
 from mockcontroller.embedded.handle import FaultFailedError
-from mockcontroller.options.table import OptionError
 from tests.unit.faults.json_requests import count_partitions, run_two_brokers, send_request
 from tests.unit.faults.raw_exchange import CODEC
 from tests.unit.faults.sample_requests import iter_sample_exchanges

@@ -13,11 +13,11 @@ import trio
 import trio.testing
 
 from kafkaproto.client.errors import ClientError, ConnectionLostError
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import arunning, arunning_cluster, running, running_cluster
 from mockcontroller.embedded.handle import FaultNotTriggeredError
-from mockcontroller.options.table import OptionError
 from tests.unit.faults.unregistration import STALE, unregister
 
 NODES = "3000=4.4,3001=4.4,3002=4.4"

@@ -3,9 +3,9 @@
 import pytest
 
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
-from mockcontroller.options.table import OptionError
 from tests.unit.faults.json_requests import count_partitions, run_two_brokers, send_request
 
 PREFERRED_ELECTION = 0

@@ -2,8 +2,8 @@
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import running
-from mockcontroller.options.table import OptionError
 from tests.unit.faults.json_requests import count_partitions, run_two_brokers, send_request
 
 

@@ -2,13 +2,13 @@
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages import MetadataRequest
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.exchange.received import ReceivedRequest
 from mockcontroller.faults.fault import Fault
 from mockcontroller.faults.patterns import matches
 from mockcontroller.faults.registry import FaultRegistry
-from mockcontroller.options.table import OptionError
 
 NODE_ID = 3000
 

@@ -5,12 +5,12 @@ The mock controller has the default id 3000, and the first real broker has the i
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import running
 from mockcontroller.embedded.handle import FaultNotTriggeredError
 from mockcontroller.node.plan import Plan
 from mockcontroller.options.api_names import api_keys
 from mockcontroller.options.fault_syntax import parse_fault
-from mockcontroller.options.table import OptionError
 from tests.unit.control.harness import control_port
 
 MOCK_BROKER = {"broker_listen": "127.0.0.1:0"}

@@ -3,9 +3,9 @@
 import pytest
 
 from kafkaproto import messages
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller import running
-from mockcontroller.options.table import OptionError
 from tests.unit.faults.json_requests import run_two_brokers, send_request
 from tests.unit.faults.raw_exchange import exchange
 

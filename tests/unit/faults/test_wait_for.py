@@ -11,9 +11,9 @@ import pytest
 import trio
 import trio.testing
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller import arunning_cluster, running
-from mockcontroller.options.table import OptionError
 from tests.unit.faults.unregistration import STALE, unregister
 
 NODES = "3000=4.4,3001=4.4,3002=4.4"

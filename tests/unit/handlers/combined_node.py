@@ -1,8 +1,8 @@
 """Calls the handlers of a mock node that is both a controller and a broker, without sockets."""
 
+from kafkaproto.kraft.controller_rules.authorizer import Decision
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.security.authorizer import Decision
 from tests.unit.broker_role.requests import build_request
 from tests.unit.controller.harness import Peer
 

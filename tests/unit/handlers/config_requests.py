@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from kafkaproto.constants import ConfigOperation, ConfigResourceType
+from kafkaproto.kraft.metadata.configs import Resource
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import (
     AlterConfigsRequest,
     AlterConfigsResponse,
@@ -19,8 +21,6 @@ from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult, DescribeConfigsResult
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig, AlterConfigsResource
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.metadata.configs import Resource
-from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import Peer
 
 TOPIC = ConfigResourceType.TOPIC

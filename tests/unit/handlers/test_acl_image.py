@@ -3,12 +3,12 @@
 import uuid
 
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.kraft.metadata.acls import Acls
 from kafkaproto.messages import (
     AccessControlEntryRecord,
     RemoveAccessControlEntryRecord,
 )
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.metadata.acls import Acls
 from tests.unit.controller.harness import running_controller
 from tests.unit.handlers.acl_queries import (
     create_for_errors,

@@ -3,13 +3,13 @@
 The expected results were measured on real 4.4.0 and 4.2.1 controllers.
 """
 
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import (
     AllocateProducerIdsRequest,
     AllocateProducerIdsResponse,
     ProducerIdsRecord,
 )
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import running_controller
 from tests.unit.handlers.broker_lifecycle import register
 from tests.unit.handlers.broker_requests import (

@@ -5,6 +5,7 @@ The expected responses are those of real controllers: docs/dev/kafka-behaviour.m
 
 import pytest
 
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,
@@ -16,7 +17,6 @@ from kafkaproto.messages.voters_record import Voter
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import RELEASES, is_since, release_facts
-from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import dispatch_request, running_controller
 
 # As real controllers advertise them. Metadata (3) is not among them.

@@ -12,9 +12,9 @@ import logging
 
 import pytest
 
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
-from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import STALE_4_0, STALE_ID, build_controller_registration, running_controller
 from tests.unit.handlers.feature_requests import (
     build_feature_update,

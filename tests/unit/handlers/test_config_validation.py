@@ -7,8 +7,8 @@ Ids such as C4 refer to docs/dev/requirements.md.
 import pytest
 import trio
 
+from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.metadata.configs import Resource
 from tests.unit.controller.harness import running_controller
 from tests.unit.handlers.config_requests import (
     APPEND,

@@ -10,11 +10,11 @@ import logging
 
 import pytest
 
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import UnregisterControllerRecord, UnregisterControllerRequest, VotersRecord
 from kafkaproto.messages.voters_record import Voter
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
-from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import (
     MV_3_7,
     MV_4_4,

@@ -11,10 +11,10 @@ import trio
 import trio.testing
 
 from kafkaproto.constants import AclOperation
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import VotersRecord
 from kafkaproto.messages.voters_record import Voter
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.committer import HeldCommitter
 from tests.unit.controller.harness import (
     MV_3_7,

@@ -8,11 +8,11 @@ from __future__ import annotations
 import uuid
 from collections import Counter
 
+from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import (
     RemoveTopicRecord,
 )
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.metadata.configs import Resource
 from tests.unit.controller.harness import running_controller
 from tests.unit.handlers.broker_requests import (
     CLUSTER_OPTIONS,

@@ -13,7 +13,7 @@ from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
 from tests.unit.controller.fetching import decode_batches, fetch
 from tests.unit.controller.harness import HOST, running_controller
-from tests.unit.storage.samples import PARTITION, write_cluster_directory
+from tests.unit.kraft.log_reading.samples import PARTITION, write_cluster_directory
 
 # The log of the sample directory ends at this offset and epoch, and so does the snapshot of its copy.
 SNAPSHOT_END = 9

@@ -6,11 +6,11 @@ The expected results are those of a real 4.4.0 controller for the same requests.
 import pytest
 
 from kafkaproto.constants import ConfigSource
+from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import (
     ConfigRecord,
 )
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.metadata.configs import Resource
 from tests.unit.controller.harness import running_controller
 from tests.unit.handlers.config_requests import (
     APPEND,

@@ -9,12 +9,12 @@ import uuid
 import pytest
 
 import kafkaproto
+from kafkaproto.kraft.controller_rules.decommission import mark_decommissioned
+from kafkaproto.kraft.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
 from kafkaproto.messages import ControllerRegistrationRequest
 from kafkaproto.messages.controller_registration_request import Feature, Listener
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, release_facts
-from mockcontroller.decisions.quorum.decommission import mark_decommissioned
-from mockcontroller.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
 from tests.unit.controller.harness import STALE_ID, build_controller_registration, running_controller
 
 INCARNATION = uuid.UUID("00112233-4455-6677-8899-aabbccddeeff")

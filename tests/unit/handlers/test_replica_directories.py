@@ -8,6 +8,7 @@ import uuid
 
 import pytest
 
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import (
     AssignReplicasToDirsRequest,
     AssignReplicasToDirsResponse,
@@ -15,7 +16,6 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.assign_replicas_to_dirs_request import DirectoryData, PartitionData, TopicData
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import running_controller
 
 from .broker_requests import CLUSTER_OPTIONS, UNFENCED, draw_uuid

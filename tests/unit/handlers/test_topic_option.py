@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages import (
     TopicRecord,
 )
 from mockcontroller.options.node import NodeConfig
-from mockcontroller.options.table import OptionError
 from tests.unit.controller.harness import running_controller
 from tests.unit.handlers.topic_lifecycle import list_partition_records
 

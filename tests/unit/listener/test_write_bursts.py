@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 import trio
 
-from mockcontroller.metadata.registrations import Endpoint
+from kafkaproto.kraft.metadata.registrations import Endpoint
 from mockcontroller.node.node import Node
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.committer import HeldCommitter

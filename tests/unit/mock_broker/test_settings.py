@@ -13,8 +13,8 @@ import pytest
 
 from kafkaproto.client import Address
 from kafkaproto.constants import SecurityProtocol
+from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
-from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.mock_broker.settings import BrokerSettings
 
 from .controllers import CLUSTER_ID

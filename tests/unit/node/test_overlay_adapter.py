@@ -15,10 +15,10 @@ import pytest
 
 from kafkaproto import SchemaSet
 from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
-from mockcontroller.options.table import OptionError
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 

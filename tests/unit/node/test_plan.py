@@ -4,9 +4,9 @@ from unittest.mock import patch
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import running
 from mockcontroller.node.plan import Plan
-from mockcontroller.options.table import OptionError
 
 
 @pytest.mark.parametrize(

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.options.cluster import node_configs
-from mockcontroller.options.table import OptionError
 
 METADATA_VERSION_4_0 = 25
 METADATA_VERSION_4_4 = 33

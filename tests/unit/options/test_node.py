@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.behaviour import Behaviour
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.releases import RELEASES
-from mockcontroller.options.behaviour import Behaviour
 from mockcontroller.options.cluster import node_configs
 from mockcontroller.options.node import NodeConfig, StaleRegistration
-from mockcontroller.options.table import OF_ONE_NODE, OPTIONS, REPEATED, OptionError
+from mockcontroller.options.table import OF_ONE_NODE, OPTIONS, REPEATED
 from mockcontroller.options.typed import NodeOptions
 from tests.releases import NEWEST_RELEASE
 

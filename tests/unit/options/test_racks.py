@@ -2,8 +2,8 @@
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.options.cluster import node_configs
-from mockcontroller.options.table import OptionError
 
 
 @pytest.mark.parametrize("rack", ["eu", "eu/1", "/eu/west/1", "eu//1/"])

@@ -3,10 +3,10 @@
 import pytest
 
 from kafkaproto.constants import ConfigResourceType, ConfigSource, UpgradeType
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running, running_cluster
 from mockcontroller.node.plan import Plan
-from mockcontroller.options.table import OptionError
 from tests.unit.broker_role.requests import create_assigned_topic, send
 
 ANY_PORT = "127.0.0.1:0"

@@ -6,9 +6,10 @@ import re
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import ClusterOptions, MockOptions, running, running_cluster
 from mockcontroller.command.main import main
-from mockcontroller.options.table import OPTIONS, OptionError, Scope, check, flag
+from mockcontroller.options.table import OPTIONS, Scope, check, flag
 
 TWO_NODES = {"nodes": "3000=4.4,3001=4.4"}
 DEFAULT_NODE_ID = 3000

@@ -7,9 +7,9 @@ import os
 
 import pytest
 
+from kafkaproto.kraft.binaries.java import JVM_OPTION_VARIABLES
 from mockcontroller.real_kafka.class_archive import (
     DISABLING_VARIABLE,
-    JVM_OPTION_VARIABLES,
     KEPT_ARCHIVES,
     RETRY_AFTER_S,
     ClassArchive,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.options.node import NodeConfig
-from mockcontroller.options.table import OptionError
 from mockcontroller.security import authorizer_of
 
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 import uuid
 from pathlib import Path
 
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.loader import load
+from kafkaproto.kraft.metadata.log import Batch, PendingBatch
 from kafkaproto.messages import LeaderChangeMessage, RegisterControllerRecord
-from mockcontroller.metadata.log import Batch, PendingBatch
-from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.disk_log import DiskLog
-from mockcontroller.storage.loader import load
 from mockcontroller.storage.recovery import align
 
 NOW_MS = 1_800_000_000_000

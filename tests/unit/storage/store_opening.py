@@ -9,15 +9,13 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
-from mockcontroller.options.table import OptionError
-from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
 from mockcontroller.storage.store import Store
-from tests.unit.storage.samples import (
-    CLUSTER_ID,
-)
+from tests.unit.kraft.log_reading.samples import CLUSTER_ID
 
 
 @contextmanager

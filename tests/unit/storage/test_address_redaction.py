@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.constants import CONTROLLER_ENDPOINTS, ConfigResourceType
+from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST
 from kafkaproto.messages import (
     DescribeClusterRequest,
     DescribeConfigsRequest,
@@ -24,10 +25,9 @@ from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running, running_cluster
-from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
+from tests.unit.kraft.log_reading.samples import write_cluster_directory
 from tests.unit.storage.broker_sample import BROKER, COPIED_HOST
 from tests.unit.storage.client import Client
-from tests.unit.storage.samples import write_cluster_directory
 
 DESCRIBE_QUORUM = DescribeQuorumRequest(
     topics=[TopicData(topic_name="__cluster_metadata", partitions=[PartitionData()])]

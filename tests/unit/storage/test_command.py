@@ -18,8 +18,8 @@ from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.storage.lock import DirectoryLock
 from tests.unit.command.process import MockProcess, run_mock_controller
+from tests.unit.kraft.log_reading.samples import CLUSTER_ID, fingerprint_files, write_cluster_directory
 from tests.unit.storage.client import Client
-from tests.unit.storage.samples import CLUSTER_ID, fingerprint_files, write_cluster_directory
 
 
 def get_start_error(*options: str | Path, exit_code: int) -> str:
@@ -39,7 +39,8 @@ from mockcontroller.command import main
 from mockcontroller.testing import mock
 
 main.build_parser().parse_args([])
-print([name for name in sys.modules if name.startswith(("mockcontroller.storage.", "kafkaproto.records"))])
+prefixes = ("mockcontroller.storage.", "kafkaproto.kraft.log_reading", "kafkaproto.records")
+print([name for name in sys.modules if name.startswith(prefixes)])
 """
     result = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     assert result.stdout.strip() == "[]"

@@ -34,6 +34,7 @@ from tests.unit.handlers.config_requests import (
     SET,
     TOPIC,
 )
+from tests.unit.kraft.log_reading.samples import fingerprint_files
 from tests.unit.storage.config_logs import (
     CONSTRAINTS_SOURCE,
     PASSWORD_CONFIG,
@@ -43,7 +44,6 @@ from tests.unit.storage.config_logs import (
     send_request,
     upgrade,
 )
-from tests.unit.storage.samples import fingerprint_files
 
 TOPIC_SOURCE = ConfigSource.DYNAMIC_TOPIC_CONFIG
 BROKER_SOURCE = ConfigSource.DYNAMIC_BROKER_CONFIG

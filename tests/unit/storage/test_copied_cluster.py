@@ -10,16 +10,12 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
-from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
+from tests.unit.kraft.log_reading.samples import CLUSTER_ID, fingerprint_files, write_cluster_directory
 from tests.unit.storage.client import Client
 from tests.unit.storage.mock_records import get_voters, list_record_names
-from tests.unit.storage.samples import (
-    CLUSTER_ID,
-    fingerprint_files,
-    write_cluster_directory,
-)
 
 
 def test_copy_of_a_mocks_directory_has_only_that_nodes_registration(tmp_path: Path) -> None:

@@ -14,20 +14,20 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.errors import DirectoryError
+from kafkaproto.kraft.log_reading.loader import load
+from kafkaproto.kraft.metadata.snapshot import write_snapshot
 from kafkaproto.records.log import LogWriter
 from kafkaproto.records.segment import BatchFile, segment_name
 from kafkaproto.records.snapshot import SnapshotWriter
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 from mockcontroller import running
-from mockcontroller.metadata.snapshot import write_snapshot
-from mockcontroller.options.table import OptionError
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.errors import DirectoryError
-from mockcontroller.storage.loader import load
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
 from tests.unit.command.process import run_mock_controller
-from tests.unit.storage.samples import (
+from tests.unit.kraft.log_reading.samples import (
     CLUSTER_ID,
     NOW_MS,
     PARTITION,

@@ -10,6 +10,9 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.errors import DirectoryError
+from kafkaproto.kraft.log_reading.loader import load
 from kafkaproto.messages import (
     BeginTransactionRecord,
 )
@@ -18,16 +21,9 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.entries import metadata_batch
 from kafkaproto.records.log import LogWriter, read_log
 from mockcontroller import running
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.errors import DirectoryError
-from mockcontroller.storage.loader import load
+from tests.unit.kraft.log_reading.samples import PARTITION, build_registration, write_cluster_directory
 from tests.unit.storage.client import Client
 from tests.unit.storage.mock_records import get_voters, list_record_names
-from tests.unit.storage.samples import (
-    PARTITION,
-    build_registration,
-    write_cluster_directory,
-)
 
 MOCK_ID = 3000
 """The node id of a mock in a new directory."""

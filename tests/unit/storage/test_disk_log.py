@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.errors import EncodeError
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import KRaftVersionRecord, LeaderChangeMessage, NoOpRecord, RegisterControllerRecord
 from kafkaproto.records.log import log_segments
 from kafkaproto.records.state_files import EpochStart, read_leader_epochs, read_quorum_state
-from mockcontroller.metadata.log import PendingBatch
 from tests.unit.storage.disk_logs import append, build_batch, build_election, open_log
 
 

@@ -16,11 +16,11 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.loader import load
+from kafkaproto.kraft.metadata.log import Batch, PendingBatch
 from kafkaproto.messages import RegisterControllerRecord
 from kafkaproto.records.log import log_segments
-from mockcontroller.metadata.log import Batch, PendingBatch
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.loader import load
 from tests.unit.storage.disk_logs import append, build_batch, open_log
 
 

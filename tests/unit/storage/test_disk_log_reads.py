@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.kraft.metadata.log import Batch
 from kafkaproto.records.batch import RecordBatch, iter_batches
 from kafkaproto.records.log import log_segments
 from kafkaproto.records.segment import BatchFile
-from mockcontroller.metadata.log import Batch
 from mockcontroller.storage import disk_log
 from mockcontroller.storage.disk_log import DiskLog
 from tests.unit.storage.disk_logs import append, build_batch, open_log

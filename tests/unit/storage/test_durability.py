@@ -14,14 +14,12 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.loader import load
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.loader import load
+from tests.unit.kraft.log_reading.samples import PARTITION
 from tests.unit.storage.client import Client
-from tests.unit.storage.samples import (
-    PARTITION,
-)
 
 MOCK_ID = 3000
 """The node id of a mock in a new directory."""

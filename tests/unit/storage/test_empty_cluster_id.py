@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.records.state_files import MetaProperties, read_meta_properties, write_meta_properties
 from kafkaproto.tools.kafka import kafka_storage
 from mockcontroller import running
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
-from tests.unit.storage.samples import build_directory_id, fingerprint_files, write_cluster_directory
+from tests.unit.kraft.log_reading.samples import build_directory_id, fingerprint_files, write_cluster_directory
 
 META = MetaProperties("", node_id=1, directory_id=build_directory_id(1))
 

@@ -15,17 +15,17 @@ from typing import Any
 
 import pytest
 
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.loader import load
+from kafkaproto.kraft.metadata.log import PendingBatch
+from kafkaproto.kraft.metadata.snapshot import write_snapshot
 from kafkaproto.records.log import LogWriter
 from kafkaproto.records.state_files import MetaProperties
 from kafkaproto.records.storage_format import format_directory, write_first_snapshot
 from mockcontroller import running
-from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.metadata.snapshot import write_snapshot
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.loader import load
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
-from tests.unit.storage.samples import (
+from tests.unit.kraft.log_reading.samples import (
     CLUSTER_ID,
     NOW_MS,
     PARTITION,

@@ -8,11 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from mockcontroller.storage.errors import DirectoryError
+from kafkaproto.kraft.log_reading.errors import DirectoryError
 from mockcontroller.storage.lock import DirectoryLock
-from tests.unit.storage.samples import (
-    write_cluster_directory,
-)
+from tests.unit.kraft.log_reading.samples import write_cluster_directory
 from tests.unit.storage.store_opening import expect_open_error, using_store
 
 

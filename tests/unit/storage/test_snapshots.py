@@ -12,6 +12,8 @@ import shutil
 import time
 from pathlib import Path
 
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.loader import load
 from kafkaproto.messages import (
     LeaderChangeMessage,
     RegisterControllerRecord,
@@ -23,13 +25,8 @@ from kafkaproto.records.log import log_segments
 from kafkaproto.records.segment import segment_base_offset
 from kafkaproto.records.snapshot import SnapshotReader, snapshot_id, snapshots
 from mockcontroller import MockController, running
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.loader import load
+from tests.unit.kraft.log_reading.samples import PARTITION, write_cluster_directory
 from tests.unit.storage.client import Client
-from tests.unit.storage.samples import (
-    PARTITION,
-    write_cluster_directory,
-)
 
 MOCK_ID = 3000
 """The node id of a mock in a new directory."""

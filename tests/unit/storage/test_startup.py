@@ -14,17 +14,12 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.metadata.quorum import ReplicaKey
 from kafkaproto.records.state_files import read_meta_properties
 from kafkaproto.uuids import random_uuid, uuid_to_text
-from mockcontroller.metadata.quorum import ReplicaKey
 from mockcontroller.state.raft import NO_LEADER
-from mockcontroller.storage.directory import MetadataDirectory
-from tests.unit.storage.samples import (
-    CLUSTER_ID,
-    END_OFFSET,
-    QUORUM_STATE_EPOCH,
-    write_cluster_directory,
-)
+from tests.unit.kraft.log_reading.samples import CLUSTER_ID, END_OFFSET, QUORUM_STATE_EPOCH, write_cluster_directory
 from tests.unit.storage.store_opening import expect_open_error, using_store, write_identity
 
 LEVEL_3_9 = 21

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import KRaftVersionRecord
 from kafkaproto.records.snapshot import SnapshotWriter
-from mockcontroller.metadata.log import PendingBatch
-from tests.unit.storage.samples import (
+from tests.unit.kraft.log_reading.samples import (
     NOW_MS,
     PARTITION,
     build_directory_id,

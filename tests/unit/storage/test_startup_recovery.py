@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.loader import load
+from kafkaproto.kraft.metadata.log import PendingBatch
+from kafkaproto.kraft.metadata.snapshot import write_snapshot
 from kafkaproto.records.segment import segment_name
-from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.metadata.snapshot import write_snapshot
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.loader import load
-from tests.unit.storage.samples import (
+from tests.unit.kraft.log_reading.samples import (
     END_OFFSET,
     NOW_MS,
     PARTITION,

@@ -11,11 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.unit.storage.samples import (
-    LOG_EPOCH,
-    PARTITION,
-    write_cluster_directory,
-)
+from tests.unit.kraft.log_reading.samples import LOG_EPOCH, PARTITION, write_cluster_directory
 from tests.unit.storage.store_opening import expect_open_error, using_store
 
 

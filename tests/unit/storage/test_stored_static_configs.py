@@ -11,22 +11,22 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.errors import DirectoryError
+from kafkaproto.kraft.log_reading.loader import load
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.sets import SchemaSet
 from mockcontroller import running
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.errors import DirectoryError
-from mockcontroller.storage.loader import load
 from tests.unit.command.process import run_mock_controller
 from tests.unit.decisions.configs.reporting_brokers import build_reporting_registration
 from tests.unit.handlers.broker_requests import CLUSTER_ID
+from tests.unit.kraft.log_reading.samples import fingerprint_files
 from tests.unit.storage.config_logs import (
     STATIC_CONFIGS_CODEC,
     exchange,
     send_request,
 )
-from tests.unit.storage.samples import fingerprint_files
 
 STATIC_CONFIGS = (("num.io.threads", "8"), ("ssl.key.password", None))
 SESSIONS = Path(__file__).parents[2] / "golden" / "sessions" / "sessions.jsonl.gz"

@@ -21,10 +21,8 @@ from kafkaproto.messages import (
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import MockController, running
+from tests.unit.kraft.log_reading.samples import write_cluster_directory
 from tests.unit.storage.client import Client
-from tests.unit.storage.samples import (
-    write_cluster_directory,
-)
 
 STALE_ID = 9990
 

@@ -3,7 +3,8 @@
 import shlex
 
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum
-from mockcontroller.command import explain_upgrade, kafka_upgrade
+from kafkaupgrade.commands import kafka_upgrade
+from mockcontroller.command import explain_upgrade
 from tests.unit.tools.in_process import run
 
 MAINS = {

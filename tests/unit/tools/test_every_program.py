@@ -13,9 +13,10 @@ import pytest
 from kafkaproto.native import backend
 from kafkaproto.tools.inspect import kafkaproto_command
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum, kafka_storage
+from kafkaupgrade.commands import kafka_upgrade
 from mockcontroller import running
-from mockcontroller.command import kafka_upgrade, mock_broker, real_kafka
 from mockcontroller.command import main as mock_controller
+from mockcontroller.command import mock_broker, real_kafka
 
 Capture = pytest.CaptureFixture[str]
 Main = Callable[[Sequence[str]], int]

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.kraft.log_reading.errors import DirectoryError
 from mockcontroller.node.plan import Plan
-from mockcontroller.storage.errors import DirectoryError
-from tests.unit.storage.samples import CLUSTER_ID, write_cluster_directory
+from tests.unit.kraft.log_reading.samples import CLUSTER_ID, write_cluster_directory
 from tests.unit.user_files.samples import save
 
 REGISTERED_IDS = [1, 2, 3, 9990, 9991]

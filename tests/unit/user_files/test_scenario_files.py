@@ -2,9 +2,10 @@
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.node.plan import Plan
 from mockcontroller.options.scenario import read_scenario
-from mockcontroller.options.table import OPTIONS, PATH, OptionError, Scope
+from mockcontroller.options.table import OPTIONS, PATH, Scope
 
 
 @pytest.fixture

@@ -8,7 +8,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from mockcontroller.real_kafka.distribution import default_cache
+from kafkaproto.kraft.binaries.distribution import default_cache
 
 _SOURCES = Path(__file__).parent
 _JAVA_VERSIONS = ("0.10.2.2", "1.1.1")

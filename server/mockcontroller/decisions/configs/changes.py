@@ -26,26 +26,26 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from typing import TYPE_CHECKING, NamedTuple
 
 from kafkaproto.config.values import whole_number
-from kafkaproto.constants import AclOperation, AclResourceType, ConfigResourceType
+from kafkaproto.constants import MIN_INSYNC_REPLICAS, AclOperation, AclResourceType, ConfigResourceType
+from kafkaproto.kraft.controller_rules.release_changes import (
+    GROUP_CONFIGS,
+    IGNORES_REMOVED_CONFIGS,
+    REGISTERED_CONTROLLER_CONFIGS,
+    REMOVED_TOPIC_CONFIGS,
+)
+from kafkaproto.kraft.metadata.acls import CLUSTER, AclPattern
+from kafkaproto.kraft.metadata.configs import Resource
+from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import ClearElrRecord, ConfigRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, is_since
 from kafkaproto.schema.config_facts import PARTS
 from mockcontroller.decisions.record_limit import RECORDS_MAX, TOO_MANY_RECORDS
-from mockcontroller.decisions.release_changes import (
-    GROUP_CONFIGS,
-    IGNORES_REMOVED_CONFIGS,
-    REGISTERED_CONTROLLER_CONFIGS,
-    REMOVED_TOPIC_CONFIGS,
-)
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError, Rejection
 from mockcontroller.exchange.requests import RequestContext
-from mockcontroller.metadata.acls import CLUSTER, AclPattern
-from mockcontroller.metadata.configs import Resource
-from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.options.configs import MIN_INSYNC_REPLICAS, check_topic_name
+from mockcontroller.options.configs import check_topic_name
 from mockcontroller.state.node import NodeState
 
 if TYPE_CHECKING:
@@ -319,7 +319,7 @@ def _load_definitions(node: NodeState, resource: Resource) -> ConfigDef:
     """Return the node's config definitions for the resource's type."""
     # Imported only when there is a value to check, because the definitions take time to read.
     from kafkaproto.config.builtin import definitions
-    from mockcontroller.decisions.configs.rules import rules_of
+    from kafkaproto.kraft.controller_rules.configs.rules import rules_of
 
     settings = node.config.configs
     type_name = PARTS[resource.type]

@@ -17,13 +17,13 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from kafkaproto.config.values import whole_number
 from kafkaproto.constants import AclOperation, ConfigOperation, ConfigSource
+from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.configs.changes import check_permission
 from mockcontroller.exchange.api_error import ApiError, Rejection
 from mockcontroller.exchange.requests import RequestContext
-from mockcontroller.metadata.configs import Resource
 from mockcontroller.state.node import NodeState
 
 ROOT = "root"

@@ -32,15 +32,15 @@ from kafkaproto.config.builtin import (
 from kafkaproto.config.definitions import ConfigDef, ConfigError, ConfigKey, text_of
 from kafkaproto.config.values import ConfigType, parse_value
 from kafkaproto.constants import ConfigSource
-from kafkaproto.protocol.releases import RELEASES, is_since
-from kafkaproto.schema.config_facts import listener_suffix
-from mockcontroller.decisions.configs.rules import release_of_definitions
-from mockcontroller.decisions.configs.throttle_rates import THROTTLE_RATES
-from mockcontroller.decisions.release_changes import (
+from kafkaproto.kraft.controller_rules.configs.rules import release_of_definitions
+from kafkaproto.kraft.controller_rules.release_changes import (
     CLIENT_METRICS_DEFAULTS,
     GROUP_CONFIG_SYNONYMS,
     WRITABLE_THROTTLE_RATES,
 )
+from kafkaproto.protocol.releases import RELEASES, is_since
+from kafkaproto.schema.config_facts import listener_suffix
+from mockcontroller.decisions.configs.throttle_rates import THROTTLE_RATES
 
 # The update modes of broker configs that restrict dynamic changes.
 READ_ONLY = "read-only"

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from kafkaproto.constants import SecurityProtocol
+from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.addresses import Address
-from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.options.table import CONTROLLER_SETTINGS, default_of
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import UNKNOWN_ADDRESS

@@ -11,15 +11,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from kafkaproto.constants import ConfigResourceType, UpgradeType
+from kafkaproto.constants import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS, ConfigResourceType, UpgradeType
+from kafkaproto.kraft.controller_rules.features import FeatureContext, Update, sort_updates
+from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Configs, Resource
+from kafkaproto.kraft.metadata.log import PendingBatch
+from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.messages import ConfigRecord, FeatureLevelRecord, KRaftVersionRecord, NoOpRecord, VotersRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, KRAFT_VERSION
-from mockcontroller.decisions.features.validation import FeatureContext, Update, sort_updates
-from mockcontroller.metadata.configs import ALL_BROKERS, Configs, Resource
-from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.metadata.quorum import Voter
-from mockcontroller.options.configs import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS
 
 
 def update_batches(

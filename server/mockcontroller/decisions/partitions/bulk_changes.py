@@ -11,13 +11,13 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
 from itertools import chain, islice
 
+from kafkaproto.kraft.metadata.brokers import BrokerRegistration
+from kafkaproto.kraft.metadata.log import PendingBatch
+from kafkaproto.kraft.metadata.topics import Topic
 from kafkaproto.messages.base import Message
 from mockcontroller.decisions.broker_records import FENCED, data_batch, fencing_record
 from mockcontroller.decisions.partitions.events import BATCH_SIZE, PartitionEvent, TopicPartitionState
 from mockcontroller.decisions.results import ControllerResult, DeferredResult
-from mockcontroller.metadata.brokers import BrokerRegistration
-from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.metadata.topics import Topic
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NotLeaderError
 

@@ -13,7 +13,8 @@ from itertools import islice
 from typing import NamedTuple
 
 from kafkaproto.config.values import whole_number
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.constants import MIN_INSYNC_REPLICAS, ConfigResourceType
+from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.messages import PartitionChangeRecord, PartitionRecord
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -21,8 +22,6 @@ from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, is_si
 from mockcontroller.decisions.partitions import change_builder
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER, Election, PartitionChange, PartitionContext
 from mockcontroller.exchange.api_error import ApiError
-from mockcontroller.metadata.configs import ALL_BROKERS, Resource
-from mockcontroller.options.configs import MIN_INSYNC_REPLICAS
 from mockcontroller.state.node import NodeState
 
 _MIGRATING_DIRECTORY = ZERO_UUID

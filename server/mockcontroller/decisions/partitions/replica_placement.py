@@ -12,12 +12,12 @@ from collections.abc import Container, Iterable, Iterator, Sequence
 from itertools import count
 from typing import NamedTuple
 
+from kafkaproto.kraft.metadata.brokers import BrokerRegistration
 from kafkaproto.messages import PartitionRecord
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
 from mockcontroller.decisions.partitions.events import choose_directory
 from mockcontroller.exchange.api_error import ApiError
-from mockcontroller.metadata.brokers import BrokerRegistration
 from mockcontroller.state.node import NodeState
 
 

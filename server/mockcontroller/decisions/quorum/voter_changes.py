@@ -9,13 +9,13 @@ from __future__ import annotations
 import uuid
 from collections.abc import Iterable, Sequence
 
+from kafkaproto.kraft.metadata.bootstrap import voters_record
+from kafkaproto.kraft.metadata.log import PendingBatch
+from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.messages.add_raft_voter_request import Listener as AddListener
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.messages.update_raft_voter_request import Listener as UpdateListener
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.metadata.bootstrap import voters_record
-from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.metadata.quorum import Voter
 from mockcontroller.state.node import NodeState
 
 Rejection = tuple[ErrorCode, str]

@@ -5,9 +5,9 @@ Requirement ids, such as C1, are defined in docs/dev/requirements.md.
 
 from __future__ import annotations
 
+from kafkaproto.kraft.metadata.brokers import BrokerRegistration
 from kafkaproto.messages import static_configs as overlay
 from kafkaproto.sets import SchemaSet
-from mockcontroller.metadata.brokers import BrokerRegistration
 
 UUID_HEX = "0102030405060708090a0b0c0d0e0f10"
 

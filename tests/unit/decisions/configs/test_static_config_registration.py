@@ -10,10 +10,10 @@ from __future__ import annotations
 
 import pytest
 
+from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.sets import SchemaSet
-from mockcontroller.metadata.image import Image
 from tests.unit.controller.harness import Peer, running_controller
 from tests.unit.decisions.configs.reporting_brokers import build_reporting_registration, send_registration
 from tests.unit.handlers.broker_requests import CLUSTER_ID, build_broker_registration, draw_uuid

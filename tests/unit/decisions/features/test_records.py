@@ -7,6 +7,9 @@ metadata.version 23.
 from __future__ import annotations
 
 from kafkaproto.constants import ConfigResourceType, UpgradeType
+from kafkaproto.kraft.controller_rules.features import Update
+from kafkaproto.kraft.metadata.image import Image
+from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.messages import (
     ConfigRecord,
     FeatureLevelRecord,
@@ -17,17 +20,7 @@ from kafkaproto.messages import (
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION
 from mockcontroller.decisions.features.records import update_batches
-from mockcontroller.decisions.features.validation import (
-    Update,
-)
-from mockcontroller.metadata.image import Image
-from mockcontroller.metadata.quorum import Voter
-from tests.unit.decisions.features.contexts import (
-    ELR,
-    UpdateFields,
-    build_context,
-    build_image,
-)
+from tests.unit.kraft.controller_rules.contexts import ELR, UpdateFields, build_context, build_image
 
 SAFE_DOWNGRADE = UpgradeType.SAFE_DOWNGRADE
 ALL_BROKERS = ""

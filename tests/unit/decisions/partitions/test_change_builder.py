@@ -14,6 +14,7 @@ from typing import Any
 
 import pytest
 
+from kafkaproto.kraft.metadata.topics import NO_LEADER_CHANGE, NO_RECOVERY_STATE_CHANGE
 from kafkaproto.messages import PartitionRecord
 from mockcontroller.decisions.partitions.change_builder import (
     NO_LEADER,
@@ -25,7 +26,6 @@ from mockcontroller.decisions.partitions.change_builder import (
     cancel_reassignment,
     reassign,
 )
-from mockcontroller.metadata.topics import NO_LEADER_CHANGE, NO_RECOVERY_STATE_CHANGE
 
 TOPIC = uuid.UUID(int=7)
 PARTITION_ID = 3

@@ -13,12 +13,12 @@ import pytest
 
 from kafkaproto.client import observer
 from kafkaproto.client.blocking import AdminClient
+from kafkaproto.kraft.controller_rules import decommission
+from kafkaproto.kraft.metadata.registrations import ControllerRegistration, FeatureRange
 from kafkaproto.messages import UnregisterControllerRecord
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from mockcontroller import running, running_cluster
-from mockcontroller.decisions.quorum import decommission
 from mockcontroller.handlers import unregister_controller as handler
-from mockcontroller.metadata.registrations import ControllerRegistration, FeatureRange
 from tests.unit.tools.in_process import run
 
 FORK = {"release": "4.2", "metadata_version": "4.0"}

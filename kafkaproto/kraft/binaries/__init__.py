@@ -1,0 +1,1 @@
+"""Finds Java, and finds or downloads the jars of a Kafka release."""

@@ -1,0 +1,1 @@
+"""Validates config values, and audits all of them before metadata.version changes."""

@@ -1,0 +1,79 @@
+"""Rules about the clients that the target rejects, for their API versions or their timestamps.
+
+``kafkaupgrade`` defines the term *situation*.
+
+The docstring of a rule is output: reports quote it as the reason for the rule.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kafkaproto.constants import ConfigResourceType
+from kafkaproto.kraft.controller_rules.release_changes import REMOVED_TOPIC_CONFIGS
+from kafkaproto.kraft.metadata.configs import Resource
+from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule
+from kafkaupgrade.checks.notes import conditions
+from kafkaupgrade.checks.notes.notice import Role, Scope
+from kafkaupgrade.facts.situation import Situation
+from kafkaupgrade.facts.timestamps import LIMIT_CONFIG, LIMITING_RELEASE
+from kafkaupgrade.facts.unknown import Unknown
+from kafkaupgrade.text.advice import Advice
+from kafkaupgrade.text.wording import format_client_id, format_names, format_period
+
+_MAX_NAMED = 5
+
+
+@rule(source="KIP-896; the API versions that each release accepts")
+def clients_are_accepted(situation: Situation) -> Iterator[Finding]:
+    """A client with a removed API version fails at the first upgraded broker, while every gate passes."""
+    evidence = situation.goal.client_evidence
+    # A source that hides the brokers still shows the release of the controllers.
+    members = situation.broker_members or situation.members.values()
+    if evidence is None or not any(map(situation.needs_new_binaries, members)):
+        return
+
+    if evidence.clients:
+        names = format_names("client", (format_client_id(client.client_id) for client in evidence.clients), _MAX_NAMED)
+        advice = Advice.of("upgrade or reconfigure those first; `kafka-upgrade clients` lists their hosts and topics")
+        yield Finding(Severity.WARNING, f"Kafka {evidence.release} will reject {names}.", advice, is_choice=True)
+    elif evidence.has_requests:
+        period = "" if evidence.period is None else f" {format_period(*evidence.period)}"
+        text = f"The evidence{period} shows no client that Kafka {evidence.release} rejects. It misses idle clients."
+        yield Finding(Severity.WARNING, text)
+    for file in evidence.files:
+        for gap in file.gaps:
+            yield report_unknown(f"the clients in {file.name}", Unknown(gap))
+
+
+@rule(source="KIP-1030; measured on 3.7.2 and 3.9.2")
+def timestamps_are_accepted(situation: Situation) -> Iterator[Finding]:
+    """From 4.0 on, a broker rejects a record that is more than 1 hour ahead of its clock, unless a config allows it."""
+    timestamps = situation.facts.future_timestamps
+    if timestamps is None or not situation.crosses(LIMITING_RELEASE):
+        return
+    scope = Scope(situation, situation.broker_members, Role.BROKER)
+    if not conditions.may_use_default(f"log.{LIMIT_CONFIG}")(scope):
+        return
+
+    if timestamps.unread is not None:
+        yield report_unknown("the newest timestamps of some topics", timestamps.unread, hazard_depends=False)
+    if topics := tuple(name for name in timestamps.topics if not _has_own_limit(situation, name)):
+        text = (
+            f"Kafka {situation.goal.release} rejects records that are over 1 hour ahead. "
+            f"There are such records in {format_names('topic', topics)}."
+        )
+        advice = Advice.of(
+            f"if their producers still write them, correct those first, or set the topic config {LIMIT_CONFIG}"
+        )
+        yield Finding(Severity.WARNING, text, advice, topics=topics)
+
+
+def _has_own_limit(situation: Situation, topic: str) -> bool:
+    """Return whether the topic sets the limit, or a removed config whose value the plan moves there."""
+    configs = situation.facts.dynamic_configs
+    if isinstance(configs, Unknown):
+        return False
+    names = configs.get(Resource(ConfigResourceType.TOPIC, topic), {})
+    removals = [REMOVED_TOPIC_CONFIGS[name] for name in names if name in REMOVED_TOPIC_CONFIGS]
+    return LIMIT_CONFIG in names or any(LIMIT_CONFIG in removal.successors for removal in removals)

@@ -1,0 +1,1 @@
+"""The command line of ``kafka-upgrade``: its options, its subcommands and its terminal."""

@@ -1,0 +1,189 @@
+"""``kafka-upgrade apply``: its options, and the run that they describe."""
+
+from __future__ import annotations
+
+import argparse
+import re
+import shlex
+from collections.abc import Iterable
+from dataclasses import fields
+
+from kafkaproto.tools.arguments import int32
+from kafkaproto.tools.runner import ToolError
+from kafkaupgrade.commands import upgrade_options
+from kafkaupgrade.commands.gate_commands import PROGRAM, parse_seconds
+from kafkaupgrade.facts import gate_terms
+from kafkaupgrade.facts.run_options import ACCEPT_FORMS, LEADER_CHOICES, RunOptions
+
+_SHELL_OPERATOR = re.compile(r"[;|&<>\n]+")
+_QUOTED_TEXT = re.compile(r"""\\[^\n]|'[^']*'|"(\\.|[^"\\])*\"""", re.DOTALL)
+
+_DESCRIPTION = """\
+Carry out the plan: restart one node at a time with your COMMAND, verify each, and hold before an irreversible step.
+
+  kafka-upgrade apply --bootstrap-server HOST:9092 --release-version 4.4 -- ./restart-node {host} {release}
+  kafka-upgrade apply --bootstrap-server HOST:9092 --release-version 4.4 --finalize
+
+COMMAND stops, installs and starts one node. It runs without a shell, and gets the restart as JSON on stdin.
+Its arguments may have {node_id}, {host}, {roles} and {release}, which is a version or "keep".
+
+Exit codes: 0 completed or held; 1 refused or failed; 2 invalid options, or an unreadable cluster or state file;
+4 a manual step is next; 130 interrupted. The same command resumes.
+"""
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options of ``apply``. Each field of `RunOptions` is the destination of one."""
+    parser.usage = "%(prog)s [OPTIONS] [-- COMMAND...]"
+    parser.description = _DESCRIPTION
+    parser.epilog = "The lock covers only the state file, not the cluster: let nobody else restart a node."
+    upgrade_options.add_source_options(parser, directory=False, has_events=True)
+    upgrade_options.add_report_options(parser)
+    upgrade_options.add_restart_all_option(parser)
+    _add_approval_options(parser.add_argument_group("what the run may do"))
+    _add_restart_options(parser.add_argument_group("how it restarts nodes"))
+
+
+def _add_approval_options(group: argparse._ActionsContainer) -> None:
+    flags = {
+        "--yes": "approve the plan without asking",
+        "--dry-run": "print each COMMAND, change nothing, and exit with 0 only if a run could begin",
+        "--finalize": "take the next irreversible step, unless a node has restarted since the last hold",
+        "--replan": "approve the present plan in place of the one in the state file",
+        "--confirm-snapshots": "each node has the metadata snapshot that an earlier run asked for",
+    }
+    for name, summary in flags.items():
+        group.add_argument(name, action="store_true", help=summary)
+    group.add_argument(
+        "--accept",
+        metavar="NAME",
+        action="append",
+        default=[],
+        help=f"{ACCEPT_FORMS}; a run that lacks one prints it",
+    )
+
+
+def _add_restart_options(group: argparse._ActionsContainer) -> None:
+    group.add_argument(
+        "--host",
+        dest="hosts",
+        metavar="ID=HOST,...",
+        type=_parse_hosts,
+        action="extend",
+        default=[],
+        help="the {host} of these nodes; default: the first that each advertises",
+    )
+    group.add_argument(
+        "--command-waits",
+        action="store_true",
+        help="COMMAND returns only after the new process has started; needed where Kafka cannot show a restart",
+    )
+    group.add_argument(
+        "--wait",
+        dest="wait_s",
+        metavar="SECONDS",
+        type=parse_seconds,
+        default=RunOptions.wait_s,
+        help="how long each gate may take to pass; default: %(default)s",
+    )
+    group.add_argument(
+        "--stable-for",
+        dest="stable_for_s",
+        metavar="SECONDS",
+        type=parse_seconds,
+        default=RunOptions.stable_for_s,
+        help="how long the cluster must stay healthy after a restart and before an irreversible step; "
+        "default: %(default)s",
+    )
+    group.add_argument(
+        "--leaders",
+        choices=LEADER_CHOICES,
+        help="whether a restarted broker gets back the partitions that it led, after proving with one that it can "
+        "lead; default: restore if Kafka rebalances by itself and no shorter --stable-for is given",
+    )
+    group.add_argument(
+        "--verify",
+        metavar="'COMMAND'",
+        type=_parse_command,
+        help="your own check, with the same placeholders and no shell; it must exit with 0 within --wait before the "
+        "first restart, after each node, and before an irreversible step",
+    )
+    group.add_argument(
+        "--state-file",
+        metavar="FILE",
+        default=RunOptions.state_file,
+        help="what the next run needs to resume; default: %(default)s",
+    )
+
+
+def _parse_command(text: str) -> list[str]:
+    try:
+        arguments = shlex.split(text)
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(str(error).lower()) from None
+    if not arguments:
+        raise argparse.ArgumentTypeError("expected a command")
+    # As mere arguments, these would let the first program's success hide the failure of the second.
+    if operator := _SHELL_OPERATOR.search(_QUOTED_TEXT.sub(" ", text.strip())):
+        raise argparse.ArgumentTypeError(f"no shell interprets {operator[0]!r}; quote it, or use a script or sh -c")
+    return arguments
+
+
+def _parse_hosts(text: str) -> list[tuple[int, str]]:
+    entries = [entry.partition("=") for entry in text.split(",")]
+    if not all(separator for _, separator, _ in entries):
+        raise argparse.ArgumentTypeError("expected a node id, an equals sign and a host")
+    return [(int32(node_id.strip()), host.strip()) for node_id, _, host in entries]
+
+
+def _map_hosts(entries: Iterable[tuple[int, str]]) -> dict[int, str]:
+    hosts: dict[int, str] = {}
+    for node_id, host in entries:
+        if hosts.setdefault(node_id, host) != host:
+            raise ToolError(f"--host {node_id}: this node has two hosts")
+    return hosts
+
+
+def run(options: argparse.Namespace, command: list[str], command_line: str) -> int:
+    """Carry out the plan with this COMMAND, and return the exit code. A failure prints ``command_line``."""
+    from kafkaupgrade.commands.apply_output import EventPrinter, ask_operator, has_terminal_input
+    from kafkaupgrade.rollout.entry_points import Console, apply_plan
+    from kafkaupgrade.rollout.errors import RolloutError
+
+    with upgrade_options.exit_on_error(PROGRAM):
+        goal = upgrade_options.build_goal(options)
+        values = {field.name: getattr(options, field.name) for field in fields(RunOptions)}
+        values["hosts"] = _map_hosts(options.hosts)
+        inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=gate_terms.LEADER_WAIT_S)
+        with upgrade_options.show_inspection(None, inputs, PROGRAM) as callbacks:
+            printer = EventPrinter(options.format, verbose=options.verbose)
+            console = Console(
+                command_line,
+                on_tick=printer.show_wait if printer.has_terminal else None,
+                on_output=printer.copy_output,
+                confirm_changes=printer.ask_about_changes if has_terminal_input() and not options.yes else None,
+            )
+
+            def notify(text: str) -> None:
+                printer.erase_wait()
+                callbacks["on_notice"](text)
+
+            try:
+                ending = apply_plan(
+                    goal,
+                    command,
+                    RunOptions(**values),
+                    on_event=printer,
+                    confirm=None if options.yes else ask_operator,
+                    verify=options.verify,
+                    kafka_home=options.kafka_home,
+                    on_notice=notify,
+                    _console=console,
+                    **inputs,
+                )
+            except RolloutError as error:
+                raise ToolError(str(error)) from None
+            finally:
+                printer.erase_wait()
+    assert ending.exit_code is not None
+    return ending.exit_code

@@ -1,0 +1,224 @@
+"""The gates of ``kafka-upgrade``: the options of ``ok-to-stop`` and ``health``, and the check that they describe."""
+
+from __future__ import annotations
+
+import argparse
+import math
+from collections.abc import Callable
+from functools import partial
+from typing import TYPE_CHECKING
+
+from kafkaproto.config.node_listeners import split_list
+from kafkaproto.tools.arguments import int32
+from kafkaproto.tools.runner import ToolError
+from kafkaupgrade.commands import upgrade_options
+from kafkaupgrade.facts import gate_terms
+from kafkaupgrade.facts.gate_terms import UNSEEN_DIRECTORIES, UNSEEN_TOPICS, Tolerances
+
+if TYPE_CHECKING:
+    from kafkaupgrade.assessment import Assessment
+    from kafkaupgrade.facts.cluster import ClusterFacts
+
+PROGRAM = "kafka-upgrade"
+_UNSEEN_KINDS = (UNSEEN_TOPICS, UNSEEN_DIRECTORIES)
+
+
+def add_stop_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options of ``ok-to-stop``."""
+    parser.epilog = "This check takes no lock: stop only the nodes that you asked about, and ask again before the next."
+    parser.set_defaults(stable_for=0.0)
+    _add_id_option(parser, "--node-id", "the broker or controller to stop; several are judged together", required=True)
+    parser.add_argument(
+        "--require-healthy", action="store_true", help="pass only if all other nodes pass kafka-upgrade health"
+    )
+    parser.add_argument(
+        "--accept-unavoidable",
+        action="store_true",
+        help="pass an outage that would occur even with every voter and replica running and in sync",
+    )
+    parser.add_argument(
+        "--announced",
+        metavar="OUTAGE",
+        action="append",
+        help="limit --accept-unavoidable to these: quorum, offline=TOPIC,... or under-min-isr=TOPIC,...",
+    )
+    parser.add_argument(
+        "--accept-outage",
+        metavar="TOPIC,...",
+        type=split_list,
+        action="extend",
+        default=[],
+        help="pass any outage of these topics, as when followers cannot reach the leader that you must repair",
+    )
+    parser.add_argument(
+        "--accept-recovering",
+        action="store_true",
+        help="pass although the broker is still starting, or has a replica that is ending an outage",
+    )
+    _add_common_options(parser)
+
+
+def add_health_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options of ``health``."""
+    parser.add_argument(
+        "--release-version", metavar="VERSION", help="the minor release, such as 4.2, that nodes must run at least"
+    )
+    summary = "the nodes that must run, with that release; default: all; those named must also have free space and "
+    _add_id_option(parser, "--node-id", f"{summary}working coordinators")
+    parser.add_argument(
+        "--accept-impaired",
+        action="store_true",
+        help="do not require free space or working coordinators, as in a rollback",
+    )
+    parser.add_argument(
+        "--stable-for",
+        metavar="SECONDS",
+        type=parse_seconds,
+        default=0.0,
+        help="pass only after being healthy for this long; a failure within --wait starts that time again",
+    )
+    _add_common_options(parser)
+
+
+def _add_common_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--wait", metavar="SECONDS", type=parse_seconds, default=0.0, help="ask again until it passes; default: once"
+    )
+    upgrade_options.add_source_options(parser, directory=False)
+
+    terms = parser.add_argument_group("what counts as healthy; a plan sets these for its gates")
+    upgrade_options.add_gone_option(terms)
+    _add_id_option(terms, "--awaiting-repair", "nodes whose defects a later step repairs")
+    _add_id_option(terms, "--expect-nodes", "further nodes that must run, such as controllers that are not voters")
+    terms.add_argument(
+        "--accept-unseen",
+        metavar="ID,...",
+        type=_parse_unseen,
+        action="extend",
+        default=[],
+        help=f"nodes that cannot be asked from here, and {' or '.join(_UNSEEN_KINDS)} if ACLs hide those; "
+        "what is not seen is listed as assumed",
+    )
+
+
+def _add_id_option(parser: argparse._ActionsContainer, name: str, summary: str, *, required: bool = False) -> None:
+    parser.add_argument(
+        name, metavar="ID,...", type=_parse_ids, action="extend", default=[], required=required, help=summary
+    )
+
+
+def _parse_ids(text: str) -> list[int]:
+    return [int32(entry.strip()) for entry in text.split(",")]
+
+
+def _parse_unseen(text: str) -> list[int | str]:
+    entries = [entry.strip() for entry in text.split(",")]
+    try:
+        return [entry if entry in _UNSEEN_KINDS else int32(entry) for entry in entries]
+    except argparse.ArgumentTypeError:
+        raise argparse.ArgumentTypeError(f"expected node ids, {' or '.join(_UNSEEN_KINDS)}, not {text!r}") from None
+
+
+def parse_seconds(text: str) -> float:
+    """Parse the value of an option that takes a duration."""
+    try:
+        seconds = float(text)
+    except ValueError:
+        seconds = math.nan
+    # NaN fails every comparison, so this also rejects text that is not a number.
+    if not 0 <= seconds < math.inf:
+        raise argparse.ArgumentTypeError(f"expected a number of seconds, not {text!r}")
+    return seconds
+
+
+async def run_gate(options: argparse.Namespace) -> Assessment:
+    """Run the gate, and print each distinct reason to wait. Raises ``ClientError``, ``GoalError`` or ``ToolError``."""
+    from kafkaupgrade.commands.status_line import StatusLine
+    from kafkaupgrade.inspection.wait_clock import WaitClock, WaitStatus
+    from kafkaupgrade.inspection.waiting import wait_for_gate, wait_until_passed_async
+
+    check = build_check(options)
+    inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=gate_terms.LEADER_WAIT_S)
+    if options.command == "health" and not options.accept_impaired:
+        inputs["coordinator_ids"] = options.node_id
+    with upgrade_options.show_inspection(None, inputs, PROGRAM) as callbacks:
+        if not options.wait and not options.stable_for:
+            return await wait_until_passed_async(check, **inputs, **callbacks)
+
+        # Each round would repeat the notices, and the status line takes the place of the log's progress.
+        notify = callbacks.pop("on_notice")
+        del callbacks["on_progress"]
+        status_line = StatusLine()
+        printed_reasons: set[str] = set()
+
+        def print_line(text: str) -> None:
+            status_line.erase()
+            notify(f"waiting: {text}")
+            clock.note_output()
+
+        def print_reason(reason: str) -> None:
+            if reason not in printed_reasons:
+                printed_reasons.add(reason)
+                print_line(reason)
+
+        def remind(status: WaitStatus) -> None:
+            if not status_line.is_shown:
+                print_line(status.describe())
+
+        clock = WaitClock("reading the cluster", remind, status_line.show if status_line.is_terminal else None)
+        limits = {"wait_s": options.wait, "stable_for_s": options.stable_for}
+        try:
+            async with clock.running():
+                return await wait_for_gate(check, inputs | callbacks, clock, on_wait=print_reason, **limits)
+        finally:
+            status_line.erase()
+
+
+def build_check(options: argparse.Namespace) -> Callable[[ClusterFacts], Assessment]:
+    """Return the check that a gate applies in each round. Raises ``GoalError`` or ``ToolError``."""
+    return _build_health_check(options) if options.command == "health" else _build_stop_check(options)
+
+
+def _build_health_check(options: argparse.Namespace) -> Callable[[ClusterFacts], Assessment]:
+    from kafkaupgrade.facts.goal import Goal
+    from kafkaupgrade.gates import check_health
+
+    # An invalid version must not be reported only after waiting for the cluster.
+    goal = Goal(release_version=options.release_version)
+    return partial(
+        check_health,
+        release_version=goal.release_version,
+        node_ids=options.node_id,
+        accept_impaired=options.accept_impaired,
+        expected_ids=options.expect_nodes,
+        tolerances=_build_tolerances(options),
+    )
+
+
+def _build_stop_check(options: argparse.Namespace) -> Callable[[ClusterFacts], Assessment]:
+    from kafkaupgrade.gates import check_stop
+
+    for name, value in (("--expect-nodes", options.expect_nodes), ("--accept-unseen", options.accept_unseen)):
+        if value and not options.require_healthy:
+            raise ToolError(f"{name} needs --require-healthy")
+    return partial(
+        check_stop,
+        node_id=options.node_id,
+        accept_unavoidable=options.accept_unavoidable,
+        announced=options.announced,
+        accept_outage=options.accept_outage,
+        accept_recovering=options.accept_recovering,
+        require_healthy=options.require_healthy,
+        expected_ids=options.expect_nodes,
+        tolerances=_build_tolerances(options),
+    )
+
+
+def _build_tolerances(options: argparse.Namespace) -> Tolerances:
+    return Tolerances(
+        gone=upgrade_options.read_gone_ids(options),
+        awaiting_repair=frozenset(options.awaiting_repair),
+        unseen_nodes=frozenset(options.accept_unseen).difference(_UNSEEN_KINDS),
+        unseen_directories=UNSEEN_DIRECTORIES in options.accept_unseen,
+        unseen_topics=UNSEEN_TOPICS in options.accept_unseen,
+    )

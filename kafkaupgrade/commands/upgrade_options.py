@@ -1,0 +1,332 @@
+"""The options that ``kafka-upgrade`` and ``explain-upgrade`` share, and the inspection and goal that they describe."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import math
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import cache
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from kafkaproto.kraft.controller_rules import options as rule_options
+from kafkaproto.protocol.addresses import parse_voter, parse_voter_id
+from kafkaproto.tools.arguments import USAGE
+from kafkaproto.tools.connection_options import add_bootstrap, add_command_config
+from kafkaproto.tools.runner import ToolError, apply_connection_options, print_error, read_config
+
+if TYPE_CHECKING:
+    from kafkaupgrade.assessment import Assessment
+    from kafkaupgrade.facts.client_evidence import ClientEvidence
+    from kafkaupgrade.facts.cluster import ClusterFacts
+    from kafkaupgrade.facts.goal import Goal
+
+EVIDENCE_HELP = "brokers' request logs or packet captures, plain, compressed or in an archive"
+
+
+def add_source_options(parser: argparse.ArgumentParser, *, directory: bool = True, has_events: bool = False) -> None:
+    """Add the options that select the cluster, its client settings, and the report's format.
+
+    With ``directory``, ``--from`` can replace the bootstrap options. ``has_events`` is for a command that reports
+    its progress instead of one result.
+    """
+    _add_cluster_options(parser, directory=directory)
+    _add_supplementary_options(parser)
+    add_format_option(parser, has_events=has_events)
+
+
+def add_format_option(parser: argparse.ArgumentParser, *, has_events: bool = False) -> None:
+    """Add ``--format``."""
+    formats = ("text", "json") if has_events else ("text", "json", "markdown")
+    summary = "json has one event per line" if has_events else "markdown is for a ticket"
+    parser.add_argument("--format", choices=formats, default="text", help=f"{summary}; default: %(default)s")
+
+
+def _add_cluster_options(parser: argparse.ArgumentParser, *, directory: bool) -> None:
+    sources = add_bootstrap(parser)
+    if directory:
+        sources.add_argument(
+            "--from",
+            dest="source",
+            metavar="DIR",
+            type=Path,
+            help="instead of a running cluster, the metadata directory of a controller: the one that holds "
+            "__cluster_metadata-0, a copy or archive of it, or a snapshot",
+        )
+    parser.set_defaults(source=None)
+    add_command_config(parser)
+    for role in ("broker", "controller"):
+        parser.add_argument(
+            f"--{role}-command-config", metavar="FILE", help=f"client properties for {role}s; default: --command-config"
+        )
+
+
+def _add_supplementary_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options that supply facts which an inspection may be unable to read."""
+    parser.add_argument(
+        "--static-voters",
+        metavar="ID,...",
+        help="controller.quorum.voters of the active controller, which in a static quorum is the voter set; default: "
+        "read from the cluster, or from the last election in the log",
+    )
+    parser.add_argument(
+        "--server-properties",
+        metavar="[ID=]FILE",
+        action="extend",
+        nargs="+",
+        default=[],
+        help="nodes' server.properties, environment files (KAFKA_* or KAFKA_CFG_*) or meta.properties; default: ask "
+        "the running nodes",
+    )
+    parser.add_argument(
+        "--schemas",
+        metavar="PATH",
+        type=Path,
+        action="append",
+        default=[],
+        help="a vendor's record definitions, in a directory or jar; default: count and skip unknown records",
+    )
+    parser.add_argument(
+        "--behaviour",
+        choices=("patched", "vanilla"),
+        help="whether the controllers have the decommission patch; default: vanilla, unless they show that they do",
+    )
+
+
+def add_target_option(parser: argparse.ArgumentParser, *, needs_target: bool) -> None:
+    """Add ``--release-version``."""
+    target_help = "the target version: 4.2, or 4.2-IV1"
+    if not needs_target:
+        target_help += "; without it, the cluster is judged as it is, and apply needs --restart-all"
+    parser.add_argument("--release-version", metavar="VERSION", required=needs_target, help=target_help)
+
+
+def add_goal_options(parser: argparse.ArgumentParser, *, needs_target: bool) -> None:
+    """Add the options that describe the upgrade. ``needs_target`` makes ``--release-version`` required."""
+    add_target_option(parser, needs_target=needs_target)
+    add_gone_option(parser)
+    parser.add_argument(
+        "--dynamic-quorum",
+        action="store_true",
+        help="make a static quorum dynamic, which cannot be undone, if each voter's endpoint is verified",
+    )
+    parser.add_argument(
+        "--config-validation",
+        metavar="on|off",
+        help=f"{rule_options.VALIDATION_HELP}; default: {rule_options.VALIDATION_DEFAULT}",
+    )
+    parser.add_argument(
+        "--config-constraints",
+        metavar="FILE",
+        help=f"{rule_options.CONSTRAINTS_HELP}; default: {rule_options.CONSTRAINTS_DEFAULT}",
+    )
+
+
+def add_report_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options of the report that ``check``, ``plan`` and ``apply`` print."""
+    add_goal_options(parser, needs_target=False)
+    parser.add_argument(
+        "--kafka-home",
+        metavar="DIR",
+        help="let the target's own binaries validate the configs and the metadata log, which needs a JDK: a Kafka "
+        "installation, a directory of its jars, or auto to download them",
+    )
+    parser.add_argument(
+        "--client-evidence",
+        metavar="FILE",
+        action="extend",
+        nargs="+",
+        help=f"{EVIDENCE_HELP}; a client in them that the target will reject needs a decision",
+    )
+    parser.add_argument("--verbose", action="store_true", help="also list the assumptions and the sources")
+
+
+def add_restart_all_option(parser: argparse.ArgumentParser) -> None:
+    """Add ``--restart-all``."""
+    parser.add_argument(
+        "--restart-all",
+        action="store_true",
+        help="restart every node, also without an upgrade: for a patch release, a certificate or a config",
+    )
+
+
+def add_gone_option(parser: argparse._ActionsContainer) -> None:
+    """Add ``--gone``, which `read_gone_ids` reads."""
+    parser.add_argument(
+        "--gone",
+        metavar="ID,...",
+        action="append",
+        default=[],
+        help="voters and brokers that are permanently gone; a plan removes no others",
+    )
+
+
+def read_gone_ids(options: argparse.Namespace) -> frozenset[int]:
+    """Return the ids of ``--gone``. Raises ``ToolError`` if one is invalid."""
+    return frozenset(_parse_ids("--gone", ",".join(options.gone)))
+
+
+@contextmanager
+def exit_on_error(program: str) -> Iterator[None]:
+    """Turn invalid input and an unreadable cluster into one line on stderr and the exit code 2."""
+    from kafkaproto.client import ClientError
+    from kafkaupgrade.facts.goal import GoalError
+
+    try:
+        yield
+    except (ClientError, GoalError, ToolError) as error:
+        print_error(program, str(error))
+        raise SystemExit(USAGE) from None
+
+
+def build_goal(options: argparse.Namespace, *, predicts_kafka: bool = False) -> Goal:
+    """Build the goal that the options describe.
+
+    Raises ``GoalError`` or ``ToolError`` if an option is invalid.
+    """
+    from kafkaupgrade.facts.goal import Goal
+
+    try:
+        validates, constraints = rule_options.parse_validation_options(vars(options))
+    except ValueError as error:
+        raise ToolError(str(error)) from None
+    rules = None
+    if validates:
+        from kafkaproto.kraft.controller_rules.configs.rules import build_rules
+
+        rules = build_rules(constraints)
+
+    return Goal(
+        release_version=options.release_version,
+        gone=read_gone_ids(options),
+        dynamic_quorum=options.dynamic_quorum,
+        # Only some commands have these options.
+        downgrade=getattr(options, "downgrade", False),
+        restart_all=getattr(options, "restart_all", False),
+        config_rules=rules,
+        predicts_kafka=predicts_kafka,
+        client_evidence=_read_evidence(getattr(options, "client_evidence", None), options.release_version),
+    )
+
+
+def _read_evidence(paths: list[str] | None, release_version: str | None) -> ClientEvidence | None:
+    if paths is None:
+        return None
+    if release_version is None:
+        raise ToolError("--client-evidence needs --release-version")
+    from kafkaupgrade.inspection.client_evidence import read_client_evidence
+
+    try:
+        return read_client_evidence(paths, release_version)
+    except ToolError as error:
+        raise ToolError(f"--client-evidence {error}") from None
+
+
+def build_inputs(options: argparse.Namespace, program: str, *, leader_wait_s: float = math.inf) -> dict[str, Any]:
+    """Build the keyword arguments of ``inspect_cluster`` or ``inspect_directory``.
+
+    Raises ``ClientError`` or ``ToolError`` if an option or a client properties file is invalid.
+    """
+    from kafkaproto.client import ClientConfig
+
+    inputs: dict[str, Any] = {"config": apply_connection_options(ClientConfig(), options)}
+    files = {
+        "config": options.command_config,
+        "broker_config": options.broker_command_config,
+        "controller_config": options.controller_command_config,
+    }
+    # Options that name the same file share its token or ticket.
+    read_once = cache(read_config)
+    for name, path in files.items():
+        if path is not None:
+            inputs[name] = apply_connection_options(read_once(path, program), options)
+            inputs[f"{name}_file"] = str(path)
+    return inputs | describe_source(options) | {"leader_wait_s": leader_wait_s}
+
+
+def describe_source(options: argparse.Namespace) -> dict[str, Any]:
+    """Return the keyword arguments of an inspection, except for the client settings.
+
+    Raises ``ToolError`` if ``--static-voters`` is invalid.
+    """
+    patched = None if options.behaviour is None else options.behaviour == "patched"
+    inputs = {
+        "bootstrap_controllers": options.bootstrap_controller,
+        "bootstrap_servers": options.bootstrap_server,
+        "server_properties": options.server_properties,
+        "schemas": options.schemas,
+        "patched": patched,
+        # ``kafka-upgrade ok-to-stop`` has no target.
+        "release_version": getattr(options, "release_version", None),
+    }
+    voter_list = getattr(options, "static_voters", None)
+    if voter_list is not None:
+        inputs["static_voters"] = _parse_ids("--static-voters", voter_list)
+        # An entry is either a bare id, or ID@HOST:PORT as in controller.quorum.voters.
+        inputs["voter_addresses"] = dict(parse_voter(entry) for entry in voter_list.split(",") if "@" in entry)
+    return inputs
+
+
+def _parse_ids(option: str, text: str) -> tuple[int, ...]:
+    if not text:
+        return ()
+    try:
+        return tuple(map(parse_voter_id, text.split(",")))
+    except ValueError:
+        raise ToolError(f"{option} {text}: expected node ids separated by commas") from None
+
+
+def inspect_source(source: Path | None, inputs: dict[str, Any], program: str) -> ClusterFacts:
+    """Inspect the directory ``source``, or the running cluster if ``source`` is ``None``, and show the progress.
+
+    Raises ``ClientError`` or ``ToolError`` if the inspection fails.
+    """
+    from kafkaupgrade.inspection.directory import inspect_directory
+    from kafkaupgrade.inspection.live import inspect_cluster
+
+    with show_inspection(source, inputs, program) as callbacks:
+        if source is None:
+            return inspect_cluster(**inputs, **callbacks)
+        return inspect_directory(source, **inputs, **callbacks)
+
+
+@contextmanager
+def show_inspection(source: Path | None, inputs: dict[str, Any], program: str) -> Iterator[dict[str, Any]]:
+    """Yield the callbacks that show an inspection's progress and notices, and raise ``ToolError`` for invalid input."""
+    from kafkaproto.errors import SchemaError
+    from kafkaproto.kraft.log_reading.errors import DirectoryError
+    from kafkaproto.kraft.log_reading.progress import ProgressLine
+
+    location = source or inputs["bootstrap_controllers"] or inputs["bootstrap_servers"]
+    progress = ProgressLine(f"reading {location}")
+    replay_progress = ProgressLine("replaying with --kafka-home")
+
+    def notify(text: str) -> None:
+        progress.end()
+        print_error(program, text)
+
+    try:
+        yield {"on_progress": progress, "on_replay_progress": replay_progress, "on_notice": notify}
+    except DirectoryError as error:
+        message = str(error) if source is None else f"--from: {error}"
+        raise ToolError(message) from None
+    except SchemaError as error:
+        raise ToolError(f"--schemas: {error}") from None
+    finally:
+        progress.end()
+        replay_progress.end()
+
+
+def print_assessment(assessment: Assessment, form: str, *, verbose: bool = False) -> None:
+    """Print the assessment to stdout. ``form`` is the value of ``--format``."""
+    from kafkaupgrade.rendering.json_report import render_json
+    from kafkaupgrade.rendering.report import render_markdown, render_text
+
+    if form == "json":
+        print(json.dumps(render_json(assessment)))
+    elif form == "markdown":
+        print(render_markdown(assessment, verbose=verbose))
+    else:
+        print(render_text(assessment, verbose=verbose))

@@ -1,0 +1,55 @@
+"""The operator's choices for carrying out a plan."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from kafkaupgrade.facts.gate_terms import DEFAULT_WAIT_S
+
+ACCEPT_FORMS = (
+    "incomplete, quorum, offline=TOPICS, under-min-isr=TOPICS, edit=CONFIGS, change=CONFIGS, risk=NAMES, "
+    "listener=NAMES, verify=WHEN, recovering=NODES, new-directory=NODES or data-loss=NODES"
+)
+RECOVERING = "recovering"
+"""The kind of ``--accept`` that lets a run restart a broker which may be recovering."""
+RESTORE_LEADERS = "restore"
+KEEP_LEADERS = "keep"
+LEADER_CHOICES = (RESTORE_LEADERS, KEEP_LEADERS)
+
+
+class _UngivenSeconds(int):
+    """A number that the operator has not given. An equal one that is given means more."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class RunOptions:
+    """The options of ``kafka-upgrade apply`` that describe neither the goal nor the connection."""
+
+    state_file: str | Path = "kafka-upgrade-state.json"
+    dry_run: bool = False
+    finalize: bool = False
+    """Whether to pass the irreversible steps that the run reaches before it restarts a node."""
+    accept: Collection[str] = ()
+    """The values of ``--accept``."""
+    hosts: Mapping[int, str] = field(default_factory=dict)
+    """The hosts that replace the advertised ones, by node id."""
+    command_waits: bool = False
+    """Whether the restart returns only once the new process has started, so that Kafka need not show that."""
+    confirm_snapshots: bool = False
+    """Whether each node has the snapshot that an earlier run asked for."""
+    replan: bool = False
+    """Whether the present plan replaces the one that an earlier run approved."""
+    wait_s: float = DEFAULT_WAIT_S
+    stable_for_s: float = _UngivenSeconds(30)
+    """How long the cluster must stay healthy after each restart, and before each irreversible step."""
+    leaders: str | None = None
+    """``restore`` or ``keep``: whether a restarted broker gets back the partitions that it led.
+
+    By default it does if Kafka would rebalance by itself, unless a given ``stable_for_s`` is too short for the probe.
+    """
+
+    def limits_watch(self, seconds: float) -> bool:
+        """Return whether the operator has asked for a shorter watch than this."""
+        return not isinstance(self.stable_for_s, _UngivenSeconds) and self.stable_for_s < seconds

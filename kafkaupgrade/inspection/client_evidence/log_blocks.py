@@ -1,0 +1,84 @@
+"""Reads a request log in blocks of whole records, and finds where a record begins and ends in a block."""
+
+from __future__ import annotations
+
+import codecs
+import re
+from collections.abc import Iterator
+from functools import partial
+
+from kafkaproto.text_files import detect_encoding
+from kafkaupgrade.inspection.client_evidence.log_records import RECORD_END, RECORD_START
+from kafkaupgrade.inspection.client_evidence.sources import Source
+
+BLOCK_BYTES = 2**20
+MAX_RECORD_BYTES = 4 * 2**20
+"""A longer record is read as one that is cut off."""
+MAX_LAYOUT_BYTES = 2_000
+"""How far before and after a record its time is searched for."""
+_OPENING = re.compile(rb' ?\{(?P<quote>[\\"]+)\w')
+
+
+def iter_blocks(source: Source) -> Iterator[bytes]:
+    """Yield the log in UTF-8, in blocks that do not split a record."""
+    rest = b""
+    for chunk in _iter_chunks(source):
+        block = rest + chunk
+        end = _find_block_end(block)
+        rest = block[end:]
+        yield block[:end]
+    yield rest
+
+
+def _find_block_end(block: bytes) -> int:
+    last_start = find_previous_start(block, len(block))
+    if last_start >= 0 and len(block) - last_start <= MAX_RECORD_BYTES:
+        last_end = block.find(RECORD_END, last_start)
+        if last_end < 0 or block.find(b"\n", last_end) < 0:
+            return find_layout_start(block, last_start)
+    return find_layout_start(block, len(block))
+
+
+def _iter_chunks(source: Source) -> Iterator[bytes]:
+    chunks = iter(partial(source.stream.read, BLOCK_BYTES), b"")
+    encoding = detect_encoding(source.head)
+    if encoding in (None, "UTF-8"):
+        return chunks
+    # PowerShell redirects output as UTF-16.
+    assert encoding is not None
+    return map(str.encode, codecs.iterdecode(chunks, encoding, errors="replace"))
+
+
+def find_previous_start(block: bytes, position: int) -> int:
+    """Return the start of the last record before this position, or -1."""
+    while (position := block.rfind(RECORD_START, 0, position)) >= 0:
+        if not _is_quoted(block, position):
+            return position
+    return -1
+
+
+def find_next_start(block: bytes, position: int) -> int:
+    """Return the start of the first record after this position, or the end of the block."""
+    while (position := block.find(RECORD_START, position + 1)) >= 0:
+        if not _is_quoted(block, position):
+            return position
+    return len(block)
+
+
+def _is_quoted(block: bytes, start: int) -> bool:
+    """Return whether this is a client's text within a record, whose quotes have more escapes than those of the line."""
+    first_start = block.find(RECORD_START, block.rfind(b"\n", 0, start) + 1)
+    if first_start == start:
+        return False
+    outer, inner = (_OPENING.match(block, position + len(RECORD_START)) for position in (first_start, start))
+    return outer is not None and (inner is None or inner["quote"] != outer["quote"])
+
+
+def find_layout_start(block: bytes, position: int) -> int:
+    """Return where the text begins that a layout has written before a record at this position."""
+    start = max(position - MAX_LAYOUT_BYTES, 0)
+    for boundary in (b"\n", b"\r", RECORD_END):
+        index = block.rfind(boundary, start, position)
+        if index >= 0:
+            start = index + len(boundary)
+    return start

@@ -1,0 +1,86 @@
+"""The first line of each kind of report."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+
+from kafkaupgrade.assessment import Assessment
+from kafkaupgrade.checks.blocker_report import OBSTACLES_MAX
+from kafkaupgrade.checks.findings import Severity
+from kafkaupgrade.facts.outcome import Outcome
+from kafkaupgrade.facts.unknown import Unknown
+from kafkaupgrade.text.wording import (
+    capitalize,
+    format_count,
+    format_metadata_version,
+    format_names,
+    format_version_name,
+)
+
+
+def describe_readiness(assessment: Assessment) -> str:
+    """State whether the operator can begin."""
+    return f"{_describe_subject(assessment, format_version_name)}: {assessment.triage.readiness}"
+
+
+def describe_verdict(assessment: Assessment) -> str:
+    """State the outcome, which the exit code also has."""
+    if assessment.situation.stopped_ids:
+        return _describe_stop_verdict(assessment.situation.stopped_ids, assessment.outcome)
+    if assessment.situation.health is not None:
+        return _describe_health_verdict(assessment)
+
+    if assessment.outcome is Outcome.PASSED:
+        result = "not blocked"
+    elif assessment.outcome is Outcome.INCOMPLETE:
+        result = "no blocker found, but the check is incomplete"
+    else:
+        result = f"blocked by {format_count(len(assessment.blockers), 'obstacle')}"
+        obstacle_count = sum(len(finding.obstacles) for finding in assessment.blockers)
+        if obstacle_count >= OBSTACLES_MAX:
+            result += " or more"
+
+    if assessment.warnings:
+        result += f"; {format_count(len(assessment.warnings), 'warning')}"
+    return f"{_describe_subject(assessment, format_metadata_version)}: {result}"
+
+
+def _describe_stop_verdict(node_ids: Collection[int], outcome: Outcome) -> str:
+    nodes = format_names("node", sorted(node_ids))
+    verb, together = ("is", "") if len(node_ids) == 1 else ("are", " together")
+    if outcome is Outcome.PASSED:
+        return f"{capitalize(nodes)} can be stopped{together} now."
+    if outcome is Outcome.BLOCKED:
+        return f"Do not stop {nodes}{together} now."
+    return f"{capitalize(nodes)} {verb} not known to be safe to stop{together}: the check is incomplete."
+
+
+def _describe_health_verdict(assessment: Assessment) -> str:
+    if assessment.outcome is Outcome.BLOCKED:
+        return "The cluster is not healthy."
+    if assessment.outcome is Outcome.INCOMPLETE:
+        return "The cluster is not known to be healthy: the check is incomplete."
+
+    verdict = "The cluster is healthy"
+    if assessment.select(Severity.ASSUMPTION):
+        verdict += " as far as it was seen"
+    situation = assessment.situation
+    exempt_ids = situation.excused_ids.union(situation.goal.gone - situation.members.keys())
+    if exempt_ids:
+        verdict += f", apart from {format_names('node', sorted(exempt_ids))}"
+    return f"{verdict}."
+
+
+def _describe_subject(assessment: Assessment, format_level: Callable[[int], str]) -> str:
+    """Describe the upgrade or downgrade that was checked, or the cluster if the goal has no target."""
+    situation = assessment.situation
+    if isinstance(situation.facts.levels, Unknown):
+        present_version = "an unknown level"
+        direction = "Upgrade"
+    else:
+        present_version = format_level(situation.level)
+        direction = "Downgrade" if situation.is_downgrade else "Upgrade"
+
+    if situation.goal.level is None:
+        return f"{'Rolling restart' if situation.goal.restart_all else 'Cluster'} at {present_version}"
+    return f"{direction} from {present_version} to {format_level(situation.goal.level)}"

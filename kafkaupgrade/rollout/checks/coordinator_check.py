@@ -1,0 +1,143 @@
+"""Verifies that a restarted broker serves the groups and transactions of the partitions that it leads.
+
+The groups that it served before must be served too, even if other brokers still lead their partitions. Each move of a
+partition loads its log again, so a restart exposes a log that a coordinator cannot load.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+
+from kafkaproto.client import ClientError
+from kafkaproto.constants import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
+from kafkaupgrade.checks.rules.service import describe_coordinator_defects
+from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.facts.members import Member
+from kafkaupgrade.facts.roles import Broker
+from kafkaupgrade.facts.service import Coordinators
+from kafkaupgrade.inspection.coordinators import read_coordinators
+from kafkaupgrade.rollout.checks.coverage import Coverage
+from kafkaupgrade.rollout.checks.gates import RoundCheck
+from kafkaupgrade.rollout.checks.retries import retry_check
+from kafkaupgrade.rollout.cluster.partition_requests import read_partitions
+from kafkaupgrade.rollout.context import RunContext
+from kafkaupgrade.rollout.errors import RESUME, StepError
+from kafkaupgrade.rollout.state.records import Evidence
+
+COORDINATORS = "coordinators"
+_FIRST_RELEASE_WITH_LOAD_ERRORS = "4.0"
+"""The first release whose group coordinator returns an error after a failed load."""
+
+
+async def record_coordinators(context: RunContext, broker: Broker, evidence: Evidence) -> Evidence:
+    """Return the evidence with the groups that a broker serves and fails to serve."""
+    try:
+        coordinators = await _read(context, broker)
+    except ClientError:
+        return replace(evidence, served_offsets_partitions=None)
+    return replace(
+        evidence,
+        served_offsets_partitions=coordinators.served_partitions,
+        failed_offsets_partitions=coordinators.failed_partitions,
+    )
+
+
+async def _read(context: RunContext, broker: Broker) -> Coordinators:
+    if broker.address is None:
+        raise ClientError(f"broker {broker.node_id} cannot be asked from here")
+    async with context.access.connect(broker.address) as (connection, deadline):
+        return await read_coordinators(connection, broker.node_id, deadline)
+
+
+class CoordinatorCheck:
+    """The check of one restart of a broker."""
+
+    def __init__(self, context: RunContext, node_id: int, evidence: Evidence, coverage: Coverage) -> None:
+        self._context = context
+        self._node_id = node_id
+        self._evidence = evidence
+        self._coverage = coverage
+        self._coordinators = Coordinators()
+        self._successor_gaps: list[str] = []
+        """Why the last attempt has not asked about all the groups that have moved."""
+
+    async def run(self, facts: ClusterFacts, member: Member, on_round: RoundCheck) -> None:
+        """Wait until the coordinators have loaded their partitions. Raises ``StepError``."""
+        context = self._context
+        broker = member.broker
+        assert broker is not None
+        if broker.address is None:
+            self._coverage.add_gap(COORDINATORS, "the broker cannot be asked from here")
+            return
+        if COORDINATORS in context.acceptances.risks:
+            self._coverage.add_gap(COORDINATORS, "that risk was accepted")
+            return
+        attempt = partial(self._list_defects, broker)
+        if reasons := await retry_check(context, attempt, "Asking its coordinators.", self._node_id, on_round):
+            raise StepError(
+                f"A coordinator does not serve after the restart of node {self._node_id}.",
+                reasons,
+                node_id=self._node_id,
+                remedy=f"If it is still loading, {RESUME}. If its broker's log shows a failed load, install a release "
+                "that can load the partition. To go on nevertheless, add:",
+                accept=[f"risk={COORDINATORS}"],
+            )
+        self._note_results(facts, member)
+
+    async def _list_defects(self, broker: Broker) -> list[str]:
+        try:
+            self._coordinators = own = await _read(self._context, broker)
+            new_failures = own.failed_partitions - self._evidence.failed_offsets_partitions
+            defects = describe_coordinator_defects(self._node_id, own.loading, new_failures)
+            return defects or await self._list_defects_of_successors()
+        except ClientError as error:
+            return [f"The coordinators cannot be asked: {error}"]
+
+    async def _list_defects_of_successors(self) -> list[str]:
+        """Ask the brokers that have taken over partitions, about those partitions alone."""
+        facts = self._context.last_facts
+        self._successor_gaps = []
+        if self._evidence.served_offsets_partitions is None:
+            self._successor_gaps.append("the broker could not be asked before the restart")
+            return []
+        moved_partitions = self._evidence.served_offsets_partitions - self._coordinators.served_partitions
+        if facts is None or not moved_partitions:
+            return []
+        states = await read_partitions(self._context.access, facts, [OFFSETS_TOPIC])
+        leaders = {state.partition: state.leader for state in states if state.partition in moved_partitions}
+        defects = []
+        for leader_id in sorted(set(leaders.values()) - {self._node_id}):
+            successor = facts.brokers.get(leader_id)
+            if successor is None or successor.address is None:
+                self._successor_gaps.append("their new coordinator cannot be asked from here")
+                continue
+            coordinators = await _read(self._context, successor)
+            if coordinators.unseen is not None:
+                self._successor_gaps.append(coordinators.unseen.reason)
+            led_partitions = {index for index in leaders if leaders[index] == leader_id}
+            is_loading = "group" in coordinators.loading and not led_partitions <= coordinators.served_partitions
+            loading = ["group"] if is_loading else []
+            defects += describe_coordinator_defects(leader_id, loading, led_partitions & coordinators.failed_partitions)
+        return defects
+
+    def _note_results(self, facts: ClusterFacts, member: Member) -> None:
+        coverage = self._coverage
+        own = self._coordinators
+        if own.unseen is not None:
+            coverage.add_gap("the group coordinator", own.unseen.reason)
+        elif own.failed_partitions:
+            coverage.add_gap("the group coordinator", "it did not serve some of its groups before the restart either")
+        elif own.served_partitions:
+            coverage.add(COORDINATORS)
+            if member.predates(_FIRST_RELEASE_WITH_LOAD_ERRORS):
+                coverage.add_gap(
+                    "the loading of group state",
+                    f"Kafka shows a failure only from {_FIRST_RELEASE_WITH_LOAD_ERRORS} on",
+                )
+        elif OFFSETS_TOPIC in facts.topic_names:
+            coverage.add_gap("the group coordinator", f"the broker leads no partition of {OFFSETS_TOPIC}")
+        for reason in self._successor_gaps:
+            coverage.add_gap("the groups that other brokers have taken over", reason)
+        if TRANSACTIONS_TOPIC in facts.topic_names:
+            coverage.add_gap("the loading of transaction state", "Kafka does not show a failure")

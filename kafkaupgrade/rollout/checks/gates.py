@@ -1,0 +1,185 @@
+"""The planner's gates on the terms of the approval. Each raises ``StepError`` unless it passes in time."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from dataclasses import replace
+from functools import partial
+from typing import NamedTuple
+
+from kafkaproto.client.errors import ClientError, ClusterIdError
+from kafkaupgrade.assessment import Assessment
+from kafkaupgrade.checks.rules.replicas import no_recovery_is_interrupted
+from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.facts.outcome import Outcome
+from kafkaupgrade.facts.run_options import RECOVERING
+from kafkaupgrade.gates import check_health, check_stop
+from kafkaupgrade.inspection.waiting import describe_stable_time, list_failures, repeat_check
+from kafkaupgrade.rollout.checks.node_states import has_seen_start_fail
+from kafkaupgrade.rollout.context import RunContext
+from kafkaupgrade.rollout.errors import REPAIR, RESUME, StepError
+from kafkaupgrade.rollout.events import EventKind
+from kafkaupgrade.rollout.state.records import PendingRestart
+from kafkaupgrade.text.wording import format_all_nodes
+
+RoundCheck = Callable[[ClusterFacts], Awaitable[None]]
+"""Receives the facts of each round, and raises ``StepError`` at a failure that a gate must not wait out."""
+
+_RECOVERY_REMEDY = f"Wait until the broker has recovered, and {RESUME}. If it is stuck, add this to apply instead:"
+
+
+class _Gate(NamedTuple):
+    """The name of a gate's command, and what a run says when the gate begins and when it fails."""
+
+    name: str
+    activity: str
+    failure: str
+    node_id: int | None = None
+
+
+async def pass_stop_gate(context: RunContext, node_id: int) -> ClusterFacts:
+    """Wait until the node can be stopped and all others are healthy."""
+    approval = context.approval
+    announced = approval.announced.get(node_id, [])
+
+    def check(facts: ClusterFacts) -> Assessment:
+        return check_stop(
+            facts,
+            node_id,
+            accept_unavoidable=bool(announced),
+            announced=announced,
+            accept_recovering=context.acceptances.includes(RECOVERING, node_id),
+            has_failed_start=has_seen_start_fail(context, facts, node_id),
+            require_healthy=True,
+            expected_ids=approval.expected_ids,
+            tolerances=approval.tolerances,
+        )
+
+    gate = _Gate("ok-to-stop", "Checking that it can be stopped.", f"Node {node_id} cannot be stopped.", node_id)
+    return await _pass(context, gate, check)
+
+
+async def pass_start_gate(
+    context: RunContext, pending: PendingRestart, *, stable_for_s: float = 0, on_round: RoundCheck | None = None
+) -> ClusterFacts:
+    """Wait until the node is a new process with the planned release, in a healthy cluster."""
+    node_id = pending.node_id
+    check = partial(
+        check_health,
+        release_version=pending.planned.release,
+        node_ids=[node_id],
+        expected_ids={*context.approval.expected_ids, node_id},
+        tolerances=context.approval.tolerances,
+        old_processes={} if pending.old_process is None else {node_id: pending.old_process},
+        # A run makes those checks itself, since only it knows which defects were there before.
+        accept_impaired=True,
+    )
+    message = _describe_stability(stable_for_s) if stable_for_s else "Checking that it is back and in sync."
+    gate = _Gate("health", message, f"The check after the restart of node {node_id} failed.", node_id)
+    facts = await _pass(context, gate, check, stable_for_s=stable_for_s, on_round=on_round)
+    if not stable_for_s and node_id in context.approval.tolerances.unseen_nodes:
+        _report_assumptions(context, check(facts), node_id)
+    return facts
+
+
+def _report_assumptions(context: RunContext, result: Assessment, node_id: int) -> None:
+    subjects = {
+        finding.text for finding in result.findings if finding.unknown is not None and node_id in finding.node_ids
+    }
+    if subjects:
+        message = f"Not verified, since the node cannot be asked: {', '.join(sorted(subjects))}."
+        context.emit(EventKind.NOTICE, message, node_id)
+
+
+async def pass_health_gate(context: RunContext, *, stable_for_s: float = 0) -> None:
+    """Wait until the cluster is healthy, apart from the nodes that a later step repairs."""
+    check = partial(check_health, expected_ids=context.approval.expected_ids, tolerances=context.approval.tolerances)
+    gate = _Gate("health", "Checking that the cluster is healthy.", "The cluster is not healthy.")
+    await _pass(context, gate, check, stable_for_s=stable_for_s)
+
+
+async def pass_irreversible_gate(context: RunContext, release: str | None) -> None:
+    """Wait until the cluster has had no defect for the stated time, and all nodes run this release."""
+    tolerances = replace(context.approval.tolerances, awaiting_repair=frozenset())
+    expected_ids = context.approval.expected_ids
+    check = partial(check_health, release_version=release, expected_ids=expected_ids, tolerances=tolerances)
+    stable_for_s = context.options.stable_for_s
+    gate = _Gate("health", _describe_stability(stable_for_s), "The check before the irreversible step failed.")
+    await _pass(context, gate, check, stable_for_s=stable_for_s)
+
+
+def _describe_stability(seconds: float) -> str:
+    return f"Checking that the cluster stays healthy for {seconds:g} s."
+
+
+async def _pass(
+    context: RunContext,
+    gate: _Gate,
+    check: Callable[[ClusterFacts], Assessment],
+    *,
+    stable_for_s: float = 0,
+    on_round: RoundCheck | None = None,
+) -> ClusterFacts:
+    node_id = gate.node_id
+    context.emit(EventKind.GATE, gate.activity, node_id, gate=gate.name)
+    # The gate's own event has said that it must keep passing.
+    last_reason = describe_stable_time(stable_for_s)
+
+    def report(reason: str) -> None:
+        nonlocal last_reason
+        if reason != last_reason:
+            last_reason = reason
+            context.emit(EventKind.WAITING, reason, node_id)
+
+    async def inspect() -> ClusterFacts:
+        facts = await context.access.inspect_for_gate()
+        if on_round is not None:
+            await on_round(facts)
+        return facts
+
+    try:
+        wait_s = context.options.wait_s
+        with context.clock.wait(gate.activity, node_id, limit_s=wait_s) as wait:
+            result = await repeat_check(inspect, check, wait, wait_s=wait_s, stable_for_s=stable_for_s, on_wait=report)
+    except ClusterIdError:
+        raise
+    except ClientError as error:
+        raise StepError(gate.failure, [str(error)], node_id=node_id) from None
+    if result.outcome is not Outcome.PASSED:
+        suspect_ids = dict.fromkeys(suspect_id for finding in result.blockers for suspect_id in finding.node_ids)
+        is_recovering = any(finding.is_from(no_recovery_is_interrupted) for finding in result.blockers)
+        raise StepError(
+            gate.failure,
+            list_failures(result),
+            node_id=next(iter(suspect_ids), None) if node_id is None else node_id,
+            remedy=_RECOVERY_REMEDY if is_recovering else _choose_remedy(context, result),
+            accept=[f"{RECOVERING}={node_id}"] if is_recovering else [],
+            suspect_ids=suspect_ids,
+        )
+    return result.situation.facts
+
+
+def _choose_remedy(context: RunContext, result: Assessment) -> str:
+    """Name ``--gone`` for a node that may have left for good, since no repair would then let the run go on."""
+    approval = context.approval
+    members = context.list_members(result.situation.facts)
+    controllers = [member for member in members.values() if member.broker is None]
+    dead_voter_ids = {member.node_id for member in controllers if member.is_voter and member.is_down}
+    # Such a voter may come from the static list of a node that was down.
+    unknown_ids = dead_voter_ids.difference(approval.voter_ids, approval.expected_ids, context.state.pending)
+    blocking_ids = {node_id for finding in result.blockers for node_id in finding.node_ids}
+    missing_ids = (blocking_ids & approval.expected_ids).difference(members, context.state.pending)
+    if unknown_ids:
+        return (
+            f"The approved plan did not count {format_all_nodes(sorted(unknown_ids))} among the voters. "
+            f"Start each, or add --gone ID if it is permanently gone. Then {RESUME} with --replan."
+        )
+    if missing_ids:
+        return f"{REPAIR} For a node that is permanently gone, add --gone ID --replan."
+    starting_ids = sorted(node_id for node_id in blocking_ids & members.keys() if members[node_id].is_starting_broker)
+    if starting_ids:
+        return (
+            f"The broker of {format_all_nodes(starting_ids)} is still starting, and may be recovering its logs. "
+            f"Read its log first, since a restart begins a recovery again. Once it serves or is repaired, {RESUME}."
+        )
+    return REPAIR

@@ -1,0 +1,192 @@
+"""Gives a restarted broker back the partitions that it led, and first verifies with one that it can lead.
+
+A follower only dials out. So nothing uses a broker's inter-broker listener until it leads, which may otherwise first
+happen when the next node stops. The *probe* is the one partition that risks that.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from kafkaproto.client import AdminError, ClientError
+from kafkaproto.client.errors import error_name
+from kafkaproto.config.builtin import get_broker_default
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.facts.node_settings import read_setting
+from kafkaupgrade.facts.run_options import KEEP_LEADERS, RESTORE_LEADERS
+from kafkaupgrade.facts.unknown import Unknown
+from kafkaupgrade.rollout.checks.coverage import Coverage
+from kafkaupgrade.rollout.checks.lost_followers import describe_repair, find_lost_followers
+from kafkaupgrade.rollout.cluster.partition_requests import (
+    PartitionKey,
+    PartitionState,
+    elect_preferred,
+    group_by_topic,
+    read_partitions,
+)
+from kafkaupgrade.rollout.context import RunContext
+from kafkaupgrade.rollout.errors import RESUME, StepError
+from kafkaupgrade.rollout.events import EventKind
+from kafkaupgrade.rollout.state.records import Setting
+from kafkaupgrade.text.wording import format_count, format_names
+
+LEADERSHIP = "leadership"
+_AUTO_REBALANCE = "auto.leader.rebalance.enable"
+_LAG_TIME = "replica.lag.time.max.ms"
+_LAG_TIMES_TO_SHRINK = 1.5
+"""A leader looks for lagging followers at each half of the lag time."""
+_MARGIN_S = 5
+"""Lets the leader learn of its election, and the controller of the smaller ISR."""
+
+
+def list_led_partitions(node_id: int, partitions: Iterable[PartitionState]) -> dict[str, list[int]]:
+    """Return the partitions that a broker leads as their preferred replica, by topic."""
+    return group_by_topic(state.key for state in partitions if state.leader == state.replicas[0] == node_id)
+
+
+def _find_watch_time(lag_time_ms: str) -> float:
+    """Return the seconds after which a leader has dropped each follower that cannot reach it."""
+    return _LAG_TIMES_TO_SHRINK * int(lag_time_ms) / 1000 + _MARGIN_S
+
+
+class LeadershipCheck:
+    """The check of one restart of a broker: `begin`, then `check_probe` in each round of a gate, then `finish`."""
+
+    def __init__(
+        self, context: RunContext, node_id: int, led: Mapping[str, Sequence[int]] | None, coverage: Coverage
+    ) -> None:
+        self._context = context
+        self._node_id = node_id
+        self._led = led
+        self._coverage = coverage
+        self._probe: PartitionKey | None = None
+        self._followers: set[int] = set()
+        self._leads_probe = False
+        self._knows_lag_time = False
+
+    async def begin(self, facts: ClusterFacts, settings: Mapping[str, Setting] | None) -> float:
+        """Give a broker with these configs its probe. Return for how many seconds that must be watched, or 0."""
+        lag_time_ms = settings[_LAG_TIME].value if settings is not None and _LAG_TIME in settings else ""
+        self._knows_lag_time = lag_time_ms.isdecimal()
+        watch_s = _find_watch_time(lag_time_ms if self._knows_lag_time else get_broker_default(_LAG_TIME))
+        reason = self._find_reason_to_keep(facts, watch_s)
+        if reason is None:
+            try:
+                reason = await self._elect_probe(facts)
+            except ClientError as error:
+                reason = _explain(error)
+        if reason is not None:
+            self._coverage.add_gap(LEADERSHIP, reason)
+        return watch_s if reason is None else 0
+
+    def _find_reason_to_keep(self, facts: ClusterFacts, watch_s: float) -> str | None:
+        context = self._context
+        if context.options.leaders == KEEP_LEADERS:
+            return f"--leaders {KEEP_LEADERS} was given"
+        if LEADERSHIP in context.acceptances.risks:
+            return "that risk was accepted"
+        if context.options.dry_run:
+            return "a dry run elects no leader"
+        if self._led is None:
+            return "its partitions were not known before the restart"
+        if context.options.leaders == RESTORE_LEADERS:
+            return None
+        remedy = f"pass --leaders {RESTORE_LEADERS}"
+        if context.options.limits_watch(watch_s):
+            return f"--stable-for is shorter than the {watch_s:g} s that it needs; {remedy}"
+        rebalances = _find_whether_kafka_rebalances(facts)
+        if isinstance(rebalances, Unknown):
+            return f"the active controller's {_AUTO_REBALANCE} is unknown; {remedy}"
+        return None if rebalances else f"{_AUTO_REBALANCE} is false; {remedy}"
+
+    async def _list_earlier_partitions(self, facts: ClusterFacts) -> list[PartitionState]:
+        """Return the partitions that it led, as far as it is still their preferred replica."""
+        led = {topic: set(indexes) for topic, indexes in (self._led or {}).items()}
+        states = await read_partitions(self._context.access, facts, led) if led else ()
+        return [state for state in states if state.partition in led[state.topic] and state.replicas[0] == self._node_id]
+
+    async def _elect_probe(self, facts: ClusterFacts) -> str | None:
+        """Elect the broker for one partition, or return why that is not possible."""
+        candidates = [state for state in await self._list_earlier_partitions(facts) if self._can_be_probe(state)]
+        if not candidates:
+            return "it led no partition that has a follower and is not internal"
+        # An application's own state is often in a topic with one underscore, as in _schemas.
+        probe = min(candidates, key=lambda state: (state.topic.startswith("_"), -len(state.isr), state.key))
+        if probe.leader != self._node_id:
+            errors = await elect_preferred(self._context.access, facts, [probe.key])
+            if errors:
+                return f"the election returned {error_name(errors[probe.key])}"
+        self._probe = probe.key
+        self._followers = set(probe.isr) - {self._node_id}
+        message = f"It leads partition {probe.key} again. It gets the others once the followers have stayed in sync."
+        self._context.emit(EventKind.NOTICE, message, self._node_id)
+        return None
+
+    def _can_be_probe(self, state: PartitionState) -> bool:
+        return not state.topic.startswith("__") and self._node_id in state.isr and len(state.isr) > 1
+
+    async def check_probe(self, facts: ClusterFacts) -> None:
+        """Raise ``StepError`` if a running follower has left the ISR of the probe."""
+        if self._probe is None:
+            return
+        try:
+            states = await read_partitions(self._context.access, facts, [self._probe.topic])
+        except ClientError:
+            # The gate reports that.
+            return
+        state = next((state for state in states if state.key == self._probe), None)
+        self._leads_probe = state is not None and state.leader == self._node_id
+        if state is None or not self._leads_probe:
+            return
+        if self._followers.intersection(state.replicas) <= set(state.isr):
+            return
+        lost_followers = await find_lost_followers(self._context, facts, self._node_id)
+        # The gate explains a follower that is down, or that has a defect of its own.
+        if lost_ids := self._followers.intersection(lost_followers.get(state.key, ())):
+            followers = format_names("broker", sorted(lost_ids))
+            raise StepError(
+                f"Node {self._node_id} cannot lead.",
+                [f"It leads partition {state.key}, and {followers} fell out of sync with it."],
+                node_id=self._node_id,
+                preparation=describe_repair(self._context, self._node_id, lost_followers),
+                remedy=f"Then {RESUME}, which runs COMMAND if the node is down. If the followers have caught up by "
+                "themselves, you can go on without this check:",
+                accept=[f"risk={LEADERSHIP}"],
+            )
+
+    async def finish(self, facts: ClusterFacts) -> bool:
+        """Give the broker its other partitions after the watch, and return whether any has moved."""
+        probe, self._probe = self._probe, None
+        if probe is None:
+            return False
+        if not self._leads_probe:
+            self._coverage.add_gap(LEADERSHIP, "its partition was moved or deleted during the watch")
+            return False
+        if self._knows_lag_time:
+            self._coverage.add(LEADERSHIP)
+        else:
+            self._coverage.add_gap(LEADERSHIP, f"the watch may have been too short, since {_LAG_TIME} is unknown")
+        try:
+            keys = [state.key for state in await self._list_earlier_partitions(facts) if state.leader != self._node_id]
+            errors = await elect_preferred(self._context.access, facts, keys) if keys else {}
+        except ClientError as error:
+            self._coverage.add_gap("the return of its other partitions", _explain(error))
+            return True
+        if errors:
+            reason = f"the election returned {error_name(next(iter(errors.values())))}"
+            self._coverage.add_gap(f"the return of {format_count(len(errors), 'partition')}", reason)
+        return bool(keys)
+
+
+def _find_whether_kafka_rebalances(facts: ClusterFacts) -> bool | Unknown:
+    """Only the value of the active controller counts."""
+    if facts.quorum.leader_id is None:
+        return Unknown("there is no leader")
+    text = read_setting(facts.get_static_config(facts.quorum.leader_id).current, _AUTO_REBALANCE, "true")
+    return text if isinstance(text, Unknown) else text.strip().lower() == "true"
+
+
+def _explain(error: ClientError) -> str:
+    is_denied = isinstance(error, AdminError) and error.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+    return "an election needs ALTER permission on the cluster" if is_denied else str(error)

@@ -1,0 +1,52 @@
+"""Finds the followers that a restarted broker leads but has lost, and says how to repair that broker.
+
+A gate blames such followers, and does not let their leader be stopped, since it has the only complete copy.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from kafkaproto.client import ClientError
+from kafkaproto.tools.connection_options import format_option
+from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.planning.plan_gates import format_announcements
+from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey, read_partitions
+from kafkaupgrade.rollout.context import RunContext
+from kafkaupgrade.text import remedies
+from kafkaupgrade.text.document import Item
+from kafkaupgrade.text.wording import format_names
+
+
+async def find_lost_followers(context: RunContext, facts: ClusterFacts, node_id: int) -> dict[PartitionKey, set[int]]:
+    """Return the running followers that are out of sync, for each partition that this broker leads.
+
+    A follower that is out of sync with another leader too has a defect of its own, and is left out.
+    """
+    running_ids = {member.node_id for member in context.list_members(facts).values() if not member.has_down_role}
+    try:
+        states = await read_partitions(context.access, facts)
+    except ClientError:
+        return {}
+    lost_ids = {}
+    defective_ids: set[int] = set()
+    for state in states:
+        follower_ids = running_ids.intersection(state.replicas).difference(state.isr)
+        if state.leader == node_id:
+            lost_ids[state.key] = follower_ids
+        else:
+            defective_ids |= follower_ids
+    return {key: follower_ids - defective_ids for key, follower_ids in lost_ids.items() if follower_ids - defective_ids}
+
+
+def describe_repair(context: RunContext, node_id: int, partitions: Iterable[PartitionKey]) -> Item:
+    """Return the repair of the leader of these partitions, with a gate that accepts their outage."""
+    topics = sorted({key.topic for key in partitions})
+    options = ["--node-id", str(node_id), *format_option("--accept-outage", ",".join(topics))]
+    options += format_announcements(context.approval.announced.get(node_id, ()))
+    return Item(
+        "Check the certificate, the address and the firewall of its inter-broker listener. If the repair needs a "
+        f"restart, pass this gate and stop node {node_id}. Until it is back, those partitions of "
+        f"{format_names('topic', topics)} may be offline.",
+        [remedies.run_gate("ok-to-stop", options, context.access.describe_connection())],
+    )

@@ -1,0 +1,143 @@
+"""Records what a node has and does before its restart, and verifies afterwards that it serves as it did.
+
+The order limits the damage. Configs come first, since a wrong retention deletes records within seconds. A broker gets
+leadership only once its configs, data and listeners have passed, and only then has coordinators to ask.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from kafkaproto.client import ClientError
+from kafkaproto.config import node_listeners
+from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.facts.roles import Broker
+from kafkaupgrade.rollout.checks.change_check import find_deviation
+from kafkaupgrade.rollout.checks.config_check import ConfigCheck
+from kafkaupgrade.rollout.checks.coordinator_check import CoordinatorCheck, record_coordinators
+from kafkaupgrade.rollout.checks.coverage import Coverage
+from kafkaupgrade.rollout.checks.data_check import DataCheck, record_data
+from kafkaupgrade.rollout.checks.gates import pass_start_gate
+from kafkaupgrade.rollout.checks.leadership import LeadershipCheck, list_led_partitions
+from kafkaupgrade.rollout.checks.listener_check import ListenerCheck
+from kafkaupgrade.rollout.checks.node_requests import build_request
+from kafkaupgrade.rollout.checks.operator_check import OperatorCheck
+from kafkaupgrade.rollout.checks.process_watch import ProcessWatch
+from kafkaupgrade.rollout.cluster.partition_requests import read_partitions
+from kafkaupgrade.rollout.context import RunContext
+from kafkaupgrade.rollout.state.records import Evidence, PendingRestart
+
+
+async def record_broker(context: RunContext, facts: ClusterFacts, broker: Broker, evidence: Evidence) -> Evidence:
+    """Return the evidence with a broker's data, leadership and coordinators. What cannot be read stops nothing."""
+    try:
+        states = await read_partitions(context.access, facts)
+        partitions = [state for state in states if state.replicas[0] == broker.node_id]
+        evidence = replace(evidence, led_partitions=list_led_partitions(broker.node_id, partitions))
+    except ClientError as error:
+        partitions = []
+        evidence = replace(evidence, offsets_gap=str(error))
+    if context.approval.tolerances.unseen_topics:
+        evidence = replace(evidence, offsets_gap="some topics may be hidden from this principal")
+    evidence = await record_data(context, broker, partitions, evidence)
+    return await record_coordinators(context, broker, evidence)
+
+
+class Verification:
+    """The checks after one restart. Each method raises ``StepError``, and leaves the restart's stage as it is."""
+
+    def __init__(
+        self, context: RunContext, pending: PendingRestart, watch: ProcessWatch, config_check: ConfigCheck
+    ) -> None:
+        self.coverage = Coverage()
+        self._context = context
+        self._pending = pending
+        self._watch = watch
+        self._config_check = config_check
+        node_id = pending.node_id
+        evidence = pending.evidence or Evidence()
+        self._data = DataCheck(context, node_id, pending.evidence, self.coverage)
+        self._listeners = ListenerCheck(context, node_id, evidence.listeners, self.coverage)
+        self._coordinators = CoordinatorCheck(context, node_id, evidence, self.coverage)
+        self._leadership = LeadershipCheck(context, node_id, evidence.led_partitions, self.coverage)
+
+    async def run(self, operator_check: OperatorCheck, stable_for_s: float) -> None:
+        """Verify the node, and watch the cluster for at least this long."""
+        context = self._context
+        pending = self._pending
+        facts = await pass_start_gate(context, pending, on_round=self._check_round)
+        self._watch.add_returned(facts, pending.node_id)
+        self.coverage.add("health")
+        await self._config_check.compare(facts, pending, self._check_round)
+        if deviation := find_deviation(context, facts, pending):
+            raise deviation
+        await self._compare_data_and_listeners(facts)
+        await self._config_check.confirm_first_changes(pending)
+
+        facts = await self._watch_as_leader(facts, stable_for_s)
+        member = context.find_member(facts, pending.node_id)
+        if member is not None and member.broker is not None:
+            await self._coordinators.run(facts, member, self._check_round)
+        if context.verifier is None:
+            return
+        if await operator_check.run_after_restart(
+            build_request(context, pending.planned, pending.roles), self._check_round
+        ):
+            self.coverage.add("--verify")
+        else:
+            self.coverage.add_gap("--verify", "its failure was accepted")
+
+    async def compare_once(self, facts: ClusterFacts) -> None:
+        """Look for the losses of a node that serves after a failed restart, whose evidence is about to be dropped."""
+        await self._config_check.compare_once(facts, self._pending)
+        await self._compare_data_and_listeners(facts)
+
+    async def _check_round(self, facts: ClusterFacts) -> None:
+        """Stop at each failure that a gate would wait out."""
+        await self._config_check.compare_early(facts, self._pending)
+        if self._is_new_process(facts):
+            await self._data.compare_early(facts)
+        self._watch.check(facts)
+        await self._leadership.check_probe(facts)
+
+    def _is_new_process(self, facts: ClusterFacts) -> bool:
+        """COMMAND may return before it has stopped the old process, whose disk may be the full one."""
+        old_process = self._pending.old_process
+        process = self._context.identify_process(facts, self._pending.node_id)
+        return self._watch.has_returned(self._pending.node_id) or (
+            old_process is not None and process.narrow().differs_from(old_process)
+        )
+
+    def _is_broker(self, facts: ClusterFacts) -> bool:
+        member = self._context.find_member(facts, self._pending.node_id)
+        return member is not None and member.broker is not None
+
+    async def _compare_data_and_listeners(self, facts: ClusterFacts) -> None:
+        pending = self._pending
+        self._config_check.note_coverage(pending, self.coverage)
+        if self._is_broker(facts):
+            await self._data.compare(facts, self._check_round)
+        else:
+            # The gates compare the directory ids of a dynamic quorum, but --initial-controllers repeats them.
+            self.coverage.add_gap("its volume", "a controller shows neither its free space nor each loss of its log")
+        if pending.evidence is None:
+            self.coverage.add_gap("its data and listeners", "they were not recorded, as for a node that was down")
+            return
+        expected_names = self._config_check.list_expected(pending)
+        may_lack_listeners = not expected_names.isdisjoint([node_listeners.LISTENERS, node_listeners.ADVERTISED])
+        await self._listeners.compare(self._check_round, may_lack_listeners=may_lack_listeners)
+
+    async def _watch_as_leader(self, facts: ClusterFacts, stable_for_s: float) -> ClusterFacts:
+        """Watch the cluster while a broker leads its probe, give it the rest, and return the latest facts."""
+        context = self._context
+        pending = self._pending
+        if self._is_broker(facts):
+            watch_s = await self._leadership.begin(facts, self._config_check.get_settings(pending.node_id))
+            stable_for_s = max(stable_for_s, watch_s)
+        if stable_for_s:
+            facts = await pass_start_gate(context, pending, stable_for_s=stable_for_s, on_round=self._check_round)
+            await self._config_check.compare(facts, pending, self._check_round)
+        if await self._leadership.finish(facts):
+            # A broker that has yet to learn of its partitions would have no coordinator to fail.
+            facts = await pass_start_gate(context, pending, on_round=self._check_round)
+        return facts

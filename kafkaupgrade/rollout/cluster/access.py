@@ -1,0 +1,174 @@
+"""A run's connections to its cluster, which last through the restart of any one node."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Iterable, Mapping
+from contextlib import aclosing, asynccontextmanager
+from dataclasses import replace
+
+from kafkaproto.client import AdminClient, AdminError, ClientError, UnsupportedByServerError
+from kafkaproto.client.address_book import BROKER, CONTROLLER
+from kafkaproto.client.connection import Connection
+from kafkaproto.client.discovery import Discovery
+from kafkaproto.client.node_configs import read_own_configs
+from kafkaproto.kraft.metadata.image import Image
+from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaupgrade.facts.cluster import ClusterFacts, Quorum
+from kafkaupgrade.facts.members import Member
+from kafkaupgrade.facts.unknown import Unknown
+from kafkaupgrade.inspection.command_options import add_connection, tools_need_brokers
+from kafkaupgrade.inspection.inputs import Inputs
+from kafkaupgrade.inspection.live import ClusterInspector
+from kafkaupgrade.inspection.partial_client import is_transient
+from kafkaupgrade.rollout.cluster.config_comparison import record_settings
+from kafkaupgrade.rollout.cluster.roll_call import call_roll
+from kafkaupgrade.rollout.state.records import Approval, Contact, Setting
+from kafkaupgrade.text import remedies
+
+_MAX_SPARE_ADDRESSES = 2
+
+
+def get_bootstrap(inputs: Inputs) -> str:
+    """Return the operator's bootstrap list, of either role."""
+    return inputs.bootstrap_controllers or inputs.bootstrap_servers or ""
+
+
+def list_spare_addresses(facts: ClusterFacts, inputs: Inputs) -> list[str]:
+    """Return some further addresses at which nodes of the bootstrap list's role have responded."""
+    addresses = map(str, _list_addresses(facts, BROKER if inputs.bootstrap_controllers is None else CONTROLLER))
+    given = get_bootstrap(inputs).split(",")
+    return [address for address in addresses if address not in given][:_MAX_SPARE_ADDRESSES]
+
+
+def _list_addresses(facts: ClusterFacts, role: str) -> list[Address]:
+    nodes = facts.brokers if role == BROKER else facts.controllers
+    return [node.address for node in nodes.values() if node.address is not None]
+
+
+def list_contacts(members: Iterable[Member]) -> dict[int, Contact | None]:
+    """Return where each node has responded. A controller's listener opens before that of its broker."""
+    contacts: dict[int, Contact | None] = {}
+    for member in members:
+        roles = ((CONTROLLER, member.controller), (BROKER, member.broker))
+        responses = [Contact(name, role.address) for name, role in roles if role and role.address is not None]
+        contacts[member.node_id] = next(iter(responses), None)
+    return contacts
+
+
+class ClusterAccess:
+    """Reaches only the cluster with this id. It reads the log once for the gates and once for the plans."""
+
+    def __init__(self, inputs: Inputs, cluster_id: str, approval: Approval) -> None:
+        self.has_approved_bootstrap = get_bootstrap(inputs) == approval.bootstrap
+        # Other addresses may be meant for another cluster, and the spare ones would hide that.
+        spare_addresses = approval.spare_addresses if self.has_approved_bootstrap else []
+        bootstrap = ",".join([get_bootstrap(inputs), *spare_addresses])
+        self._inputs = replace(
+            inputs,
+            bootstrap_controllers=inputs.bootstrap_controllers and bootstrap,
+            bootstrap_servers=inputs.bootstrap_servers and bootstrap,
+            config=replace(inputs.config, expect_cluster_id=cluster_id),
+            broker_config=inputs.broker_config and replace(inputs.broker_config, expect_cluster_id=cluster_id),
+            controller_config=inputs.controller_config
+            and replace(inputs.controller_config, expect_cluster_id=cluster_id),
+            # Each round of a gate would repeat these.
+            on_notice=lambda _: None,
+            on_progress=None,
+            on_image=self._keep_image,
+        )
+        self.last_image: Image | None = None
+        """The metadata of the last inspection that has read the log."""
+        self._gate_inspector = ClusterInspector(replace(self._inputs, for_gate=True))
+        self._plan_inspector = ClusterInspector(self._inputs)
+        self._on_image = inputs.on_image
+        self._cluster_id = cluster_id
+        self.last_facts: ClusterFacts | None = None
+        self.is_unreachable = False
+        """Whether the last inspection that ended has failed for lack of a response."""
+
+    def _keep_image(self, image: Image) -> None:
+        self.last_image = image
+        self._on_image(image)
+
+    async def aclose(self) -> None:
+        """Close all connections."""
+        async with aclosing(self._gate_inspector):
+            await self._plan_inspector.aclose()
+
+    async def inspect_for_gate(self) -> ClusterFacts:
+        """Return the facts for a gate. Raises ``ClientError``."""
+        return await self._inspect(self._gate_inspector)
+
+    async def inspect_for_plan(self) -> ClusterFacts:
+        """Return the facts for a plan. Raises ``ClientError``."""
+        return await self._inspect(self._plan_inspector)
+
+    async def _inspect(self, inspector: ClusterInspector) -> ClusterFacts:
+        try:
+            self.last_facts = await inspector.inspect()
+        except ClientError as error:
+            self.is_unreachable = is_transient(error)
+            raise
+        self.is_unreachable = False
+        return self.last_facts
+
+    async def call_roll(self, contacts: Mapping[int, Contact]) -> dict[int, str]:
+        """Return the reason for each of these nodes that does not respond."""
+        return await call_roll(self._inputs, contacts)
+
+    def describe_connection(self) -> remedies.Connection:
+        """Return the options by which printed commands reach the cluster, even if no node has responded."""
+        if self.last_facts is not None:
+            return self.last_facts.connection
+        unknown = Unknown("no node has responded")
+        facts = ClusterFacts(
+            cluster_id=self._cluster_id,
+            levels=unknown,
+            quorum=Quorum(voters=unknown, is_dynamic=unknown, has_leader=unknown),
+            controllers={},
+            brokers={},
+            partitions=unknown,
+            dynamic_configs=unknown,
+            log=unknown,
+        )
+        return add_connection(facts, self._inputs, controllers=(), brokers=()).connection
+
+    @asynccontextmanager
+    async def connect(self, address: Address, role: str = BROKER) -> AsyncIterator[tuple[Connection, float]]:
+        """Yield a new connection to a node, and the deadline for its requests. Raises ``ClientError``."""
+        config = self._inputs.for_controllers if role == CONTROLLER else self._inputs.for_brokers
+        async with aclosing(Discovery([address], role, config, self._inputs.connect)) as discovery:
+            deadline = discovery.pool.make_node_deadline()
+            yield await discovery.connect(address, deadline), deadline
+
+    async def read_settings(self, facts: ClusterFacts, member: Member) -> dict[str, Setting] | None:
+        """Return a node's effective configs, or ``None`` if this access does not show them. Raises ``ClientError``."""
+        # The roles of a combined node apply dynamic configs separately, and the broker has the records.
+        address = member.roles[-1].address
+        if address is None:
+            return None
+        role = CONTROLLER if member.broker is None else BROKER
+        async with self.connect(address, role) as (connection, deadline):
+            try:
+                configs = await read_own_configs(connection, [member.node_id], None, deadline, synonyms=True)
+            except UnsupportedByServerError:
+                return None
+            except AdminError as error:
+                if error.code != ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
+                    raise
+                return None
+        return record_settings(configs, facts, member.node_id)
+
+    def make_admin(self, facts: ClusterFacts, *, needs_controllers: bool = False) -> AdminClient:
+        """Create a client of the role that the plan's commands use. Raises ``ClientError`` if none has responded."""
+        inputs = self._inputs
+        uses_brokers = not needs_controllers and (inputs.bootstrap_servers is not None or tools_need_brokers(facts))
+        role = BROKER if uses_brokers else CONTROLLER
+        given = inputs.bootstrap_servers if uses_brokers else inputs.bootstrap_controllers
+        bootstrap = given or ",".join(map(str, _list_addresses(facts, role)))
+        if not bootstrap:
+            raise ClientError(f"this step needs a {role}, and none can be reached from here")
+        if uses_brokers:
+            return AdminClient(bootstrap_servers=bootstrap, config=inputs.for_brokers, connect=inputs.connect)
+        return AdminClient(bootstrap_controllers=bootstrap, config=inputs.for_controllers, connect=inputs.connect)

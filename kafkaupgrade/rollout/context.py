@@ -1,0 +1,131 @@
+"""What the parts of a run share."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.facts.goal import Goal
+from kafkaupgrade.facts.members import Member
+from kafkaupgrade.facts.processes import ProcessIdentity, identify_process
+from kafkaupgrade.facts.run_options import RunOptions
+from kafkaupgrade.facts.situation import Situation
+from kafkaupgrade.inspection.inputs import Inputs
+from kafkaupgrade.inspection.wait_clock import WaitClock, WaitStatus
+from kafkaupgrade.rollout.approval.acceptances import Acceptances
+from kafkaupgrade.rollout.cluster.access import ClusterAccess, list_contacts
+from kafkaupgrade.rollout.events import Event, EventKind, Listener
+from kafkaupgrade.rollout.processes.interruption import Interruption
+from kafkaupgrade.rollout.processes.restarters import Restarter
+from kafkaupgrade.rollout.processes.verifiers import Verifier
+from kafkaupgrade.rollout.state.journal import Journal
+from kafkaupgrade.rollout.state.records import Approval, Contact, State
+
+
+@dataclass(kw_only=True)
+class RunContext:
+    """The inputs and the state of one run."""
+
+    goal: Goal
+    options: RunOptions
+    acceptances: Acceptances
+    inputs: Inputs
+    restarter: Restarter | None
+    verifier: Verifier | None
+    interruption: Interruption
+    on_event: Listener
+    state_file: Path
+    journal: Journal
+    clock: WaitClock
+    command_line: str | None = None
+    """How the operator repeats this run."""
+    confirm_changes: Callable[[], bool] | None = None
+    """Asks the operator at a terminal whether the other nodes may get the changed configs of the first."""
+    spent_permits: set[str] = field(default_factory=set)
+    """The permits that this run has used. It stops instead of repeating an action that had no effect."""
+    awaited: str | None = None
+    """What an interruption would cut short, if that is worth saying."""
+    _access: ClusterAccess | None = None
+
+    @property
+    def state(self) -> State:
+        """The present state, which only the journal changes."""
+        return self.journal.state
+
+    @property
+    def approval(self) -> Approval:
+        """The approval, which must exist by now."""
+        assert self.state.approval is not None
+        return self.state.approval
+
+    @property
+    def access(self) -> ClusterAccess:
+        """The connections to the approved cluster."""
+        if self._access is None:
+            assert self.state.cluster_id is not None
+            self._access = ClusterAccess(self.inputs, self.state.cluster_id, self.approval)
+        return self._access
+
+    @property
+    def last_facts(self) -> ClusterFacts | None:
+        """The latest facts about the approved cluster, if it has responded in this run."""
+        return None if self._access is None else self._access.last_facts
+
+    async def aclose(self) -> None:
+        """Close the connections. The next use opens new ones."""
+        access, self._access = self._access, None
+        if access is not None:
+            await access.aclose()
+
+    def emit(self, kind: EventKind, message: str, node_id: int | None = None, **fields: Any) -> None:
+        """Report an event."""
+        self.awaited = message if kind is EventKind.WAITING else None
+        if kind is EventKind.WAITING:
+            fields |= _format_times(self.clock.status, is_reminder=False)
+        self.publish(Event(kind, message, node_id, fields))
+
+    def publish(self, event: Event) -> None:
+        """Report an event that is already built."""
+        self.clock.note_output()
+        self.on_event(event)
+
+    def find_host(self, node_id: int) -> str | None:
+        """Return a host for the operator to look at. Unlike that for COMMAND, it may be shared."""
+        contact = self.list_contacts().get(node_id)
+        host = self.options.hosts.get(node_id, self.approval.hosts.get(node_id))
+        return host or (None if contact is None else contact.address.host)
+
+    def list_contacts(self) -> dict[int, Contact | None]:
+        """Return all nodes that should run, each with the latest address at which it is known to have responded."""
+        approval = self.approval
+        node_ids = {*approval.voter_ids, *approval.expected_ids, *approval.hosts, *approval.contacts}
+        present = {} if self.last_facts is None else list_contacts(self.list_members(self.last_facts).values())
+        return {
+            node_id: present.get(node_id) or approval.contacts.get(node_id)
+            for node_id in sorted(node_ids.union(present) - approval.tolerances.gone)
+        }
+
+    def list_members(self, facts: ClusterFacts) -> Mapping[int, Member]:
+        """Return the nodes by id. One that is down may be missing, or look like a stale registration."""
+        return Situation(facts, Goal(gone=self.approval.tolerances.gone)).members
+
+    def find_member(self, facts: ClusterFacts, node_id: int) -> Member | None:
+        """Return one of `list_members`."""
+        return self.list_members(facts).get(node_id)
+
+    def identify_process(self, facts: ClusterFacts, node_id: int) -> ProcessIdentity:
+        """Return what the facts show of a node's process."""
+        member = self.find_member(facts, node_id)
+        return ProcessIdentity() if member is None else identify_process(facts, member)
+
+
+def build_reminder(status: WaitStatus) -> Event:
+    """Return the event that repeats what a silent run is waiting for."""
+    return Event(EventKind.WAITING, status.describe(), status.node_id, _format_times(status, is_reminder=True))
+
+
+def _format_times(status: WaitStatus, *, is_reminder: bool) -> dict[str, object]:
+    return {"elapsedSeconds": status.elapsed_s, "remainingSeconds": status.remaining_s, "isReminder": is_reminder}

@@ -1,0 +1,298 @@
+"""Builds the last event of a run: what happened, what is done, how to go back, and how to go on.
+
+An operator may see only the last screen. So what grows with the cluster comes first, and a failure ends with the next
+command, its cause and the host to look at.
+"""
+
+from __future__ import annotations
+
+import shlex
+import textwrap
+from collections.abc import Sequence
+from typing import Any
+
+from kafkaproto.protocol.releases import KRAFT_VERSION
+from kafkaupgrade.assessment import Assessment
+from kafkaupgrade.facts.unknown import Unknown
+from kafkaupgrade.planning.restart_steps import NEEDS_SNAPSHOT
+from kafkaupgrade.planning.steps import Step
+from kafkaupgrade.rendering.step_items import build_step_item
+from kafkaupgrade.rollout.actions import Action
+from kafkaupgrade.rollout.context import RunContext
+from kafkaupgrade.rollout.endings import rollback_script
+from kafkaupgrade.rollout.endings.balance import Imbalance
+from kafkaupgrade.rollout.endings.rollback import Rollback, plan_rollback
+from kafkaupgrade.rollout.errors import RESUME, CommandError, RefusalError, RolloutError, StepError
+from kafkaupgrade.rollout.events import Event, EventKind
+from kafkaupgrade.text.document import Detail, Item, Section
+from kafkaupgrade.text.wording import capitalize, format_all_nodes, format_count, format_names
+
+_MAX_PRINTED_REASONS = 20
+_MAX_CLOSING_REASONS = 3
+_MAX_CLOSING_CHARACTERS = 180
+"""Two lines. With the two limits around it, this keeps the end of a failure within a screen of 24."""
+_MAX_CLOSING_HOSTS = 3
+
+
+def report_completion(
+    context: RunContext, plan: Assessment, unfinished_goals: Sequence[str], imbalance: Imbalance | Unknown
+) -> Event:
+    """Report that no step remains of this plan, and what it has left out. Those goals were replaced by it."""
+    limit = "" if plan.is_complete else ", as far as it could be checked"
+    message = f"No step remains, and the cluster is healthy{limit}."
+    features = {update.feature for update in context.goal.updates}
+    if not context.goal.dynamic_quorum:
+        features.discard(KRAFT_VERSION)
+    omitted = sorted(filter(plan.situation.raises, features))
+    if omitted:
+        message += f" Not finalized: {', '.join(omitted)}. kafka-upgrade plan says why."
+    if unfinished_goals:
+        message += (
+            f" The upgrade with {unfinished_goals[-1]} is not finalized, so {context.options.state_file} "
+            "remains, with its hold."
+        )
+    return _build(
+        context,
+        EventKind.COMPLETED,
+        message,
+        can_go_back=bool(unfinished_goals),
+        imbalance=imbalance,
+        omittedFeatures=omitted,
+    )
+
+
+def report_readiness(context: RunContext, outlook: str) -> Event:
+    """Report the success of a dry run."""
+    return _build(context, EventKind.READY, f"A run could begin, and nothing was changed. {outlook}")
+
+
+def report_hold(context: RunContext, action: Action, imbalance: Imbalance | Unknown) -> Event:
+    """Report the hold before this action's step."""
+    text = f"Watch the cluster and its clients for as long as you need. Then {RESUME} with --finalize."
+    if context.options.finalize:
+        text = f"--finalize passes no step that follows a restart. {text}"
+    step = action.step
+    effect = "ends the chance to roll back the binaries" if step.has_way_back else "is irreversible"
+    message = f"The next step {effect} ({action.hold})."
+    go_on = [Item(text), Item(f"That takes this step: {step.headline or step.about}", details=step.effects)]
+    return _build(
+        context, EventKind.HELD, message, go_on=go_on, imbalance=imbalance, hold=str(action.hold), step=step.as_json()
+    )
+
+
+def report_manual_step(context: RunContext, step: Step) -> Event:
+    """Report a step that the operator must take."""
+    # The plan may end at such a step, so what follows has not been approved.
+    ends_plan = context.state.approval is not None and (step.needs_decision or step.open_question)
+    go_on = [build_step_item(step), Item(f"Then {RESUME}{' with --replan' if ends_plan else ''}.")]
+    return _build(context, EventKind.MANUAL, "The next step is yours to take.", go_on=go_on, step=step.as_json())
+
+
+def report_missing_snapshots(context: RunContext, step: Step | None) -> Event:
+    """Ask for the snapshots. ``step`` is ``None`` once a plan no longer shows the need."""
+    node_ids = sorted(context.state.snapshot_node_ids)
+    go_on = [
+        Item(NEEDS_SNAPSHOT) if step is None else build_step_item(step),
+        Item(f"Undo any edit that forced a snapshot. Then {RESUME} with --confirm-snapshots."),
+    ]
+    message = f"Check the metadata snapshots of {format_all_nodes(node_ids)}."
+    step_json = None if step is None else step.as_json()
+    return _build(context, EventKind.MANUAL, message, go_on=go_on, step=step_json, waitForSnapshot=node_ids)
+
+
+def is_refusal(context: RunContext, error: StepError) -> bool:
+    """Return whether the run has not begun. What would make a run fail makes a dry run refuse."""
+    return isinstance(error, RefusalError) or context.options.dry_run
+
+
+def report_failure(context: RunContext, error: StepError) -> Event:
+    """Report a refusal or a failure."""
+    accept = [argument for value in error.accept for argument in ("--accept", value)]
+    go_on = [Item(error.remedy, [shlex.join(accept)] if accept else [])] if error.remedy else []
+    if error.preparation is not None:
+        go_on.insert(0, error.preparation)
+    message = str(error)
+    if is_refusal(context, error):
+        kind = EventKind.REFUSED
+        return _build(context, kind, message, error.node_id, seen=error.seen, go_on=go_on, accept=error.accept)
+
+    unsaved = _describe_unsaved_state(context, error.seen)
+    details: list[str | Detail] = [*map(_shorten, error.seen[:_MAX_CLOSING_REASONS])]
+    is_whole = details == error.seen
+    if not is_whole:
+        details.append('"Seen" above has all reasons.')
+    if isinstance(error, CommandError) and error.last_lines:
+        details.append(Detail("The output of COMMAND ended with:", error.last_lines))
+    cause = [Item(message, details=details), *map(Item, unsaved), *map(Item, _point_to_hosts(context, error))]
+    return _build(
+        context,
+        EventKind.FAILED,
+        message,
+        error.node_id,
+        seen=[*error.seen, *unsaved],
+        go_on=[*go_on, *_show_command(context)],
+        closing=Section("Cause", cause),
+        shows_seen=not is_whole,
+        accept=error.accept,
+    )
+
+
+def report_interruption(context: RunContext) -> Event:
+    """Report that the operator has ended the run."""
+    seen = [] if context.awaited is None else [context.awaited]
+    seen += _describe_unsaved_state(context)
+    go_on = [Item(f"{capitalize(RESUME)}."), *_show_command(context)]
+    closing = Section("Seen", list(map(Item, seen)))
+    message = "The run was ended early."
+    return _build(context, EventKind.INTERRUPTED, message, seen=seen, go_on=go_on, closing=closing, shows_seen=False)
+
+
+def _describe_unsaved_state(context: RunContext, reported: Sequence[str] = ()) -> list[str]:
+    try:
+        context.journal.save_outcomes()
+    except RolloutError as error:
+        if str(error) not in reported:
+            return [f"{error}. The next run will verify again what the file lacks."]
+    return []
+
+
+def _shorten(reason: str) -> str:
+    return reason if len(reason) <= _MAX_CLOSING_CHARACTERS else textwrap.shorten(reason, _MAX_CLOSING_CHARACTERS)
+
+
+def _show_command(context: RunContext) -> list[Item]:
+    return [] if context.command_line is None else [Item("The same command is:", [context.command_line])]
+
+
+def _point_to_hosts(context: RunContext, error: StepError) -> list[str]:
+    node_ids = error.suspect_ids or ([] if error.node_id is None else [error.node_id])
+    if not node_ids or context.state.approval is None:
+        return []
+    names = []
+    for node_id in node_ids[:_MAX_CLOSING_HOSTS]:
+        host = context.find_host(node_id)
+        names.append(f"node {node_id}" if host is None else f"node {node_id} on {host}")
+    if len(node_ids) > len(names):
+        names.append(f"and {format_count(len(node_ids) - len(names), 'other node')}")
+    return [f"Look at the process and the Kafka log of {', '.join(names)}."]
+
+
+def describe_progress(context: RunContext) -> list[str]:
+    """Return sentences on the nodes that are done, on those whose restart has begun, and on any other changed one."""
+    state = context.state
+    other_ids = [node.node_id for node in state.other_changes]
+    node_ids_by_label = {
+        "Done": state.restarted_ids,
+        "Begun, but not verified": state.begun_ids,
+        "Restarted for another goal, or not verified": [
+            node_id for node_id in other_ids if node_id not in (*state.restarted_ids, *state.begun_ids)
+        ],
+    }
+    return [f"{label}: {format_all_nodes(node_ids)}." for label, node_ids in node_ids_by_label.items() if node_ids]
+
+
+def _build(
+    context: RunContext,
+    kind: EventKind,
+    message: str,
+    node_id: int | None = None,
+    *,
+    seen: Sequence[str] = (),
+    go_on: Sequence[Item] = (),
+    closing: Section | None = None,
+    shows_seen: bool = True,
+    can_go_back: bool = True,
+    imbalance: Imbalance | Unknown | None = None,
+    **fields: Any,
+) -> Event:
+    state = context.state
+    has_begun = state.approval is not None and kind is not EventKind.REFUSED and not context.options.dry_run
+    rollback = Rollback()
+    script = None
+    go_back: list[Item] = []
+    if has_begun and can_go_back:
+        rollback = plan_rollback(context)
+        script = rollback_script.format_script(context, rollback) if rollback.nodes else None
+        go_back = _offer_rollback(context, rollback, script)
+
+    gaps = _list_gaps(context) if has_begun else []
+    reasons = list(map(Item, seen[:_MAX_PRINTED_REASONS]))
+    if len(seen) > len(reasons):
+        reasons.append(Item(f"There are {len(seen) - len(reasons)} more."))
+    sections = [
+        Section("Restarts", list(map(Item, describe_progress(context))) if has_begun else []),
+        Section("Not verified", list(map(Item, gaps))),
+        Section("Leaders", _describe_imbalance(imbalance, has_restarted=bool(state.restarted))),
+        Section("To go back", go_back),
+        Section("Reasons" if kind is EventKind.REFUSED else "Seen", reasons if shows_seen else []),
+        Section("To go on", go_on),
+        *([] if closing is None else [closing]),
+    ]
+    fields |= {
+        "seen": list(seen),
+        "doneNodeIds": state.restarted_ids,
+        "pendingNodeIds": state.begun_ids,
+        "notVerified": gaps,
+        "misplacedLeaders": imbalance.partition_count if isinstance(imbalance, Imbalance) else None,
+        "electLeaders": imbalance.command if isinstance(imbalance, Imbalance) else None,
+        "goOn": _join(go_on),
+        "goBack": _join(go_back),
+        "goBackRestarts": [node.restart.as_json() for node in rollback.nodes],
+        "goBackScript": script,
+    }
+    if node_id is None and state.begun_ids:
+        node_id = state.begun_ids[0]
+    return Event(kind, message, node_id, fields, [section for section in sections if section.items])
+
+
+def _list_gaps(context: RunContext) -> list[str]:
+    """Return one sentence on each thing that was not verified after the restarts of this rollout, with its nodes."""
+    ids_by_gap: dict[str, list[int]] = {}
+    for node_id in sorted(context.state.restarted_ids):
+        for gap in context.state.gaps.get(node_id, ()):
+            ids_by_gap.setdefault(gap, []).append(node_id)
+    return [f"On {format_names('node', node_ids)}, {gap}." for gap, node_ids in ids_by_gap.items()]
+
+
+def _describe_imbalance(imbalance: Imbalance | Unknown | None, *, has_restarted: bool) -> list[Item]:
+    if isinstance(imbalance, Unknown):
+        return [Item(f"Their balance is unknown: {imbalance.reason.rstrip('.')}.")] if has_restarted else []
+    if imbalance is None or imbalance.command is None:
+        return []
+    partitions = format_count(imbalance.partition_count, "partition")
+    brokers = format_names("broker", imbalance.broker_ids)
+    return [Item(f"They are not balanced. Kafka's own tool moves {partitions} back to {brokers}:", [imbalance.command])]
+
+
+def _offer_rollback(context: RunContext, rollback: Rollback, script: str | None) -> list[Item]:
+    """Save the script, or delete one that no longer applies, and return the instructions."""
+    if script is None:
+        rollback_script.delete_script(context)
+        if rollback.obstacle is not None:
+            return [Item(f"{rollback.obstacle} Repair the nodes instead.")]
+        return [
+            Item("No restart is on record. Roll back any node that you upgraded earlier, one at a time."),
+            *rollback.cautions,
+            Item(f"Afterwards, delete {context.options.state_file}."),
+        ]
+
+    items = []
+    try:
+        rollback_script.save_script(context, script)
+    except OSError as error:
+        text = f"{rollback_script.name_script(context)} cannot be written: {error.strerror}. Save this as that file:"
+        items.append(Item(text, script.splitlines()))
+    if work := rollback_script.list_manual_work(rollback):
+        items.append(Item("No run stores the old configs, so first do this yourself:", details=work))
+
+    node_ids = [node.change.node_id for node in rollback.nodes]
+    text = f"This script rolls back {format_all_nodes(node_ids)}, and stops at the first failure."
+    if rollback_script.list_old_releases(rollback):
+        text += " Give it the exact old version, which Kafka does not show."
+    text += " Repair a failed disk or host first. For a node whose process has ended, set DOWN=ID."
+    return [*items, *rollback.cautions, Item(text, [rollback_script.format_usage(context, rollback)])]
+
+
+def _join(items: Sequence[Item]) -> str | None:
+    lines = [line for item in items for line in (item.text, *map(str, item.details), *item.commands)]
+    return "\n".join(lines) or None

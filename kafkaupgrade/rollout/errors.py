@@ -1,0 +1,63 @@
+"""The exceptions of a run."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+
+from kafkaproto.errors import KafkaProtoError
+from kafkaupgrade.text.document import Item
+
+RESUME = "run the same command again"
+REPAIR = f"Repair the cause, and {RESUME}."
+UNSUPPORTED_PLATFORM = "apply needs the file locks and process groups of Linux or macOS"
+
+
+class RolloutError(KafkaProtoError):
+    """An option or the state file is invalid, or another run is active. The message names the option or the file."""
+
+
+class StepError(Exception):
+    """A run cannot go on. It becomes the run's last event, and never reaches the caller."""
+
+    def __init__(
+        self,
+        message: str,
+        seen: Iterable[str] = (),
+        *,
+        node_id: int | None = None,
+        preparation: Item | None = None,
+        remedy: str = REPAIR,
+        accept: Iterable[str] = (),
+        suspect_ids: Iterable[int] = (),
+    ) -> None:
+        super().__init__(message)
+        self.seen = list(seen)
+        self.node_id = node_id
+        self.preparation = preparation
+        """What the operator must do before the ``remedy``, with its own command."""
+        self.remedy = remedy
+        self.accept = list(accept)
+        """The values of ``--accept`` with which a run would go on."""
+        self.suspect_ids = list(suspect_ids)
+        """The nodes to look at, if those may be others than ``node_id``."""
+
+
+class CommandError(StepError):
+    """COMMAND or the restart function has failed. ``last_lines`` end its output."""
+
+    def __init__(self, node_id: int, reason: str, last_lines: Sequence[str] = ()) -> None:
+        remedy = f"{REPAIR} That repeats the restart, unless the node shows the new release by then."
+        super().__init__(f"The restart of node {node_id} failed.", [reason], node_id=node_id, remedy=remedy)
+        self.last_lines = last_lines
+
+
+class LaunchError(StepError):
+    """COMMAND could not be started, so it has changed nothing."""
+
+
+class RefusalError(StepError):
+    """A run does not begin."""
+
+    def __init__(self, reasons: Iterable[str], accept: Collection[str] = ()) -> None:
+        remedy = "Remove the causes, or accept them with these options:" if accept else ""
+        super().__init__("The run cannot begin.", reasons, remedy=remedy, accept=accept)

@@ -1,0 +1,144 @@
+"""Finishes the restart in which an earlier run ended, before any other node is touched.
+
+* After a failure, COMMAND runs again, unless the node shows that it has restarted as planned.
+* After a crash during COMMAND, the run waits for the node, and then does the same.
+* If the run ended while it verified the node, the node is verified again.
+* A node that was to start together with it starts now, if it is still down.
+
+If the node still serves on its old release, any step that the plan now puts before its restart comes first.
+``--restart-all`` also repeats a finished node that has restarted since, as in a rollback.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import trio
+
+from kafkaproto.protocol.releases import is_since
+from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.inspection import waiting
+from kafkaupgrade.rollout.actions import Action
+from kafkaupgrade.rollout.checks.change_check import find_deviation
+from kafkaupgrade.rollout.checks.gates import pass_stop_gate
+from kafkaupgrade.rollout.checks.node_states import is_down, is_serving, is_unseen, try_inspection
+from kafkaupgrade.rollout.context import RunContext
+from kafkaupgrade.rollout.events import EventKind
+from kafkaupgrade.rollout.loop.observation import Observation, observe
+from kafkaupgrade.rollout.loop.restarts import Restarts
+from kafkaupgrade.rollout.state.records import PendingRestart, RestartStage
+
+_START_S = 60
+"""How long to wait for the effect of a COMMAND whose end was not seen. It may have returned before the restart."""
+
+
+async def finish_pending(context: RunContext, restarts: Restarts) -> None:
+    """Run COMMAND again where it has not had its effect, and verify the nodes. Raises ``StepError``."""
+    restarts.watch.begin(context.state.pending.values())
+    for node_id in list(context.state.pending):
+        if pending := await _prepare_repetition(context, restarts, context.state.pending[node_id]):
+            restarts.watch.begin({**context.state.pending, node_id: pending}.values())
+            await restarts.launch(pending)
+    await restarts.verify_pending()
+
+
+async def check_pending(context: RunContext, restarts: Restarts) -> bool:
+    """Raise ``StepError`` unless `finish_pending` could begin now. Returns whether all its nodes serve."""
+    records = list(context.state.pending.values())
+    repetitions = [await _prepare_repetition(context, restarts, pending) for pending in records]
+    if not any(repetitions):
+        for pending in context.state.pending.values():
+            await restarts.verify(pending)
+    return all(is_serving(context, context.last_facts, node_id) for node_id in context.state.pending)
+
+
+async def can_replan_first(context: RunContext) -> bool:
+    """Return whether a new approval may precede the pending restart. It must not excuse a second node that is down."""
+    gone_ids = context.goal.gone
+    if not gone_ids.isdisjoint(context.state.pending):
+        return True
+    facts = await try_inspection(context)
+    if facts is None or facts.quorum.has_leader is not True:
+        return False
+    node_ids = {*context.list_members(facts), *context.state.pending, *context.approval.expected_ids}
+    return all(is_serving(context, facts, node_id) for node_id in node_ids - gone_ids)
+
+
+async def _prepare_repetition(
+    context: RunContext, restarts: Restarts, pending: PendingRestart
+) -> PendingRestart | None:
+    """Return the restart to launch, after passing the gate for that, or ``None`` if COMMAND must not run."""
+    if pending.stage is RestartStage.RETURNED:
+        return None
+    facts = await _wait_for_effect(context, pending)
+    if pending.stage is RestartStage.QUEUED:
+        if is_down(context, facts, pending):
+            return pending
+        restarts.withdraw(pending.node_id)
+        return None
+    if _has_taken_effect(context, facts, pending):
+        context.journal.record_return(pending.node_id)
+        context.emit(EventKind.NOTICE, "It has restarted, so COMMAND is not run again.", pending.node_id)
+        return None
+    if is_down(context, facts, pending):
+        return pending
+
+    if is_serving(context, facts, pending.node_id):
+        # Days may have passed since the plan.
+        observation = await observe(context)
+        if _is_superseded(context, pending, observation):
+            await restarts.postpone(observation.plan.situation.facts, pending)
+            return None
+    facts = await pass_stop_gate(context, pending.node_id)
+    return replace(pending, old_process=restarts.identify_old_process(facts, pending.planned))
+
+
+def _is_superseded(context: RunContext, pending: PendingRestart, observation: Observation) -> bool:
+    """Return whether the plan now makes this restart only after another step, or with further changes."""
+    plan, actions = observation
+    if context.identify_process(plan.situation.facts, pending.node_id).release != pending.previous_release:
+        # Only the pending record shows that this release is wrong.
+        return False
+    action = next((action for action in actions if _includes_restart(action, pending)), None)
+    if action is None:
+        # A plan that ends at a decision does not show what must precede the restart.
+        return any(action.step.needs_decision for action in actions)
+    follows_another_step = action.step is not actions[0].step
+    return follows_another_step or not action.permits <= pending.permits
+
+
+def _includes_restart(action: Action, pending: PendingRestart) -> bool:
+    if pending.planned.changes_node:
+        return not action.permits.isdisjoint(pending.permits)
+    return action.restart is not None and action.restart.node_id == pending.node_id
+
+
+async def _wait_for_effect(context: RunContext, pending: PendingRestart) -> ClusterFacts | None:
+    facts = await try_inspection(context)
+    if pending.stage is not RestartStage.LAUNCHED or _has_taken_effect(context, facts, pending):
+        return facts
+    wait_s = min(context.options.wait_s, _START_S)
+    message = f"The earlier COMMAND has up to {wait_s:g} s to take effect, and is then run again."
+    with context.clock.wait(message, pending.node_id, limit_s=wait_s) as wait:
+        context.emit(EventKind.WAITING, message, pending.node_id)
+        # The last inspection is never cut short, since it decides whether COMMAND needs a gate.
+        while trio.current_time() < wait.deadline and not _has_taken_effect(context, facts, pending):
+            await trio.sleep(waiting.ROUND_PAUSE_S)
+            facts = await try_inspection(context)
+    return facts
+
+
+def _has_taken_effect(context: RunContext, facts: ClusterFacts | None, pending: PendingRestart) -> bool:
+    """Return whether the node runs as the process that the restart was to start."""
+    if facts is None or is_unseen(context, facts, pending.node_id) or is_down(context, facts, pending):
+        return False
+    if pending.stage is RestartStage.FAILED and find_deviation(context, facts, pending):
+        return False
+    process = context.identify_process(facts, pending.node_id)
+    if pending.planned.release is not None and process.release is not None:
+        return is_since(process.release, pending.planned.release)
+    if pending.old_process is None:
+        return pending.planned.ok_to_stop is None and not pending.planned.changes_node
+    # After a failure, a further process may come from the operator's rollback, which no release reveals here.
+    is_from_command = pending.stage is RestartStage.LAUNCHED or process == pending.failed_process
+    return is_from_command and process.differs_from(pending.old_process)

@@ -1,0 +1,291 @@
+"""The loop of a run: plan again, take the first action, and verify it.
+
+``kafkaupgrade.rollout`` defines the terms *run*, *action*, *approval* and *hold*.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+
+import trio
+
+from kafkaproto.client.errors import AdminError, ClientError, ClusterIdError
+from kafkaproto.kraft.controller_rules.release_changes import KRAFT_ONLY
+from kafkaproto.kraft.log_reading.errors import DirectoryError
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.releases import is_since
+from kafkaupgrade.facts.goal import GoalError
+from kafkaupgrade.inspection import waiting
+from kafkaupgrade.inspection.liveness import WATCH_S
+from kafkaupgrade.rollout.actions import SNAPSHOTS_PERMIT, Action, Hold
+from kafkaupgrade.rollout.approval.approvals import list_unfinished_goals
+from kafkaupgrade.rollout.checks.gates import pass_health_gate, pass_irreversible_gate, pass_stop_gate
+from kafkaupgrade.rollout.checks.node_requests import build_last_request
+from kafkaupgrade.rollout.cluster import admin_steps
+from kafkaupgrade.rollout.context import RunContext
+from kafkaupgrade.rollout.endings import reports
+from kafkaupgrade.rollout.endings.balance import find_imbalance
+from kafkaupgrade.rollout.endings.diagnosis import diagnose
+from kafkaupgrade.rollout.endings.rollback_script import delete_script
+from kafkaupgrade.rollout.errors import RolloutError, StepError
+from kafkaupgrade.rollout.events import Event, EventKind
+from kafkaupgrade.rollout.loop import opening
+from kafkaupgrade.rollout.loop.observation import Observation, observe, try_observation
+from kafkaupgrade.rollout.loop.restarts import Restarts
+from kafkaupgrade.rollout.loop.resumption import can_replan_first, check_pending, finish_pending
+
+
+class Run:
+    """One run of a rollout."""
+
+    def __init__(self, context: RunContext, confirm: opening.Confirmation | None) -> None:
+        self._context = context
+        self._confirm = confirm
+        self._restarts = Restarts(context)
+        self._may_have_changed_cluster = False
+        self._unfinished_goals: list[str] = []
+
+    async def execute(self) -> Event:
+        """Carry out the plan as far as this run may, and report and return the last event."""
+        context = self._context
+        ending = failure = None
+        async with context.clock.running():
+            with context.interruption.scope:
+                try:
+                    ending = await self._run_to_ending()
+                except StepError as error:
+                    # An interruption of the diagnosis must not hide the failure.
+                    failure = error
+                    if context.state.approval is not None and not reports.is_refusal(context, failure):
+                        await diagnose(context, self._restarts.watch, failure)
+        if failure is not None:
+            ending = reports.report_failure(context, failure)
+        ending = ending or reports.report_interruption(context)
+
+        context.publish(ending)
+        if ending.kind is EventKind.HELD:
+            context.journal.record_hold()
+        elif ending.kind is EventKind.COMPLETED and self._unfinished_goals:
+            context.journal.suspend()
+        elif ending.kind is EventKind.COMPLETED:
+            delete_script(context)
+            context.journal.complete()
+        return ending
+
+    async def _run_to_ending(self) -> Event:
+        """Return the last event of a run that does not fail. Raises ``StepError``."""
+        context = self._context
+        try:
+            ending = await self._open()
+            self._may_have_changed_cluster = True
+            # A restart is still pending if a new approval had to precede it.
+            if ending is None and context.state.pending:
+                await finish_pending(context, self._restarts)
+            while ending is None:
+                context.journal.save_outcomes()
+                ending = await self._take_first_action(await observe(context))
+        except (ClientError, DirectoryError, GoalError, RolloutError) as error:
+            if isinstance(error, ClusterIdError) and context.state.approval and context.last_facts is None:
+                raise RolloutError(
+                    f"--state-file {context.options.state_file} is for another cluster: {error}"
+                ) from None
+            if not self._may_have_changed_cluster:
+                raise
+            raise StepError("The run cannot go on.", [str(error)]) from None
+        return ending
+
+    async def _open(self) -> Event | None:
+        """Finish a pending restart, and get an approved plan. Returns the last event if the run ends here."""
+        context = self._context
+        opening.validate_resumption(context)
+        if not context.state.begun_ids:
+            # These waited for a restart that has not happened, so a new plan decides about them.
+            for node_id in list(context.state.pending):
+                context.journal.withdraw(node_id)
+        if context.state.approval is not None:
+            self._report_resumption()
+        if context.options.confirm_snapshots:
+            context.journal.confirm_snapshots()
+
+        if context.state.pending and context.options.replan and await can_replan_first(context):
+            return await self._approve_new_plan()
+        has_asked = bool(context.state.pending)
+        if context.state.pending:
+            outlook = "The run finishes that restart, and goes on up to the next manual or irreversible step."
+            opening.review_pending(context)
+            await opening.ask(context, self._confirm, outlook)
+            if context.options.dry_run:
+                if await check_pending(context, self._restarts):
+                    observation = await self._review_approved_plan()
+                    if not context.state.pending:
+                        return await self._begin(observation)
+                return reports.report_readiness(context, outlook)
+            self._may_have_changed_cluster = True
+            await finish_pending(context, self._restarts)
+
+        if context.state.approval is None or context.options.replan:
+            return await self._approve_new_plan()
+        observation = await self._review_approved_plan()
+        if observation.actions and not has_asked:
+            await opening.ask(context, self._confirm, opening.describe_outlook(context, observation.actions))
+        return await self._begin(observation)
+
+    def _report_resumption(self) -> None:
+        context = self._context
+        state = context.state
+        message = " ".join([f"Resuming from {context.options.state_file}.", *reports.describe_progress(context)])
+        if context.goal.restart_all and not state.pending:
+            message += " To restart all nodes again, delete that file."
+        context.emit(EventKind.RESUMED, message, doneNodeIds=state.restarted_ids, pendingNodeIds=state.begun_ids)
+
+    async def _review_approved_plan(self) -> Observation:
+        observation = await observe(self._context)
+        opening.show_plan(self._context, observation)
+        opening.review_plan(self._context, observation, is_approved=True)
+        await self._try_operator_check(self._context, observation)
+        return observation
+
+    async def _try_operator_check(self, context: RunContext, observation: Observation) -> None:
+        """Run ``--verify`` before the first restart. An unfinished one may be the very cause of a failure."""
+        requests = opening.list_requests(context, observation)
+        if requests and not context.state.pending:
+            await self._restarts.operator_check.run_before_first_restart(requests[0])
+
+    async def _approve_new_plan(self) -> Event | None:
+        context = self._context
+        observation, proposal = await opening.propose_plan(context)
+        actions = observation.actions
+        if actions and actions[0].is_manual and SNAPSHOTS_PERMIT not in actions[0].permits:
+            # The next plan may differ, so there is nothing to approve yet.
+            return reports.report_manual_step(context, actions[0].step)
+
+        draft = replace(context, journal=context.journal.copy())
+        draft.journal.approve(proposal)
+        opening.review_plan(draft, observation, is_approved=False)
+        opening.review_pending(draft)
+        await self._try_operator_check(draft, observation)
+        if proposal.has_work:
+            await opening.ask(context, self._confirm, opening.describe_outlook(draft, actions))
+        await context.aclose()
+        context.journal.approve(proposal)
+        context.spent_permits.clear()
+        if context.options.dry_run:
+            await check_pending(context, self._restarts)
+        return await self._begin(observation)
+
+    async def _begin(self, observation: Observation) -> Event | None:
+        """Let the loop begin with the plan that was shown. A dry run instead ends with one round of the first gate."""
+        context = self._context
+        first = next(iter(observation.actions), None)
+        if not context.options.dry_run:
+            self._restarts.order.remember(observation)
+            return None
+
+        if first is not None and (ending := self._stop_for_manual_work(first)):
+            return ending
+        if first is not None and first.restart is not None and first.restart.ok_to_stop is not None:
+            await pass_stop_gate(context, first.restart.node_id)
+        elif first is None or first.hold is not None:
+            await pass_health_gate(context)
+        return reports.report_readiness(context, opening.describe_outlook(context, observation.actions))
+
+    async def _take_first_action(self, observation: Observation) -> Event | None:
+        """Take one action, or return the last event."""
+        context = self._context
+        if not observation.actions:
+            return await self._complete(observation)
+        action = observation.actions[0]
+        if ending := self._stop_for_manual_work(action):
+            return ending
+
+        hold = opening.find_hold(context.state, action)
+        if hold is not None:
+            if context.state.owes_hold or not context.options.finalize:
+                await pass_health_gate(context)
+                return reports.report_hold(context, action, await find_imbalance(context))
+            request = build_last_request(context, observation.plan.situation)
+            await self._restarts.operator_check.run_before_irreversible_step(request)
+            observation = await self._pass_hold(action)
+
+        if action.restart is None:
+            await self._take_step(observation)
+        else:
+            await self._restarts.take_next(observation, hold)
+        return None
+
+    def _stop_for_manual_work(self, action: Action) -> Event | None:
+        context = self._context
+        is_snapshot_step = SNAPSHOTS_PERMIT in action.permits
+        release = None if action.restart is None else action.restart.release
+        needs_snapshot = release is not None and is_since(release, KRAFT_ONLY)
+        if is_snapshot_step or (needs_snapshot and context.state.snapshot_node_ids):
+            context.journal.request_snapshots()
+            return reports.report_missing_snapshots(context, action.step if is_snapshot_step else None)
+        return reports.report_manual_step(context, action.step) if action.is_manual else None
+
+    async def _pass_hold(self, action: Action) -> Observation:
+        """Wait until the gate, a new plan and Kafka's dry run agree to an irreversible step in direct succession."""
+        context = self._context
+        deadline = trio.current_time() + context.options.wait_s
+        while True:
+            await pass_irreversible_gate(context, context.goal.release if action.hold is Hold.FINALIZATION else None)
+            result = await self._recheck(action)
+            if isinstance(result, Observation):
+                return result
+            if trio.current_time() >= deadline:
+                raise StepError("The irreversible step was not taken.", result)
+            with context.clock.wait(result[0], limit_s=deadline - trio.current_time()):
+                context.emit(EventKind.WAITING, result[0])
+                await trio.sleep(waiting.ROUND_PAUSE_S)
+
+    async def _recheck(self, action: Action) -> Observation | list[str]:
+        """Return a new plan that begins with this irreversible step, or the reasons against the step."""
+        result = await try_observation(self._context)
+        if not isinstance(result, Observation):
+            return result
+        if not result.actions or result.actions[0].hold is not action.hold:
+            raise StepError("The irreversible step was not taken.", ["The cluster has changed during the check."])
+        try:
+            if action.step.updates:
+                await admin_steps.validate_levels(self._context.access, result.plan.situation, result.actions[0].step)
+        except AdminError as error:
+            # The leader judges a restarted node by its old registration until the node has loaded the metadata.
+            if error.code != ErrorCode.INVALID_UPDATE_VERSION:
+                raise
+            return [f"Kafka rejects the dry run: {error}"]
+        return result
+
+    async def _take_step(self, observation: Observation) -> None:
+        """Run the first step's command. The next plan verifies its effect."""
+        context = self._context
+        action = observation.actions[0]
+        await trio.lowlevel.checkpoint_if_cancelled()
+        if action.hold is not None:
+            delete_script(context)
+        context.journal.begin_step(action.describe(), action.hold)
+        context.emit(EventKind.STEP, action.describe(), step=action.step.as_json())
+        notify = partial(context.emit, EventKind.NOTICE)
+        try:
+            with context.clock.wait(action.describe()):
+                await admin_steps.take_step(context.access, observation.plan.situation, action.step, notify)
+        except trio.Cancelled:
+            context.awaited = f"This step was begun, and may be in effect: {action.describe()}"
+            raise
+        except ClientError as error:
+            if admin_steps.has_changed_nothing(action.step, error):
+                context.journal.reject_step()
+            node_id = None if action.step.removal is None else action.step.removal.node_id
+            raise StepError(f"This step failed: {action.describe()}", [str(error)], node_id=node_id) from None
+        context.journal.finish_step(action.permits)
+        context.spent_permits |= action.permits
+
+    async def _complete(self, observation: Observation) -> Event:
+        context = self._context
+        # A node that cannot read the new levels exits only once it has fetched them.
+        has_finalized = Hold.FINALIZATION in context.state.passed_holds
+        await pass_health_gate(context, stable_for_s=min(context.options.stable_for_s, WATCH_S) if has_finalized else 0)
+        self._unfinished_goals = list_unfinished_goals(context.state, observation.plan.situation.facts)
+        return reports.report_completion(
+            context, observation.plan, self._unfinished_goals, await find_imbalance(context)
+        )

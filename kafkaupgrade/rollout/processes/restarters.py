@@ -1,0 +1,122 @@
+"""The two ways to restart a node: the operator's COMMAND, and a function of a program."""
+
+from __future__ import annotations
+
+import inspect
+import tempfile
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack
+from typing import Protocol
+
+import trio
+
+from kafkaupgrade.rollout.errors import CommandError, LaunchError, RolloutError
+from kafkaupgrade.rollout.processes.command_output import CommandOutput
+from kafkaupgrade.rollout.processes.command_template import CommandTemplate, NodeRestart, describe_exit
+from kafkaupgrade.rollout.processes.locks import CommandLock, StateLocks
+from kafkaupgrade.rollout.processes.process_groups import end_group
+
+
+class Restarter(Protocol):
+    """Restarts nodes."""
+
+    uses_host: bool
+    stop_notice: str
+    """What a first and a second interruption do during a restart."""
+    cancellation: str | None
+    """What has become of a restart that was cancelled."""
+
+    def list_arguments(self, node: NodeRestart) -> list[str] | None:
+        """Return the command line that restarts the node, if there is one."""
+
+    async def restart(self, node: NodeRestart) -> None:
+        """Restart the node. Raises ``StepError``."""
+
+
+class FunctionRestarter:
+    """Calls a function, in a thread unless it is async. Any exception of it is a failed restart."""
+
+    uses_host = False
+
+    def __init__(self, function: Callable[[NodeRestart], object]) -> None:
+        self._function = function
+        self.stop_notice = "Stopping once the restart function has returned."
+        # Nothing can end a thread, and the lock must outlast it.
+        if inspect.iscoroutinefunction(function):
+            self.stop_notice += " Interrupt again to cancel it, which may leave the node down."
+        self.cancellation: str | None = None
+
+    def list_arguments(self, node: NodeRestart) -> None:
+        """Return ``None``, since a function has no command line."""
+
+    async def restart(self, node: NodeRestart) -> None:
+        """Call the function, and await its result if that is awaitable."""
+        result: object
+        try:
+            if inspect.iscoroutinefunction(self._function):
+                result = self._function(node)
+            else:
+                result = await trio.to_thread.run_sync(self._function, node)
+            if inspect.isawaitable(result):
+                await result
+        except trio.Cancelled:
+            self.cancellation = f"The restart function was cancelled, so node {node.node_id} may be down."
+            raise
+        except Exception as error:
+            raise CommandError(node.node_id, f"The function raised {error!r}.") from error
+
+
+class CommandRestarter:
+    """Runs COMMAND without a shell. Raises ``RolloutError`` if it has a misspelled placeholder or cannot be found."""
+
+    stop_notice = "Stopping once COMMAND has ended. Interrupt again to terminate it, which may leave the node down."
+
+    def __init__(self, arguments: Sequence[str], locks: StateLocks, on_output: Callable[[str], object]) -> None:
+        self.cancellation: str | None = None
+        self.template = CommandTemplate(arguments, "COMMAND")
+        self.uses_host = self.template.uses_host
+        self._on_output = on_output
+        self._locks = locks
+
+    def list_arguments(self, node: NodeRestart) -> list[str]:
+        """Return COMMAND with the node's values. Raises ``RolloutError`` if its program cannot be found."""
+        return self.template.list_arguments(node)
+
+    async def restart(self, node: NodeRestart) -> None:
+        """Run COMMAND to its end, and pass on its output. A cancellation terminates its process group."""
+        with ExitStack() as stack:
+            try:
+                lock = stack.enter_context(self._locks.hold_for_command())
+                output_file = stack.enter_context(tempfile.TemporaryFile("a+b", buffering=0))
+                process = await self.template.start(node, output_file, [lock.descriptor])
+            except (OSError, RolloutError) as error:
+                message = f"COMMAND could not be started for node {node.node_id}."
+                raise LaunchError(message, [f"{error}."]) from None
+
+            lock.guard(process.pid)
+            output = CommandOutput(output_file, self._on_output)
+            try:
+                exit_code = await output.follow(process)
+            except trio.Cancelled:
+                await self._terminate(node, process, lock)
+                raise
+            lock.release()
+
+        if exit_code:
+            raise CommandError(node.node_id, describe_exit("COMMAND", exit_code), output.last_lines)
+
+    async def _terminate(self, node: NodeRestart, process: trio.Process, lock: CommandLock) -> None:
+        if process.poll() is not None:
+            # It has just finished, and what it leaves running may be the node itself.
+            lock.release()
+            self.cancellation = f"COMMAND has ended with {process.returncode}, but node {node.node_id} is not verified."
+            return
+        lock.guard(process.pid, whole_group=True)
+        if await end_group(process):
+            lock.release()
+            self.cancellation = f"COMMAND was terminated, so node {node.node_id} may be down."
+        else:
+            self.cancellation = (
+                f"COMMAND has not ended even after SIGKILL, and may still stop node {node.node_id}. "
+                f"No run begins until its process group {process.pid} has ended."
+            )

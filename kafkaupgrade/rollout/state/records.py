@@ -1,0 +1,281 @@
+"""What a rollout must remember because the cluster cannot show it.
+
+These records are immutable. ``journal`` replaces them, and ``transitions`` explains their stages.
+``kafkaupgrade.rollout`` defines the terms *rollout*, *permit*, *approval* and *hold*.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from enum import Enum, StrEnum, auto
+from typing import NamedTuple
+
+from kafkaproto.protocol.addresses import Address
+from kafkaupgrade.facts.gate_terms import Tolerances
+from kafkaupgrade.facts.processes import ProcessIdentity
+from kafkaupgrade.planning.steps import Restart
+from kafkaupgrade.rollout.actions import list_edited_configs
+
+
+class RolloutStage(Enum):
+    """Whether a plan is approved, and whether an irreversible step must wait for a hold."""
+
+    UNAPPROVED = auto()
+    APPROVED = auto()
+    OWES_HOLD = auto()
+    """A node has restarted since the last hold."""
+    SUSPENDED = auto()
+    """The approved plan is complete, but it had replaced an upgrade that is still not finalized."""
+
+
+class RestartStage(Enum):
+    """How far the restart of one node has come."""
+
+    IDLE = auto()
+    """The node has no pending restart."""
+    QUEUED = auto()
+    """COMMAND has not run for this node, which starts together with others."""
+    LAUNCHED = auto()
+    """COMMAND may or may not have done its work."""
+    RETURNED = auto()
+    """COMMAND has succeeded, or the node shows its effect."""
+    FAILED = auto()
+    """A run has reported its failure, so the operator may have changed the node since."""
+
+
+class StepStage(Enum):
+    """How far one attempt at a step without restarts has come."""
+
+    UNSENT = auto()
+    BEGUN = auto()
+    """Kafka may have made all of its changes, some or none."""
+    TAKEN = auto()
+
+
+class SnapshotStage(Enum):
+    """Whether the operator must confirm that the nodes have written new metadata snapshots."""
+
+    UNNEEDED = auto()
+    NEEDED = auto()
+    REQUESTED = auto()
+
+
+class Origin(StrEnum):
+    """Where a node's value comes from."""
+
+    DYNAMIC = "dynamic"
+    STATIC = "static"
+    DEFAULT = "default"
+
+
+@dataclass(frozen=True)
+class Setting:
+    """One effective config of a node."""
+
+    origin: Origin
+    value: str
+    """``secrets.HIDDEN`` if the node hides it. Most text that is set is a digest, since it may hold a secret."""
+    stored: str | None = None
+    """A digest of the dynamic values in the metadata log, if those were read."""
+
+
+class ListenerStage(StrEnum):
+    """What a client without credentials can find out about a listener."""
+
+    OWN_ADDRESS = "own-address"
+    """No other node advertises its endpoint."""
+    CONNECTION = "connection"
+    NAMES = "names"
+    DATES = "dates"
+    API_VERSIONS = "api-versions"
+
+
+class TopicKey(NamedTuple):
+    """A topic, which its id distinguishes from a later one with the same name."""
+
+    name: str
+    topic_id: str
+
+
+class EndOffset(NamedTuple):
+    """The end of a partition's log, and the leader epoch at that time."""
+
+    partition: int
+    offset: int
+    leader_epoch: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class Evidence:
+    """What a node had and did before its restart, besides its configs."""
+
+    announced_configs: Mapping[str, str | None] = field(default_factory=dict)
+    """The values that differ in its file of ``--server-properties``, in the form of `Setting.value`."""
+    directory_ids: frozenset[str] = frozenset()
+    full_paths: frozenset[str] = frozenset()
+    end_offsets: Mapping[TopicKey, Sequence[EndOffset]] = field(default_factory=dict)
+    """Those of the partitions that have records, and no other replica."""
+    offsets_gap: str | None = None
+    """Why ``end_offsets`` may lack partitions."""
+    listeners: Mapping[str, frozenset[ListenerStage]] = field(default_factory=dict)
+    """The stages that each listener has passed, by its name."""
+    led_partitions: Mapping[str, Sequence[int]] | None = None
+    """The partitions that it led as their preferred replica, by topic, unless they could not be read."""
+    served_offsets_partitions: frozenset[int] | None = frozenset()
+    """The partitions of the offsets topic whose groups it served, unless it could not be asked."""
+    failed_offsets_partitions: frozenset[int] = frozenset()
+    """The partitions of the offsets topic that it led without serving their groups."""
+
+
+class Contact(NamedTuple):
+    """The address at which a node has responded, and the role of that listener."""
+
+    role: str
+    address: Address
+
+
+@dataclass(frozen=True, kw_only=True)
+class Approval:
+    """The limits that the approved plan sets for the rest of its rollout."""
+
+    goal_options: str
+    """The options that state the goal, except for ``--gone``."""
+    permits: frozenset[str]
+    announced: Mapping[int, Sequence[str]]
+    """The values of ``ok-to-stop --announced``, by node id."""
+    expected_ids: frozenset[int]
+    voter_ids: frozenset[int]
+    tolerances: Tolerances
+    hosts: Mapping[int, str]
+    bootstrap: str
+    """The operator's addresses."""
+    spare_addresses: Sequence[str]
+    """Other nodes to ask while those of ``bootstrap`` restart."""
+    down_ids: frozenset[int]
+    """The nodes that were down, so that the plan could not read their configs."""
+    contacts: Mapping[int, Contact | None]
+    """All nodes, for a run that finds the whole cluster down."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class PendingRestart:
+    """A restart that is not verified. It is complete in itself, since no plan may be possible."""
+
+    planned: Restart
+    roles: str
+    permits: frozenset[str]
+    pause_s: int
+    previous_release: str | None
+    settings: Mapping[str, Setting] | None
+    """The node's configs before its first attempt, if it described them."""
+    evidence: Evidence | None
+    """``None`` if the node was down, or if an earlier release of this tool has begun the restart."""
+    old_process: ProcessIdentity | None
+    """The process that must be replaced, or ``None`` if the node was down or Kafka cannot show a new one."""
+    failed_process: ProcessIdentity | None = None
+    """The process that ran when the verification failed."""
+    stage: RestartStage = RestartStage.IDLE
+
+    @property
+    def node_id(self) -> int:
+        """The id of the node."""
+        return self.planned.node_id
+
+    def summarize(self) -> ChangedNode:
+        """Return what this restart changes on its node."""
+        return ChangedNode(
+            node_id=self.node_id,
+            roles=self.roles,
+            previous_release=self.previous_release,
+            release=self.planned.release,
+            edited_configs=frozenset(list_edited_configs(self.planned)),
+        )
+
+
+@dataclass(frozen=True, kw_only=True)
+class ChangedNode:
+    """What restarts have changed on one node, or may have."""
+
+    node_id: int
+    roles: str | None
+    """``None`` in a state file of version 1."""
+    previous_release: str | None
+    release: str | None = None
+    """The release that was installed, if any."""
+    edited_configs: frozenset[str] = frozenset()
+    process: ProcessIdentity | None = None
+    """The process that was verified, if any was."""
+
+
+def merge_changes(changes: Iterable[ChangedNode]) -> tuple[ChangedNode, ...]:
+    """Return each node once, at the place of its last restart, with the changes of all."""
+    nodes_by_id: dict[int, ChangedNode] = {}
+    for node in changes:
+        earlier = nodes_by_id.pop(node.node_id, node)
+        nodes_by_id[node.node_id] = replace(
+            node,
+            previous_release=earlier.previous_release if earlier.release else node.previous_release,
+            release=node.release or earlier.release,
+            edited_configs=earlier.edited_configs | node.edited_configs,
+        )
+    return tuple(nodes_by_id.values())
+
+
+class StepAttempt(NamedTuple):
+    """One attempt at a step that reinstalling a node does not undo."""
+
+    headline: str
+    stage: StepStage
+
+
+@dataclass(frozen=True, kw_only=True)
+class State:
+    """All that one run passes to the next."""
+
+    cluster_id: str | None = None
+    stage: RolloutStage = RolloutStage.UNAPPROVED
+    approval: Approval | None = None
+    used_permits: frozenset[str] = frozenset()
+    passed_holds: frozenset[str] = frozenset()
+    """The irreversible steps that have begun."""
+    pending: Mapping[int, PendingRestart] = field(default_factory=dict)
+    """At most one node, except that all nodes that were down start together."""
+    restarted: tuple[ChangedNode, ...] = ()
+    """The nodes that are done for the present goal."""
+    other_changes: tuple[ChangedNode, ...] = ()
+    """What else a rollback must undo: the restarts for replaced goals, and those that no run has verified."""
+    replaced_goals: frozenset[str] = frozenset()
+    """The `Approval.goal_options` of the unfinished plans that had restarted nodes."""
+    gaps: Mapping[int, Sequence[str]] = field(default_factory=dict)
+    """What could not be verified after each node's last restart, by node id."""
+    steps: tuple[StepAttempt, ...] = ()
+    snapshot_stage: SnapshotStage = SnapshotStage.UNNEEDED
+    snapshot_node_ids: frozenset[int] = frozenset()
+    """The nodes whose new snapshots the operator has yet to confirm. This outlasts an approval."""
+
+    @property
+    def owes_hold(self) -> bool:
+        """Whether even ``--finalize`` must not pass the next irreversible step."""
+        return self.stage in (RolloutStage.OWES_HOLD, RolloutStage.SUSPENDED)
+
+    @property
+    def begun(self) -> list[PendingRestart]:
+        """The pending restarts for which COMMAND may have run."""
+        return [pending for pending in self.pending.values() if pending.stage is not RestartStage.QUEUED]
+
+    @property
+    def begun_ids(self) -> list[int]:
+        """The nodes of `begun`."""
+        return [pending.node_id for pending in self.begun]
+
+    @property
+    def restarted_ids(self) -> list[int]:
+        """The nodes whose restarts are verified, in order."""
+        begun_ids = self.begun_ids
+        return [node.node_id for node in self.restarted if node.node_id not in begun_ids]
+
+    @property
+    def changes(self) -> list[ChangedNode]:
+        """All that COMMAND may have changed. A node may occur several times, with its earliest change first."""
+        return [*self.other_changes, *self.restarted, *(pending.summarize() for pending in self.begun)]

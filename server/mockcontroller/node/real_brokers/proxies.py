@@ -1,0 +1,87 @@
+"""Opens and runs the proxies of ``--proxy-brokers``. Imported only for that option."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING
+
+import trio
+
+from kafkaproto.protocol.addresses import Address
+from mockcontroller.faults.injector import FaultInjector
+from mockcontroller.node.ports import close_listeners, listen_for
+from mockcontroller.node.real_brokers.config import BrokerAddresses
+from mockcontroller.options.listener_config import loopback_of
+from mockcontroller.proxy.server import BrokerProxy
+from mockcontroller.proxy.session import ProxyHooks
+from mockcontroller.real_kafka.process import reserve_port
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Mapping, Sequence
+
+    from mockcontroller.exchange.requests import Reply, RequestContext
+    from mockcontroller.faults.actions import Responder
+    from mockcontroller.listener.server import OpenListener
+    from mockcontroller.node.real_brokers.config import RealBrokerConfig
+    from mockcontroller.node.real_brokers.host import BrokerHost
+
+
+async def open_proxies(cluster: BrokerHost, config: RealBrokerConfig) -> dict[int, ProxyRunner]:
+    """Bind the listeners of all proxies, and return the proxies by broker id. Raises ``ListenError``."""
+    listeners = await listen_for(config.node_ids, config.proxies)
+    return {node_id: ProxyRunner(cluster, node_id, listeners[node_id]) for node_id in config.node_ids}
+
+
+class ProxyRunner:
+    """Runs the proxy of one real broker, which listens only while the broker does. `aclose` must be called."""
+
+    def __init__(self, cluster: BrokerHost, node_id: int, listeners: Sequence[OpenListener]) -> None:
+        self._cluster = cluster
+        self._node_id = node_id
+        self._listeners = listeners
+        self._configs = [listener.config for listener in listeners]
+        self._cancel_scope = trio.CancelScope()
+        self._has_ended = trio.Event()
+        self._has_ended.set()
+
+    @property
+    def addresses(self) -> list[Address]:
+        """The addresses at which clients on this machine reach its listeners."""
+        return [loopback_of(config.listen) for config in self._configs]
+
+    def choose_broker_addresses(self) -> dict[str, BrokerAddresses]:
+        """Return the addresses that the broker must use, by listener name."""
+        return {
+            config.name: BrokerAddresses(Address("127.0.0.1", reserve_port()), config.advertised)
+            for config in self._configs
+        }
+
+    async def start(self, broker_addresses: Mapping[str, Address], nursery: trio.Nursery) -> None:
+        """Serve clients until `aclose`. After that, this binds the same ports again, or raises ``ListenError``."""
+        if not self._listeners:
+            self._listeners = (await listen_for([self._node_id], self._configs))[self._node_id]
+        hooks = ProxyHooks(partial(self._cluster.report_request, self._node_id), self._respond)
+        proxy = BrokerProxy(self._node_id, broker_addresses, self._cluster.plan.limits, hooks)
+        self._cancel_scope = trio.CancelScope()
+        self._has_ended = trio.Event()
+        nursery.start_soon(self._serve, proxy)
+
+    async def aclose(self) -> None:
+        """Close the listeners and connections, as the broker's exit would."""
+        self._cancel_scope.cancel()
+        await self._has_ended.wait()
+        await close_listeners([self._listeners])
+        self._listeners = ()
+
+    async def _serve(self, proxy: BrokerProxy) -> None:
+        try:
+            with self._cancel_scope:
+                await proxy.serve(self._listeners)
+        finally:
+            self._has_ended.set()
+
+    def _respond(self, broker: Responder, context: RequestContext) -> Reply | Awaitable[Reply]:
+        faults = self._cluster.faults
+        if not faults:
+            return broker.answer(context)
+        return FaultInjector(broker, faults, self._cluster).answer(context)

@@ -1,0 +1,285 @@
+"""Starts, watches, stops and kills one broker of ``--real-brokers``, together with its proxy.
+
+A task follows each process from its launch to its end. Callers only signal that task and wait for it, so a cancelled
+call leaves no operation half done, and no call waits for another broker.
+"""
+
+from __future__ import annotations
+
+import logging
+import sys
+from collections.abc import Awaitable, Callable, Collection
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass, field
+from enum import StrEnum
+from functools import partial
+from typing import TYPE_CHECKING
+
+import trio
+
+from kafkaproto.kraft.binaries.errors import KafkaUnavailable
+from kafkaproto.protocol.addresses import Address
+from mockcontroller.node.errors import ClusterStateError, RealBrokerError
+from mockcontroller.node.ports import ListenError, hold_ports
+from mockcontroller.node.real_brokers.config import BrokerAddresses, RealBrokerConfig
+from mockcontroller.node.real_brokers.probe import accepts_connections
+from mockcontroller.node.real_brokers.readiness import BrokerReadiness
+from mockcontroller.options.table import MAX_REAL_BROKERS
+from mockcontroller.real_kafka.process import POLL_S, READY_TIMEOUT_S, running_nodes
+from mockcontroller.real_kafka.supervised_broker import SupervisedBroker
+
+if TYPE_CHECKING:
+    from mockcontroller.node.real_brokers.host import BrokerHost
+    from mockcontroller.node.real_brokers.proxies import ProxyRunner
+    from mockcontroller.real_kafka.quorum_member import Quorum
+
+_WATCH_INTERVAL_S = 0.1
+_TIMEOUT_PER_BROKER_S = 20.0
+"""How much each broker of the cluster extends the time for a start, since all may start together."""
+_SHUTDOWN_TIMEOUT_S = 60.0
+
+_log = logging.getLogger("mockcontroller.real_brokers")
+
+
+class BrokerStatus(StrEnum):
+    """The state of a broker's process."""
+
+    STARTING = "starting"
+    RUNNING = "running"
+    STOPPING = "stopping"
+    DOWN = "down"
+
+
+@dataclass
+class _Launch:
+    """One process of the broker. Cancelling ``scope`` kills it."""
+
+    scope: trio.CancelScope = field(default_factory=trio.CancelScope)
+    ready_or_ended: trio.Event = field(default_factory=trio.Event)
+    ended: trio.Event = field(default_factory=trio.Event)
+    was_ready: bool = False
+    error: Exception | None = None
+    """Why it did not become ready, unless it was killed."""
+
+
+def check_broker_limit(added_count: int) -> None:
+    """Raise `RealBrokerError` if this process may not start that many further brokers."""
+    running_count = sum(isinstance(node, SupervisedBroker) for node in running_nodes())
+    if running_count + added_count > MAX_REAL_BROKERS:
+        raise RealBrokerError(f"this process already runs {running_count}, and the limit is {MAX_REAL_BROKERS}")
+
+
+class BrokerRunner:
+    """One real broker across its restarts. `aclose` must be called."""
+
+    def __init__(
+        self, cluster: BrokerHost, config: RealBrokerConfig, quorum: Quorum, node_id: int, proxy: ProxyRunner | None
+    ) -> None:
+        self.status = BrokerStatus.DOWN
+        self._cluster = cluster
+        self._config = config
+        self._node_id = node_id
+        self._proxy = proxy
+        self._addresses = {} if proxy is None else proxy.choose_broker_addresses()
+        """By listener name. A listener without a proxy is added once the first process has registered its port."""
+        self._launch = _Launch()
+        self._held_ports = ExitStack()
+        self._is_closed = False
+        self.broker = SupervisedBroker(config.version, quorum, node_id, config.build_properties(self._addresses))
+
+    def launch(self) -> None:
+        """Format the storage, and launch the first process, which joins together with all other brokers."""
+        self.broker.format()
+        self.broker.launch()
+        self._follow_launch(joining_ids=self._config.node_ids)
+
+    async def wait_until_ready(self) -> None:
+        """Wait for the last launch. Raises `RealBrokerError` or `ListenError`, and the broker is then down."""
+        launch = self._launch
+        await launch.ready_or_ended.wait()
+        if launch.was_ready:
+            return
+        reason = "the mock has stopped" if self._is_closed else f"broker {self._node_id} was killed while it started"
+        raise launch.error or RealBrokerError(reason)
+
+    async def start(self) -> None:
+        """Start the broker again with its addresses and data. Raises as `wait_until_ready` does."""
+        if self.status is not BrokerStatus.DOWN and (self._launch.scope.cancel_called or not self.broker.alive):
+            await self._launch.ended.wait()
+        self._require(BrokerStatus.DOWN)
+        check_broker_limit(added_count=1)
+        # Kafka would find a taken port only after it is unfenced, and the port's owner would pass for the broker.
+        self._hold_ports()
+        try:
+            self.broker.relaunch(self._config.build_properties(self._addresses))
+        except (KafkaUnavailable, OSError) as error:
+            raise RealBrokerError(str(error)) from error
+        self._follow_launch(joining_ids=[self._node_id])
+        await self.wait_until_ready()
+
+    async def stop(self) -> None:
+        """Return after a controlled shutdown. If that takes too long, kill the broker and raise TimeoutError."""
+        self._require(BrokerStatus.RUNNING)
+        if sys.platform == "win32":
+            raise ClusterStateError("Windows has no signal for a controlled shutdown; use kill")
+        if self._node_id not in self._cluster.state.committed.brokers:
+            raise ClusterStateError(
+                f"broker {self._node_id} is unregistered, so it cannot shut down in order; use kill"
+            )
+        launch = self._launch
+        timeout_s = _SHUTDOWN_TIMEOUT_S + self._session_timeout_s
+        launch.scope.deadline = trio.current_time() + timeout_s
+        self._set_status(BrokerStatus.STOPPING)
+        self.broker.begin_shutdown()
+        await launch.ended.wait()
+        if not launch.scope.cancelled_caught:
+            self._verify_shutdown()
+            return
+        if trio.current_time() < launch.scope.deadline:
+            raise ClusterStateError(f"broker {self._node_id} was killed during its controlled shutdown")
+        raise TimeoutError(
+            f"broker {self._node_id} did not shut down within {timeout_s:g} s, and was killed; "
+            "a controlled shutdown needs an active controller, and heartbeats of the other unfenced brokers"
+        )
+
+    async def kill(self) -> None:
+        """End the process at once, even while it starts or stops."""
+        self._require(BrokerStatus.STARTING, BrokerStatus.RUNNING, BrokerStatus.STOPPING)
+        self._launch.scope.cancel()
+        await self._launch.ended.wait()
+
+    async def aclose(self) -> None:
+        """Kill the broker for good, and delete its data."""
+        self._is_closed = True
+        if self.status is not BrokerStatus.DOWN:
+            self._launch.scope.cancel()
+            await self._launch.ended.wait()
+        self._held_ports.close()
+        await trio.to_thread.run_sync(self.broker.end)
+
+    @property
+    def _session_timeout_s(self) -> float:
+        """A start may have to wait this long for the broker's old session, and a stop for that of a dead broker."""
+        return self._cluster.state.sessions.timeout_s
+
+    def _verify_shutdown(self) -> None:
+        """Raise `ClusterStateError` if the broker has exited before the controller let it, and so fenced it."""
+        registration = self._cluster.state.committed.brokers.get(self._node_id)
+        is_enabled = self._config.properties.get("controlled.shutdown.enable", "").lower() != "false"
+        if is_enabled and registration is not None and not registration.fenced:
+            raise ClusterStateError(
+                f"broker {self._node_id} exited before its controlled shutdown was complete; "
+                f"its log is {self.broker.log_file}"
+            )
+
+    def _require(self, *allowed: BrokerStatus) -> None:
+        if self._is_closed:
+            raise ClusterStateError("the mock has stopped")
+        if self.status not in allowed:
+            raise ClusterStateError(f"broker {self._node_id} is {self.status}")
+
+    def _set_status(self, status: BrokerStatus) -> None:
+        self.status = status
+        self._cluster.changes.notify()
+
+    def _follow_launch(self, joining_ids: Collection[int]) -> None:
+        broker = self.broker
+        _log.info("starting real broker %d (Kafka %s); its log is %s", self._node_id, broker.version, broker.log_file)
+        self._launch = _Launch()
+        self._set_status(BrokerStatus.STARTING)
+        readiness = BrokerReadiness(self._cluster, self._config, self._node_id, joining_ids)
+        self._cluster.nursery.start_soon(self._follow_process, self._launch, readiness)
+
+    async def _follow_process(self, launch: _Launch, readiness: BrokerReadiness) -> None:
+        try:
+            with launch.scope:
+                await self._complete_start(readiness)
+                self._held_ports.close()
+                self._set_status(BrokerStatus.RUNNING)
+                launch.was_ready = True
+                launch.ready_or_ended.set()
+                await self._wait_for_exit()
+        except (RealBrokerError, OSError) as error:
+            launch.error = error
+        finally:
+            with trio.CancelScope(shield=True):
+                await self._end_process()
+            launch.ready_or_ended.set()
+            launch.ended.set()
+
+    async def _complete_start(self, readiness: BrokerReadiness) -> None:
+        timeout_s = READY_TIMEOUT_S + _TIMEOUT_PER_BROKER_S * len(self._config.node_ids)
+        if self._node_id in self._cluster.state.committed.brokers:
+            timeout_s += self._session_timeout_s
+        with trio.move_on_after(timeout_s):
+            await self._poll(partial(self._is_listening, readiness))
+            if self._proxy is not None:
+                await self._proxy.start(self._bound_addresses, self._cluster.nursery)
+            await self._poll(readiness.has_caught_up)
+            self.broker.host, self.broker.port = self._find_client_address()
+            return
+        raise await self._build_error(f"is not ready after {timeout_s:.0f} s")
+
+    async def _poll(self, condition: Callable[[], Awaitable[bool]]) -> None:
+        while not await condition():
+            if not self.broker.alive:
+                raise await self._build_error("exited")
+            await trio.sleep(POLL_S)
+
+    async def _build_error(self, event: str) -> RealBrokerError:
+        return RealBrokerError(await trio.to_thread.run_sync(self.broker.describe_failure, event))
+
+    async def _is_listening(self, readiness: BrokerReadiness) -> bool:
+        """Return whether the process is unfenced and has bound its ports, and record those that it has chosen."""
+        registration = readiness.find_registration()
+        if registration is None or not await accepts_connections(self._bound_addresses.values()):
+            return False
+        for endpoint in registration.endpoints:
+            address = Address(endpoint.host, endpoint.port)
+            self._addresses.setdefault(endpoint.name, BrokerAddresses(bound=address, advertised=address))
+        return True
+
+    @property
+    def _bound_addresses(self) -> dict[str, Address]:
+        return {name: addresses.bound for name, addresses in self._addresses.items()}
+
+    def _find_client_address(self) -> Address:
+        if self._proxy is not None:
+            return self._proxy.addresses[0]
+        name = next(listener.name for listener in self._cluster.plan.listeners if listener.kind == "broker")
+        return self._addresses[name].bound
+
+    async def _wait_for_exit(self) -> None:
+        while self.broker.alive:
+            # A broker that shuts down closes its listeners some time before it exits.
+            is_stopping = self.status is BrokerStatus.STOPPING
+            if is_stopping and self._proxy and not await accepts_connections(self._bound_addresses.values()):
+                await self._proxy.aclose()
+            await trio.sleep(_WATCH_INTERVAL_S)
+        if self.status is not BrokerStatus.STOPPING:
+            _log.error("real broker %d exited; its log is %s", self._node_id, self.broker.log_file)
+
+    async def _end_process(self) -> None:
+        self._launch.scope.cancel()
+        self._set_status(BrokerStatus.STOPPING)
+        if not self._is_closed:
+            # Failing to start that process must not keep the broker alive.
+            with suppress(OSError):
+                self.broker.supervise_directory()
+        self.broker.terminate()
+        if self._proxy is not None:
+            await self._proxy.aclose()
+        # If only its supervisor has died, the broker itself still runs.
+        await trio.to_thread.run_sync(self.broker.kill)
+        # The next start reports a port that is still taken then.
+        with suppress(ListenError):
+            self._hold_ports()
+        self._set_status(BrokerStatus.DOWN)
+
+    def _hold_ports(self) -> None:
+        proxy_addresses = [] if self._proxy is None else self._proxy.addresses
+        ports = [address.port for address in self._bound_addresses.values()]
+        ports += [address.port for address in proxy_addresses if address.host in ("127.0.0.1", "localhost")]
+        held_ports = hold_ports(ports)
+        self._held_ports.close()
+        self._held_ports = held_ports

@@ -1,0 +1,26 @@
+"""Tests that eligible leader replicas are not enabled while their effect on min.insync.replicas is unknown.
+
+By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum of voters 1, 2 and 3, led by node 1.
+
+* `edit_file` changes a node's server.properties but not its running configs; ``None`` removes a line.
+* An `UNREADABLE` fact is one that the planner failed to read.
+"""
+
+from dataclasses import replace
+
+from kafkaupgrade.checks.rules import min_isr
+from tests.unit.kafkaupgrade.clusters import build_cluster, edit_file
+from tests.unit.kafkaupgrade.situations import UNREADABLE, build_situation
+
+
+def test_eligible_leader_replicas_are_left_out_while_the_brokers_are_unknown():
+    facts = replace(build_cluster("4.0"), partitions=UNREADABLE)
+    assert not min_isr.compare_min_isr(build_situation(facts, target="4.1")).safe
+
+
+def test_eligible_leader_replicas_are_left_out_while_a_file_changes_the_minimum():
+    facts = edit_file(build_cluster("4.0", brokers=(4,)), node_id=4, values={"min.insync.replicas": "2"})
+    effect = min_isr.compare_min_isr(build_situation(facts, target="4.1"))
+    assert not effect.safe
+    assert "(unknown on broker 4) with the active controller's static value (1). The plan leaves" in effect.warning
+    assert "pass the --server-properties" in effect.warning

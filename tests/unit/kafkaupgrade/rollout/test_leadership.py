@@ -1,0 +1,162 @@
+"""A restarted broker gets back its partitions, once it has proved with one that it can lead."""
+
+import pytest
+import trio
+
+from kafkaproto.client import ClientError
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaupgrade import RunOptions, check_stop, inspect_cluster_async
+from kafkaupgrade.rollout.endings import balance
+from tests.property.upgrades.specs import TopicSpec
+from tests.unit.kafkaupgrade.rollout.serving_cluster import (
+    FIRST,
+    HIDDEN_LOG,
+    OFFSETS,
+    QUICK,
+    SHORT_LAG_TIME,
+    WATCH_S,
+    check_stopped_at_first,
+    serve,
+    virtually,
+)
+
+
+@pytest.mark.parametrize("access", [{}, HIDDEN_LOG])
+@virtually
+async def test_a_leader_that_loses_its_followers_gets_no_more_and_can_be_stopped_for_its_repair(tmp_path, access):
+    async with serve(tmp_path, **access) as cluster, trio.open_nursery() as nursery:
+
+        async def drop_followers():
+            await trio.sleep(3)
+            await cluster.shrink_isr("orders", 1)
+
+        cluster.on_event = lambda event: "leads partition" in event.message and nursery.start_soon(drop_followers)
+
+        ending = await cluster.apply(accept=["incomplete"], command_waits=True)
+        check_stopped_at_first(cluster, ending, "risk=leadership")
+        assert ending.fields["seen"] == ["It leads partition orders-1, and brokers 1, 3 fell out of sync with it."]
+        assert cluster.list_leaders().count(FIRST) == 1
+        assert "--node-id 2 --accept-outage orders" in ending.fields["goOn"]
+        resumed = await cluster.apply(accept=["incomplete"], command_waits=True)
+        assert resumed.fields["seen"][0] == "Node 2 leads partition orders-1, whose followers may not reach it."
+        assert "--node-id 2 --accept-outage orders" in resumed.fields["goOn"]
+        facts = await inspect_cluster_async(**cluster.connection)
+
+    assert check_stop(facts, FIRST).outcome == "blocked"
+    assert check_stop(facts, FIRST, accept_outage=["other"]).outcome == "blocked"
+    assert check_stop(facts, FIRST, accept_outage=["orders"]).outcome == "passed"
+
+
+@virtually
+async def test_a_leader_is_not_blamed_for_a_follower_that_other_leaders_have_lost_too(tmp_path):
+    async with serve(tmp_path, TopicSpec("orders", ((2, 3), (1, 3)))) as cluster, trio.open_nursery() as nursery:
+
+        async def drop_follower():
+            await cluster.shrink_isr("orders", 1)
+            await cluster.shrink_isr("orders", 0)
+
+        cluster.on_event = lambda event: "leads partition" in event.message and nursery.start_soon(drop_follower)
+
+        ending = await cluster.apply(accept=["under-min-isr=orders"])
+
+    assert ending.fields["seen"] == ["Out of sync: replicas of topic orders on broker 3."]
+    assert "--accept-outage" not in ending.fields["goOn"]
+
+
+@pytest.mark.parametrize(
+    ("options", "rebalances", "reason"),
+    [
+        ({"stable_for_s": WATCH_S}, "true", None),
+        ({"stable_for_s": WATCH_S - 1}, "true", "--stable-for is shorter than the 8 s"),
+        ({"stable_for_s": 0, "leaders": "restore"}, "false", None),
+        ({}, "false", "auto.leader.rebalance.enable is false"),
+        ({"leaders": "keep"}, "true", "--leaders keep"),
+    ],
+)
+@pytest.mark.extended
+@virtually
+async def test_leaders_are_elected_only_where_kafka_or_the_operator_wants_that(tmp_path, options, rebalances, reason):
+    async with serve(tmp_path, properties={**SHORT_LAG_TIME, "auto.leader.rebalance.enable": rebalances}) as cluster:
+        ending = await cluster.apply(**options)
+
+    assert any(body.NAME == "ElectLeadersRequest" for _, body in cluster.requests) == (reason is None)
+    if reason is None:
+        assert ending.fields["electLeaders"] is None
+    else:
+        assert reason in ending.fields["notVerified"][0]
+        assert ending.fields["electLeaders"].endswith("--election-type preferred --all-topic-partitions")
+
+
+@pytest.mark.extended
+@virtually
+async def test_by_default_the_probe_is_watched_for_50_seconds_which_include_the_stable_time(tmp_path):
+    times = {}
+    async with serve(tmp_path, properties={}) as cluster:
+        cluster.on_event = lambda event: times.setdefault((event.kind, event.node_id), trio.current_time())
+        await cluster.apply(stable_for_s=RunOptions.stable_for_s)
+
+    assert 50 <= times["restarted", FIRST] - times["notice", FIRST] < 60
+
+
+@pytest.mark.parametrize("topic", [OFFSETS, TopicSpec("followed", ((1, 2, 3),))])
+@pytest.mark.extended
+@virtually
+async def test_a_broker_without_a_suitable_partition_is_not_elected(tmp_path, topic):
+    async with serve(tmp_path, topic) as cluster:
+        await cluster.apply()
+
+    gap, *_ = cluster.list_events("restarted")[0].fields["notVerified"]
+    assert gap == "leadership: it led no partition that has a follower and is not internal"
+
+
+@pytest.mark.extended
+@virtually
+async def test_a_denied_election_stops_nothing(tmp_path):
+    async with serve(tmp_path) as cluster:
+        cluster.edit(ApiKey.ELECT_LEADERS, lambda _, response: setattr(response, "error_code", 31))
+        ending = await cluster.apply()
+
+    assert ending.fields["notVerified"] == [
+        "On nodes 1, 2, 3, leadership: an election needs ALTER permission on the cluster."
+    ]
+
+
+@virtually
+async def test_a_dry_run_elects_no_leader_for_a_pending_node(tmp_path):
+    async with serve(tmp_path) as cluster:
+        await cluster.apply(leaders="keep", verify=lambda _: not cluster.restarted_ids)
+
+        assert (await cluster.apply(dry_run=True, leaders="restore")).kind == "ready"
+        assert FIRST not in cluster.list_leaders()
+
+
+@pytest.mark.extended
+@virtually
+async def test_leadership_is_not_called_verified_without_the_lag_time(tmp_path):
+    def hide_lag_time(_, response):
+        for result in response.results:
+            result.configs = [config for config in result.configs if config.name not in SHORT_LAG_TIME]
+
+    async with serve(tmp_path, TopicSpec("orders", ((2, 3),))) as cluster:
+        cluster.edit(ApiKey.DESCRIBE_CONFIGS, hide_lag_time)
+        await cluster.apply(accept=["under-min-isr=orders"], leaders="restore")
+
+    event = cluster.list_events("restarted")[0]
+    assert "leadership" not in event.fields["verified"]
+    assert event.fields["notVerified"] == [
+        "leadership: the watch may have been too short, since replica.lag.time.max.ms is unknown"
+    ]
+
+
+@virtually
+async def test_an_ending_that_cannot_read_the_leaders_says_so(tmp_path, monkeypatch):
+    async def fail(*_):
+        raise ClientError("no broker responds")
+
+    monkeypatch.setattr(balance, "read_partitions", fail)
+    async with serve(tmp_path) as cluster:
+        ending = await cluster.apply(**QUICK)
+
+    [leaders] = [section for section in ending.sections if section.title == "Leaders"]
+    assert [item.text for item in leaders.items] == ["Their balance is unknown: no broker responds."]
+    assert (ending.kind, ending.fields["misplacedLeaders"]) == ("completed", None)
