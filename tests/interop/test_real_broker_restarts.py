@@ -70,7 +70,9 @@ def test_a_broker_returns_with_its_address_and_data(options, caplog):
             produce(settings, end.__name__)
             end(1)
             assert_refused(address)
-            mock.start(1)
+            with pytest.raises(ValueError, match="only a mock node can change its release"):
+                mock.start(1, release="4.4")
+            mock.start(1, release="keep")
             socket.create_connection(Address.parse(address)).close()
 
         assert consume(settings, 2) == [b"kill", b"stop"]

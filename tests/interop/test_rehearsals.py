@@ -29,7 +29,8 @@ from tests.unit.mock_broker.process import running_broker_process
 
 from .real_kafka import RealBroker, RealController, RealNode, reserve_port
 
-PAGE = (ROOT / "docs/guides/upgrades/rehearsal.md").read_text("utf-8")
+PAGE, _, _ = (ROOT / "docs/guides/upgrades/rehearsal.md").read_text("utf-8").partition("## Rehearse the roll")
+"""The part that needs a real cluster."""
 FROM_ASSIGNMENTS = -1
 """The partition count and replication factor that CreateTopics requires with explicit assignments."""
 

@@ -188,17 +188,19 @@ async def stop_node(clusters: Clusters, number: int, node_id: int) -> ClusterSha
 
 
 class StartBody(TypedDict, total=False):
-    """What has become of a mock broker's log directory: it was formatted again, or has this much free space."""
+    """What has changed while a mock node was down: its release, or the id or free space of its log directory."""
 
+    release: str
     new_log_directory: bool
+    original_log_directory: bool
     free_bytes: int
 
 
-_SAME_DIRECTORY: StartBody = {}
+_NO_CHANGES: StartBody = {}
 
 
 @_route("POST", "/clusters/{number}/nodes/{node_id}/start")
-async def start_node(clusters: Clusters, number: int, node_id: int, body: StartBody = _SAME_DIRECTORY) -> ClusterShape:
+async def start_node(clusters: Clusters, number: int, node_id: int, body: StartBody = _NO_CHANGES) -> ClusterShape:
     """Start a node or real broker that is down, at its address. A real broker is unfenced on return."""
     mock = _require_mock(clusters, number)
     _validate_names(body, StartBody)

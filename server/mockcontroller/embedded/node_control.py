@@ -37,7 +37,15 @@ class _AsyncNodeControl(_AsyncHandle):
         """
         await self._cluster.shut_down(node_id)
 
-    async def start(self, node_id: int, *, new_log_directory: bool = False, free_bytes: int | None = None) -> None:
+    async def start(
+        self,
+        node_id: int,
+        *,
+        new_log_directory: bool = False,
+        original_log_directory: bool = False,
+        free_bytes: int | None = None,
+        release: str | None = None,
+    ) -> None:
         """Start a node or a real broker that is down, at its address. Raises OSError if that is taken.
 
         A node registers again, and leads if it restores the majority. A real broker keeps its data. This returns once
@@ -47,9 +55,20 @@ class _AsyncNodeControl(_AsyncHandle):
         catching up when this returns. Raises ValueError if the broker is not down.
 
         A mock broker gets a new epoch. With ``new_log_directory``, its log directory has a new id, as on a formatted
-        disk. ``free_bytes`` sets the free space of its volume of 1 TiB. Both last through later starts.
+        disk. ``free_bytes`` sets the free space of its volume of 1 TiB. Both last through later starts, until
+        ``original_log_directory`` gives it back its first directory.
+
+        With ``release``, such as ``4.4`` or ``4.4.0``, a mock node runs that release from now on. ``keep`` changes
+        nothing, so the ``{release}`` of ``kafka-upgrade apply`` can be passed as it is. As in Kafka, a node cannot
+        start on a release that lacks a finalized feature level. That raises ValueError, and the node stays down.
         """
-        await self._cluster.start(node_id, new_log_directory=new_log_directory, free_bytes=free_bytes)
+        await self._cluster.start(
+            node_id,
+            new_log_directory=new_log_directory,
+            original_log_directory=original_log_directory,
+            free_bytes=free_bytes,
+            release=release,
+        )
 
 
 class _SyncNodeControl(_SyncHandle):
@@ -63,9 +82,25 @@ class _SyncNodeControl(_SyncHandle):
         """Take a real broker through a controlled shutdown. See `AsyncMockCluster.stop`."""
         self._run_task(lambda: self._cluster.shut_down(node_id))
 
-    def start(self, node_id: int, *, new_log_directory: bool = False, free_bytes: int | None = None) -> None:
+    def start(
+        self,
+        node_id: int,
+        *,
+        new_log_directory: bool = False,
+        original_log_directory: bool = False,
+        free_bytes: int | None = None,
+        release: str | None = None,
+    ) -> None:
         """Start a node or a real broker that is down. See `AsyncMockCluster.start`."""
-        self._run_task(lambda: self._cluster.start(node_id, new_log_directory=new_log_directory, free_bytes=free_bytes))
+        self._run_task(
+            lambda: self._cluster.start(
+                node_id,
+                new_log_directory=new_log_directory,
+                original_log_directory=original_log_directory,
+                free_bytes=free_bytes,
+                release=release,
+            )
+        )
 
     def _run_task(self, function: Callable[[], Awaitable[T]]) -> T:
         """Run an async function in the cluster's nursery, and block until it returns."""

@@ -46,6 +46,8 @@ class Cluster:
 
     def __init__(self, plan: Plan, *, on_request: Callable[[int, RequestContext], None] | None = None) -> None:
         self.plan = plan
+        """The plan, with the release that each node last started on."""
+        self._initial_plan = plan
         self._notifier: Notifier | None = None
         self.raft = self._build_initial_quorum()
         self.listeners: dict[int, tuple[ListenerConfig, ...]] = {}
@@ -230,18 +232,34 @@ class Cluster:
             )
         await self.real_brokers[node_id].stop()
 
-    async def start(self, node_id: int, *, new_log_directory: bool = False, free_bytes: int | None = None) -> None:
+    async def start(
+        self,
+        node_id: int,
+        *,
+        new_log_directory: bool = False,
+        original_log_directory: bool = False,
+        free_bytes: int | None = None,
+        release: str | None = None,
+    ) -> None:
         """Restart a killed node, or a real broker that is down, at its address. It registers as a new incarnation.
 
         It leads if it restores the majority. Raises `ClusterStateError` for a running or unknown node.
         """
         from mockcontroller.node.log_directory import change_directory
+        from mockcontroller.node.release_change import change_release, parse_release
 
+        if release is not None:
+            release = parse_release(release)
         directory = self.raft.broker_state.get_directory(node_id)
-        directory = change_directory(directory, is_new=new_log_directory, free_bytes=free_bytes)
-        if (new_log_directory or free_bytes is not None) and node_id not in self.addresses("broker"):
+        directory = change_directory(
+            directory, is_new=new_log_directory, is_original=original_log_directory, free_bytes=free_bytes
+        )
+        changes_directory = new_log_directory or original_log_directory or free_bytes is not None
+        if changes_directory and node_id not in self.addresses("broker"):
             raise ClusterStateError(f"node {node_id!r} is not a mock broker, so it has no simulated log directory")
         if node_id in self.real_brokers:
+            if release is not None:
+                raise ClusterStateError(f"node {node_id} is a real broker, and only a mock node can change its release")
             await self.real_brokers[node_id].start()
             return
         async with self._restart_lock:
@@ -250,8 +268,11 @@ class Cluster:
                 raise ClusterStateError(f"node {node_id!r} is not one of the cluster")
             if node_id in self._running.serving_ids:
                 raise ClusterStateError(f"node {node_id} runs")
+            if release is not None:
+                config = change_release(config, release, self.state.committed.features)
             listeners = await self._reopen_listeners(node_id)
             self.raft.broker_state.directories[node_id] = directory
+            self.plan = self.plan.replace_node(config)
             await self._running.start(config, listeners, self.raft)
 
     def check_resettable(self) -> None:
@@ -264,8 +285,8 @@ class Cluster:
     async def reset(self) -> None:
         """Restore the initial state, with the same addresses and cluster id.
 
-        Killed nodes run again, and connections are closed. Raises as `check_resettable` does, or `ListenError` if a
-        killed node's port is taken. The other nodes keep running then.
+        Killed nodes run again, each node has its first release, and connections are closed. Raises as
+        `check_resettable` does, or `ListenError` if a killed node's port is taken. The other nodes keep running then.
         """
         self.check_resettable()
         async with self._restart_lock:
@@ -277,6 +298,7 @@ class Cluster:
                     open_listeners[node_id] = await self._reopen_listeners(node_id)
                 open_listeners |= await self._running.cancel_all()
                 self.raft.close()
+                self.plan = self._initial_plan
                 self.raft = self._build_initial_quorum()
                 self._restore_initial_faults()
                 self._running.rewind_seed()

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.addresses import parse_addresses
+from kafkaproto.protocol.releases import release_facts
 from mockcontroller.listener.limits import Limits
 from mockcontroller.node.node import OPEN_TO_ALL, Security
 from mockcontroller.options.configs import check_replicas
@@ -73,6 +74,10 @@ class Plan(NamedTuple):
             return ()
         return brokers.node_ids
 
+    def replace_node(self, config: NodeConfig) -> Plan:
+        """Return the plan with this config for the node of its id."""
+        return self._replace(nodes=tuple(config if node.node_id == config.node_id else node for node in self.nodes))
+
     def describe_fault_reach(self) -> FaultReach:
         """Describe which requests the faults of this mock can reach."""
         from mockcontroller.faults.reach import FaultReach
@@ -80,7 +85,7 @@ class Plan(NamedTuple):
         brokers = self.real_brokers
         if brokers is None:
             return FaultReach(self.nodes, self.listeners)
-        broker_facts = next(node.facts for node in self.nodes if node.facts.full == brokers.version)
+        broker_facts = release_facts(brokers.version)
         return FaultReach(self.nodes, self.listeners, brokers.node_ids, broker_facts, is_proxied=bool(brokers.proxies))
 
     def check_fault(self, parameters: Mapping[str, Any]) -> None:

@@ -169,6 +169,19 @@ class NodeConfig(NamedTuple):
         """How long followers wait for the leader before they start an election."""
         return float(self.values["controller_quorum_fetch_timeout_ms"]) / 1000
 
+    def with_release(self, version: str) -> NodeConfig:
+        """Return the config with the same options on another release. Raises ``OptionError`` if they do not fit it."""
+        release = _parse_release(version, "release")
+        values = {**self.values, "release": release}
+        config = self._replace(
+            release=release,
+            behaviour=behaviour_of(release_facts(release), values),
+            configs=self.configs._replace(release=release),
+            values=values,
+        )
+        _check_unparsed_values(config)
+        return config
+
     @classmethod
     def of(
         cls, *, listener_name: str = "CONTROLLER", observer: bool = False, **options: Unpack[NodeOptions]

@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.kraft.controller_rules.startup import describe_unsupported_feature
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.kraft.log_reading.loader import voters_of
@@ -20,7 +21,7 @@ from kafkaproto.kraft.log_reading.replay import LoadResult
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.messages import UnregisterControllerRecord
-from kafkaproto.protocol.releases import METADATA_VERSION, RELEASES, ReleaseFacts, release_facts
+from kafkaproto.protocol.releases import RELEASES
 from mockcontroller.options.node import NodeConfig, StaleRegistration
 
 FIRST_START_OPTIONS = ("metadata_version", "quorum", "voters", "register")
@@ -130,7 +131,7 @@ class EffectiveOptions:
         """
         if self.level is None:
             return config
-        problem = _describe_unsupported_feature(config.release, self.image.features)
+        problem = describe_unsupported_feature(config.release, self.image.features)
         if problem is not None:
             raise OptionError(f"--release {config.release}: {problem}, which is finalized in {self.directory.root}")
 
@@ -177,11 +178,11 @@ class EffectiveOptions:
     def newest_release(self) -> str:
         """Return the newest release that supports the finalized features. Raises ``DirectoryError`` if none does."""
         for release in reversed(RELEASES):
-            if _describe_unsupported_feature(release, self.image.features) is None:
+            if describe_unsupported_feature(release, self.image.features) is None:
                 return release
 
         newest = RELEASES[-1]
-        problem = _describe_unsupported_feature(newest, self.image.features)
+        problem = describe_unsupported_feature(newest, self.image.features)
         reason = f"{problem}, which is finalized there, and {newest} is the newest release known here"
         raise DirectoryError(self.directory.root, reason)
 
@@ -208,27 +209,6 @@ def _choose_node_id(directory: MetadataDirectory, voters: Sequence[int]) -> int 
 
 def _has_voter_option(options: Mapping[str, Any]) -> bool:
     return any(options.get(name) is not None for name in ("static_voters", "voters"))
-
-
-def _describe_unsupported_feature(release: str, features: Mapping[str, int]) -> str | None:
-    """Describe a finalized feature that the release does not support, or return ``None`` if it supports all."""
-    facts = release_facts(release)
-    for name, level in features.items():
-        lowest, highest = _find_supported_range(facts, name)
-        if not lowest <= level <= highest:
-            return f"release {release} supports {name} {lowest} to {highest}, not {level}"
-    return None
-
-
-def _find_supported_range(facts: ReleaseFacts, feature: str) -> tuple[int, int]:
-    """Return the lowest and highest level of a feature that a release supports. Both are 0 for an unknown feature."""
-    if feature == METADATA_VERSION:
-        # This includes the levels that are not for production, since a cluster may have enabled them.
-        levels = [version.level for version in facts.metadata_versions]
-        return min(levels), max(levels)
-    if feature in facts.features:
-        return facts.features[feature].min, facts.features[feature].max
-    return 0, 0
 
 
 def _find_listener_name(image: Image, node_ids: Sequence[int]) -> str | None:

@@ -34,6 +34,7 @@ def test_each_start_gives_a_new_epoch_and_only_a_new_directory_a_new_id(cluster)
     assert first.epoch < second.epoch < third.epoch < fourth.epoch
     assert first.directory_ids == third.directory_ids != fourth.directory_ids == restart(cluster).directory_ids
     assert [broker.volumes[0].free_bytes for broker in (third, fourth)] == [5, 2**40]
+    assert restart(cluster, original_log_directory=True).directory_ids == first.directory_ids
 
 
 @pytest.mark.parametrize(
@@ -43,6 +44,7 @@ def test_each_start_gives_a_new_epoch_and_only_a_new_directory_a_new_id(cluster)
         ({"broker_listen": "127.0.0.1:0"}, {"free_bytes": -1}, 400, "free_bytes: expected"),
         ({"broker_listen": "127.0.0.1:0"}, {"new_log_directory": "false"}, 400, "expected a boolean"),
         ({"broker_listen": "127.0.0.1:0"}, {"free": 0}, 400, "free: unknown option"),
+        ({}, {"new_log_directory": True, "original_log_directory": True}, 400, "cannot be used with"),
         ({}, {"free_bytes": 0}, 409, "not a mock broker"),
     ],
 )

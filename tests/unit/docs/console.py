@@ -236,6 +236,8 @@ def _build_server_command(program: str, *arguments: str) -> list[str]:
     module, *overrides = _SERVERS[program]
     if "--broker-listen" in arguments:
         overrides += ["--broker-listen", "127.0.0.1:0"]
+    if "--control" in arguments:
+        overrides += ["--control", "127.0.0.1:0"]
     return [sys.executable, "-m", module, *arguments, *overrides]
 
 

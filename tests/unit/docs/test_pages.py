@@ -86,6 +86,13 @@ def test_examples_on_old_clients_work_with_a_recorded_log(tmp_path: Path) -> Non
         Reader(tmp_path, session).read(page.replace("kafka1:9093", cluster.bootstrap))
 
 
+def test_rehearsal_of_a_roll_works_on_mock_nodes(tmp_path: Path) -> None:
+    _, _, section = (ROOT / "docs/guides/upgrades/rehearsal.md").read_text("utf-8").partition("## Rehearse the roll")
+    assert has_examples(section)
+    with Session(tmp_path) as session:
+        Reader(tmp_path, session).read(section)
+
+
 def test_traffic_examples_print_what_the_page_shows(tmp_path: Path) -> None:
     """The section on Wireshark is left to the interop tests."""
     (tmp_path / "broker-start.pcap").write_bytes(load_capture("broker-start.pcap"))

@@ -1,0 +1,31 @@
+"""Installs another release on a mock node that is down."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
+
+from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.kraft.controller_rules.startup import describe_unsupported_feature
+from kafkaupgrade.rollout.processes.command_template import KEEP
+from mockcontroller.node.errors import ClusterStateError
+
+if TYPE_CHECKING:
+    from mockcontroller.options.node import NodeConfig
+
+
+def parse_release(release: object) -> str | None:
+    """Return the release to install, or ``None`` for the ``keep`` that ``apply`` passes. Raises ``OptionError``."""
+    # As a number, 4.10 would be 4.1.
+    if not isinstance(release, str):
+        raise OptionError(f'release: expected a string such as "4.4", not {type(release).__name__}')
+    return None if release == KEEP else release
+
+
+def change_release(config: NodeConfig, release: str, finalized_levels: Mapping[str, int]) -> NodeConfig:
+    """Return the node's config on that release. Raises ``OptionError``, or `ClusterStateError` if it cannot start."""
+    changed = config.with_release(release)
+    problem = describe_unsupported_feature(changed.release, finalized_levels)
+    if problem is not None:
+        raise ClusterStateError(f"node {config.node_id} cannot start: {problem}, which is finalized")
+    return changed
