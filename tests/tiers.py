@@ -22,6 +22,7 @@ EXTENDED = (
     "tests/unit/kafkaupgrade/commands/test_kafka_upgrade_apply.py",
     "tests/unit/config/test_canary_cluster.py",
     "tests/unit/config/test_canary_errors.py",
+    "tests/unit/demo/",
     "tests/unit/docs/test_scenarios.py",
     "tests/unit/failure_points/test_plugin.py",
     "tests/unit/test_native_build.py",

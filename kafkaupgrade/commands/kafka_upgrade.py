@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import OneLineParser
 from kafkaproto.tools.runner import run_printing
-from kafkaupgrade.commands import apply_command, clients_command, gate_commands, upgrade_options
+from kafkaupgrade.commands import apply_command, clients_command, demo_command, gate_commands, upgrade_options
 from kafkaupgrade.facts import gate_terms
 
 if TYPE_CHECKING:
@@ -22,6 +22,7 @@ _EXIT_CODES = "Exit codes: 0 passed; 1 blocked; 2 invalid options or an unreadab
 _DESCRIPTION = f"""\
 Checks a KRaft cluster (Kafka 3.3 or later) and plans its upgrade. Only apply changes the cluster.
 
+  kafka-upgrade demo
   kafka-upgrade plan --bootstrap-controller HOST:9093 --release-version 4.4
   kafka-upgrade apply --bootstrap-controller HOST:9093 --release-version 4.4 -- ./restart-node {{host}} {{release}}
   kafka-upgrade clients --release-version 4.4 kafka-request.log*
@@ -40,6 +41,7 @@ _COMMAND_SUMMARIES = {
     "clients": "name the clients in request logs or packet captures that a release will reject",
     "ok-to-stop": "say whether a node can be stopped now without losing the majority or a partition",
     "health": "say whether every voter, broker, log directory and replica is up and caught up",
+    "demo": "show a whole upgrade on simulated nodes",
 }
 
 
@@ -58,6 +60,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     options = build_parser().parse_args(arguments)
     if options.command == "apply":
         return run_printing(lambda: apply_command.run(options, restart_command, command_line))
+    if options.command == "demo":
+        demo_command.run()
     if options.command == "clients":
         return run_printing(lambda: clients_command.run(options))
     return run_printing(lambda: _run(options))
@@ -80,6 +84,7 @@ def build_parser() -> argparse.ArgumentParser:
     clients_command.add_options(commands["clients"])
     gate_commands.add_stop_options(commands["ok-to-stop"])
     gate_commands.add_health_options(commands["health"])
+    demo_command.describe(commands["demo"])
     return parser
 
 

@@ -36,7 +36,7 @@ class EventKind(StrEnum):
     INTERRUPTED = "interrupted"
 
 
-_EXIT_CODES = {
+EXIT_CODES = {
     EventKind.COMPLETED: 0,
     EventKind.HELD: 0,
     EventKind.READY: 0,
@@ -64,7 +64,7 @@ class Event:
     @property
     def exit_code(self) -> int | None:
         """The exit code of ``kafka-upgrade apply`` if this is the last event, and otherwise ``None``."""
-        return _EXIT_CODES.get(self.kind)
+        return EXIT_CODES.get(self.kind)
 
     def as_json(self) -> dict[str, Any]:
         """Return the event as a JSON object."""

@@ -21,6 +21,7 @@ DIFFERENT_ON_WINDOWS = re.compile(r"\b(?:os\.(?:read|write|dup|kill|exec[lv]p?e?
 
 REVIEWED_CALLS = {
     ("kafkaupgrade/commands/apply_output.py", "os.read"): "reads stdin",
+    ("kafkaupgrade/commands/demo_command.py", "os.execv"): "Windows gets an error instead",
     ("mockcontroller/command/process.py", "os.read"): "reads stdin",
     ("mockcontroller/command/real_kafka.py", "os.execv"): "Windows runs a subprocess instead",
     ("mockcontroller/listener/response_queue.py", "os.write"): "only under SocketWatch, on Linux",

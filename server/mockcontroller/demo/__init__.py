@@ -1,0 +1,1 @@
+"""``kafka-upgrade demo``: the real ``plan`` and ``apply``, on three mock nodes."""
