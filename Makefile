@@ -257,6 +257,7 @@ docs: setup ## write the documentation as a site, build/site/index.html
 pictures: setup ## retake the pictures in docs, and draw the plots of docs/bench.json
 	@$(call install_once,$(PLOTS),matplotlib==3.11.2)
 	PYTHONPATH=$(PLOTS) $(BIN)/python -m scripts.site.plots
+	$(BIN)/python -m scripts.site.demo_picture
 	KAFKAPROTO_PICTURES=docs/pictures $(BIN)/pytest -q tests/unit/control/test_page.py tests/unit/failure_points/test_page.py
 
 # Its own directory holds only the newest wheel, whose path is the only output.

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.unit.docs.console import ROOT
+from tests.unit.docs.pages import find_files
 
 (DOCUMENTED_INSTALL,) = re.findall(
     r"```sh\n(.*?)```", (ROOT / "docs/guides/installing.md").read_text("utf-8"), re.DOTALL
@@ -66,3 +67,20 @@ def test_examples_run_in_a_fresh_installation(command: str, environment: dict[st
     for name in ("tests", "pyproject.toml"):
         (tmp_path / name).symlink_to(ROOT / name)
     assert_script_succeeds(RUN_EXAMPLES, environment, cwd=tmp_path)
+
+
+RUN_MOCK = "mock-controller --listen 127.0.0.1:0 --end-with-stdin </dev/null | grep ready"
+INSTALL_AND_RUN_DEMO = {
+    "README": "pip install pipx\n" + find_files((ROOT / "README.md").read_text("utf-8"))["demo.sh"],
+    "wheel": 'pip install "$(make -s wheel)"\ncd "$OUTSIDE"\nkafka-upgrade demo\n',
+    "git URL": f'cd "$OUTSIDE"\npip install "kafkaproto @ git+{ROOT.as_uri()}"\nkafka-upgrade demo\n',
+}
+"""The last two install no extra. git installs the last commit."""
+
+
+@pytest.mark.parametrize("source", INSTALL_AND_RUN_DEMO)
+def test_demo_and_mock_run_in_a_fresh_installation(source: str, environment: dict[str, str], tmp_path: Path) -> None:
+    pipx = {"PIPX_HOME": tmp_path / "pipx", "PIPX_BIN_DIR": tmp_path / "environment/bin", "PIPX_MAN_DIR": tmp_path}
+    environment |= {name: str(path) for name, path in pipx.items()} | {"OUTSIDE": str(tmp_path)}
+
+    assert_script_succeeds(INSTALL_AND_RUN_DEMO[source] + RUN_MOCK, environment, cwd=ROOT)

@@ -111,6 +111,7 @@ def test_the_commands_are_in_the_wheel(installed: Path) -> None:
     assert {
         "kafkaproto.tools.kafka.kafka_cluster",
         "kafkaproto.tools.kafka.kafka_features",
+        "kafkaupgrade.commands.kafka_upgrade",
         "mockcontroller.testing.plugin",
     } <= set(modules)
     for module in modules:
@@ -124,8 +125,9 @@ def test_links_on_a_package_index_lead_to_the_files_of_the_release(installed: Pa
     markdown_links = re.findall(r"\]\((.*?)\)", metadata)
     project_urls = re.findall(r"^Project-URL: \w+, (.*)$", metadata, re.MULTILINE)
     links = {*markdown_links, *project_urls}
-    files = {link.removeprefix(f"{_URL}/blob/v{version}/") for link in links} - {_URL, f"{_URL}/issues"}
+    files = {re.sub(f"^{_URL}/(blob|raw)/v{version}/", "", link) for link in links} - {_URL, f"{_URL}/issues"}
     assert {"docs", "CHANGELOG.md", "docs/guides/installing.md"} <= files
+    assert f"{_URL}/raw/v{version}/docs/pictures/stopped-roll.svg" in links
     assert [file for file in files if not (_ROOT / file.partition("#")[0]).exists()] == []
 
 
