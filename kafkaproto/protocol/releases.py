@@ -118,7 +118,8 @@ class ReleaseFacts(NamedTuple):
                 return version
 
         oldest = self.metadata_versions[0]
-        newest = self.metadata_versions[-1]
+        # An unstable level would be no example, since its release selects nothing.
+        newest = self.latest_production_metadata_version
         raise ValueError(
             f"Kafka {self.release} knows no metadata.version {query!r}; it knows {oldest.level} ({oldest.version}) "
             f"to {newest.level} ({newest.version}), by level, name ({newest.version}) or release ({newest.release})"

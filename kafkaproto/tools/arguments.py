@@ -28,6 +28,9 @@ _COMMAND_PATTERN = r"\w[\w-]*"
 _SUGGESTION_CUTOFF = 0.75
 """The lowest ``difflib`` similarity at which a command or option is suggested for a misspelled one."""
 
+_MIN_PART_LENGTH = 2
+"""The fewest letters of an option's name for which it is suggested, as ``--node-id`` is for ``--id``."""
+
 _NEVER_ABBREVIATED = (CONNECT_TO, EXPECT_CLUSTER_ID, FALLBACK, "--assume-stopped")
 """Kafka's tools lack these options, so they must not make an abbreviation such as ``--co`` ambiguous."""
 
@@ -108,14 +111,30 @@ class DiscreetParser(argparse.ArgumentParser):
         """Parse the arguments, and report unexpected ones without their values."""
         parsed, unknown = self.parse_known_args(args, namespace)
         if unknown:
-            self.error(self.describe_unrecognized(unknown))
+            # The options and the help of the other subcommands would mislead.
+            self.find_command_parser(parsed).reject_unrecognized(unknown)
         return parsed
+
+    def find_command_parser(self, parsed: argparse.Namespace) -> DiscreetParser:
+        """Return the parser of the subcommand that the parsed arguments have selected, or else this parser."""
+        for action in self._actions:
+            if isinstance(action, argparse._SubParsersAction) and getattr(parsed, action.dest, None):  # noqa: SLF001
+                subparser: DiscreetParser = action.choices[getattr(parsed, action.dest)]
+                return subparser.find_command_parser(parsed)
+        return self
+
+    def reject_unrecognized(self, words: Sequence[str]) -> NoReturn:
+        """Exit with a usage error for the unexpected arguments (``words``)."""
+        # A subcommand has consumed its own options, unless they preceded it.
+        misplaced = [word for word in words if word.startswith("--") and word in self._option_string_actions]
+        if misplaced and self.parent_options:
+            self.reject(f"{' '.join(misplaced)} must come after the command")
+        self.reject(self.describe_unrecognized(words))
 
     def describe_unrecognized(self, words: Sequence[str]) -> str:
         """Return the error message for the unexpected arguments (``words``)."""
-        return unrecognized(
-            words, self.collect_options(), in_front=(*self.parent_options, *self._option_string_actions)
-        )
+        options = self.collect_options().union(self.parent_options)
+        return unrecognized(words, options, in_front=(*self.parent_options, *self._option_string_actions))
 
     def parse_known_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:  # type: ignore[override]
         """Parse the known arguments. All arguments are stored meanwhile, so that ``error`` can redact them."""
@@ -267,8 +286,19 @@ def _suggest_options(names: Sequence[str], options: Iterable[str]) -> list[str]:
     candidates = set(options).difference(names)
     suggestions: list[str] = []
     for name in names:
-        suggestions += get_close_matches(name, candidates, n=1, cutoff=_SUGGESTION_CUTOFF)
+        matches = get_close_matches(name, candidates, n=1, cutoff=_SUGGESTION_CUTOFF)
+        if not matches:
+            # A part of a long name is not similar enough to the whole.
+            longer_names = [option for option in candidates if _is_part_of(name, option)]
+            matches = get_close_matches(name, longer_names, n=1, cutoff=0)
+        suggestions += matches
     return list(dict.fromkeys(suggestions))
+
+
+def _is_part_of(name: str, option: str) -> bool:
+    """Return whether the name is the beginning or the last words of the option, as of ``--release-version``."""
+    words = name.removeprefix("--")
+    return len(words) >= _MIN_PART_LENGTH and (option.startswith(name) or option.endswith(f"-{words}"))
 
 
 def without_words(words: Sequence[str]) -> str:

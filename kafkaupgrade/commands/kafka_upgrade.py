@@ -57,6 +57,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     if arguments[:1] == ["apply"] and "--" in arguments:
         separator = arguments.index("--")
         arguments, restart_command = arguments[:separator], arguments[separator + 1 :]
+    elif arguments[:1] == ["apply"]:
+        _reject_command_without_separator(arguments)
     options = build_parser().parse_args(arguments)
     if options.command == "apply":
         return run_printing(lambda: apply_command.run(options, restart_command, command_line))
@@ -67,7 +69,20 @@ def main(argv: Sequence[str] | None = None) -> int:
     return run_printing(lambda: _run(options))
 
 
-def build_parser() -> argparse.ArgumentParser:
+def _reject_command_without_separator(arguments: Sequence[str]) -> None:
+    """Exit if ``apply`` has a COMMAND but no ``--``. The error quotes none of it, since it may hold a secret."""
+    parser = build_parser()
+    apply_parser = parser.find_command_parser(argparse.Namespace(command="apply"))
+    message = "put COMMAND after --, as in: apply [OPTIONS] -- ./restart-node {host} {release}"
+    # An option that COMMAND shares with apply, such as --host, would take a placeholder as its value.
+    if any(argument.startswith("{") and argument.endswith("}") for argument in arguments):
+        apply_parser.reject(message)
+    _, unknown = parser.parse_known_args(arguments)
+    if unknown and not unknown[0].startswith("-"):
+        apply_parser.reject(message)
+
+
+def build_parser() -> OneLineParser:
     """Build the argument parser, with a subparser for each command."""
     parser = OneLineParser(prog=PROGRAM, description=_DESCRIPTION, allow_abbrev=False)
     parser.set_defaults(verbose=False)

@@ -29,7 +29,7 @@ class Goal:
     release_version: str | None = None
     """The target, as for Kafka's ``upgrade --release-version``. If ``None``, the cluster is checked as it is."""
     gone: AbstractSet[int] = frozenset()
-    """The ids of the voters and brokers that are permanently gone. A plan removes no other voter or broker."""
+    """The ids of the nodes that are permanently gone. A plan removes no other voter or broker."""
     dynamic_quorum: bool = False
     """Whether to convert a static quorum to a dynamic quorum."""
     downgrade: bool = False
@@ -96,4 +96,7 @@ def _validate_version(release_version: str) -> None:
     except ToolError as error:
         raise GoalError(f"--release-version: {error}") from None
     if not version.production:
-        raise GoalError(f"--release-version {release_version}: this metadata.version is not production-ready")
+        raise GoalError(
+            f"--release-version {release_version}: this metadata.version is not production-ready; "
+            f"the newest supported release is {RELEASES[-1]}"
+        )

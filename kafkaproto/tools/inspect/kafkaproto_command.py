@@ -107,12 +107,12 @@ def _parse_arguments(argv: Sequence[str]) -> argparse.Namespace:
 
     unknown_options = [argument for argument in leftovers if argument.startswith("-") and argument != STDIN]
     if unknown_options:
-        parser.error(parser.describe_unrecognized(unknown_options))
+        parser.find_command_parser(arguments).reject_unrecognized(unknown_options)
 
     # argparse collects only adjacent positional arguments, so those after a later option are left over.
     if leftovers:
         if "words" not in arguments:
-            parser.error(parser.describe_unrecognized(leftovers))
+            parser.find_command_parser(arguments).reject_unrecognized(leftovers)
         arguments.words += leftovers
     return arguments
 

@@ -38,8 +38,17 @@ def metadata_version(text: str) -> MetadataVersionFacts:
         if version.release == name and version.production:
             return version
 
-    known_names = ", ".join(version.version for version in FACTS.metadata_versions)
-    raise ToolError(f"unknown metadata.version {text!r}; known are {known_names}")
+    raise ToolError(f"unknown metadata.version {text!r}; {_describe_valid_versions(name)}")
+
+
+def _describe_valid_versions(name: str) -> str:
+    """Say what could replace an unknown name. Unstable levels are left out, since a cluster rejects them."""
+    versions = [version for version in FACTS.metadata_versions if version.production]
+    release, _, _ = name.partition("-")
+    if names := [version.version for version in versions if version.release == release]:
+        return f"release {release} has {', '.join(names)}"
+    oldest, newest = versions[0], versions[-1]
+    return f"the newest supported release is {newest.release}, and the levels are {oldest.version} to {newest.version}"
 
 
 def find_metadata_version(level: int) -> MetadataVersionFacts | None:

@@ -82,6 +82,12 @@ def test_kafka_tool_is_also_a_subcommand_that_its_help_mentions(tool: str, capsy
         ("real-kafka 4.4.0 broker --bootstrap-contoller x:1", "(did you mean --bootstrap-controller?)"),
         ("kafkaproto schemas list --fromat", "--fromat (did you mean --format?)"),
         ("kafkaproto --shcemas x schemas list", "--shcemas (did you mean --schemas?)"),
+        ("kafka-upgrade plan -C x:1 --release 4.0", "--release (did you mean --release-version?)"),
+        ("kafka-upgrade plan --release 4.0", "--release (did you mean --release-version?)"),
+        ("kafka-upgrade apply -C x:1 --dry", "--dry (did you mean --dry-run?)"),
+        ("kafka-upgrade ok-to-stop -C x:1 --id 1", "--id (did you mean --node-id?)"),
+        ("kafka-upgrade --verbose plan -C x:1", "--verbose must come after the command"),
+        ("mock-controller --metadata 3.9", "--metadata (did you mean --metadata-version?)"),
         ("kafka-features describe --bootstrap-server x:1", "--bootstrap-server must come before the command"),
         ("kafka-cluster --bootstrap-server x:1 cluster-id", "--bootstrap-server must come after the command"),
     ],
@@ -93,6 +99,48 @@ def test_misspelled_option_is_reported_instead_of_the_missing_one(command: str, 
     assert out == ""
     assert hint in err
     assert "required" not in err
+
+
+def test_unknown_option_gets_only_the_options_and_help_of_its_subcommand(capsys: Capture) -> None:
+    assert run("kafka-upgrade", "plan", "-C", "x:1", "--finalise") == 2
+    error = capsys.readouterr().err
+    assert error == "kafka-upgrade: unrecognized arguments: --finalise (see kafka-upgrade plan --help)\n"
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "./restart hunter2",
+        "./restart {host} --password hunter2",
+        "./restart hunter2 --host {host}",
+        "--server-properties server.properties ./restart hunter2 {host}",
+        "sh -c hunter2",
+    ],
+)
+def test_restart_command_without_dashes_is_explained_but_not_quoted(command: str, capsys: Capture) -> None:
+    assert run("kafka-upgrade", "apply", "-C", "x:1", *command.split()) == 2
+    error = capsys.readouterr().err
+    assert "put COMMAND after --" in error
+    assert "hunter2" not in error
+
+
+@pytest.mark.parametrize(
+    ("command", "hint"),
+    [
+        ("kafka-upgrade plan -C x:1 --release-version 4.5", "the newest supported release is 4.4"),
+        ("kafka-upgrade plan -C x:1 --release-version 4.5-IV0", "the newest supported release is 4.4"),
+        ("kafka-upgrade health -C x:1 --release-version 2.8", "the levels are 3.3-IV3 to 4.4-IV2"),
+        ("kafka-upgrade plan -C x:1 --release-version 4.2-IV7", "release 4.2 has 4.2-IV0, 4.2-IV1"),
+        ("kafka-features version-mapping --release-version 4.5", "the newest supported release is 4.4"),
+        ("mock-controller --metadata-version 4.5", "name (4.4-IV2) or release (4.4)"),
+    ],
+)
+def test_unsupported_version_is_reported_with_versions_that_work(command: str, hint: str, capsys: Capture) -> None:
+    program, *arguments = command.split()
+    assert run(program, *arguments) == USAGE_EXIT_CODES[program]
+    _, _, advice = capsys.readouterr().err.partition(";")
+    assert hint in advice
+    assert "4.5" not in advice
 
 
 @pytest.fixture(params=[(), ("-u",)], ids=["buffered", "unbuffered"])

@@ -65,12 +65,12 @@ def test_release_version_resolves_to_its_level(text: str, level: int) -> None:
         pytest.param("", id="empty"),
     ],
 )
-def test_unknown_release_version_lists_the_valid_ones(text: str) -> None:
+def test_unknown_release_version_is_reported_with_valid_ones(text: str) -> None:
     code, out, err = run("version-mapping", "--release-version", text)
     assert code == 1
     assert out == ""
     assert err.count("\n") == 1
-    assert "3.3-IV3" in err
+    assert "4.4-IV2" in err
 
 
 def test_feature_dependencies_are_printed_up_to_an_unknown_feature() -> None:
