@@ -26,19 +26,19 @@ def format_steps(steps: Sequence[Step]) -> Section:
     """Build the section of a report that lists the steps."""
     if not steps:
         return Section("Steps", [Item("There is no step to take.")])
-    has_restarts = any(step.restarts for step in steps)
-    return Section("Steps", [build_step_item(step, follows_restarts=has_restarts) for step in steps], numbered=True)
+    has_new_binaries = any(restart.release is not None for step in steps for restart in step.restarts)
+    return Section("Steps", [build_step_item(step, has_new_binaries=has_new_binaries) for step in steps], numbered=True)
 
 
-def build_step_item(step: Step, *, follows_restarts: bool = False) -> Item:
-    """Word one step."""
+def build_step_item(step: Step, *, has_new_binaries: bool = False) -> Item:
+    """Word one step. ``has_new_binaries`` says whether its plan installs a release."""
     headline = step.headline or step.about
     if step.needs_decision:
         return Item(f"FIRST: {headline}", step.instructions, step.details)
     sentences = [headline if step.has_way_back else f"IRREVERSIBLE: {headline}", step.open_question]
     if step.health is not None and step.phase is Phase.FINALIZE:
         soak = "Run on the new binaries for a while first, while you can still roll back."
-        sentences.append(soak if follows_restarts else "Afterwards, older binaries no longer start.")
+        sentences.append(soak if has_new_binaries else "Afterwards, older binaries no longer start.")
     commands = []
     if not step.is_managed:
         sentences.append(_describe_gates(step))

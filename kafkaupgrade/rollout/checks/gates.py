@@ -104,7 +104,7 @@ async def pass_irreversible_gate(context: RunContext, release: str | None) -> No
     expected_ids = context.approval.expected_ids
     check = partial(check_health, release_version=release, expected_ids=expected_ids, tolerances=tolerances)
     stable_for_s = context.options.stable_for_s
-    gate = _Gate("health", _describe_stability(stable_for_s), "The check before the irreversible step failed.")
+    gate = _Gate("health", _describe_stability(stable_for_s), "The check before the next step failed.")
     await _pass(context, gate, check, stable_for_s=stable_for_s)
 
 

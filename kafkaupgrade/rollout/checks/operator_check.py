@@ -57,7 +57,7 @@ class OperatorCheck:
         """Run the check before the step that ends the chance to roll back."""
         if reasons := await self._run(request, may_fail=self._accepts(IRREVERSIBLE)):
             raise StepError(
-                "Your check fails, so the irreversible step was not taken.",
+                "Your check fails, so the next step was not taken.",
                 reasons,
                 remedy=f"Repair the cause, and {RESUME}. To take the step nevertheless, add:",
                 accept=[f"{VERIFY}={IRREVERSIBLE}"],

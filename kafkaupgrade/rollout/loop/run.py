@@ -112,7 +112,7 @@ class Run:
             return await self._approve_new_plan()
         has_asked = bool(context.state.pending)
         if context.state.pending:
-            outlook = "The run finishes that restart, and goes on up to the next manual or irreversible step."
+            outlook = "The run finishes that restart, and goes on up to the next manual step or hold."
             opening.review_pending(context)
             await opening.ask(context, self._confirm, outlook)
             if context.options.dry_run:
@@ -234,7 +234,7 @@ class Run:
             if isinstance(result, Observation):
                 return result
             if trio.current_time() >= deadline:
-                raise StepError("The irreversible step was not taken.", result)
+                raise StepError("The next step was not taken.", result)
             with context.clock.wait(result[0], limit_s=deadline - trio.current_time()):
                 context.emit(EventKind.WAITING, result[0])
                 await trio.sleep(waiting.ROUND_PAUSE_S)
@@ -245,7 +245,7 @@ class Run:
         if not isinstance(result, Observation):
             return result
         if not result.actions or result.actions[0].hold is not action.hold:
-            raise StepError("The irreversible step was not taken.", ["The cluster has changed during the check."])
+            raise StepError("The next step was not taken.", ["The cluster has changed during the check."])
         try:
             if action.step.updates:
                 await admin_steps.validate_levels(self._context.access, result.plan.situation, result.actions[0].step)

@@ -225,3 +225,27 @@ def test_a_run_calls_a_step_irreversible_only_if_its_plan_does(cluster, capsys, 
     assert output.count("IRREVERSIBLE") == 2 * is_marked
     assert "new binaries" not in output
     assert "Restarts" not in output
+
+
+def test_restarts_that_keep_the_release_are_not_called_new_binaries(cluster, capsys):
+    cluster.facts = replace(build_cluster("3.9", dynamic=False), levels={"metadata.version": 19})
+    cluster.on_event = EventPrinter("text", verbose=False)
+    goal = Goal(release_version="3.9", restart_all=True)
+
+    assert cluster.apply(goal, command=["true"], command_waits=True, dry_run=True).kind == "ready"
+
+    output = capsys.readouterr().out
+    assert "Restart nodes" in output
+    assert "new binaries" not in output
+
+
+def test_a_failed_check_does_not_call_a_reversible_step_irreversible(cluster):
+    cluster.facts = replace(build_cluster("3.9", dynamic=False), levels={"metadata.version": 19})
+
+    async def fail(_node):
+        return False
+
+    cluster.connection["verify"] = fail
+    ending = cluster.apply("3.9", finalize=True)
+
+    assert (ending.kind, ending.message) == ("failed", "Your check fails, so the next step was not taken.")
