@@ -17,9 +17,11 @@ from pathlib import Path
 from kafkaproto.tools.inspect.command_completion import build_parsers, find_subparsers
 from mockcontroller.command.process import PROGRAM as MOCK_PROGRAM
 from mockcontroller.options.table import OPTIONS, Option, Scope
-from scripts.pages import MARKER, REFERENCE
+from scripts.pages import MARKER, REFERENCE, render_table
 
 _UNLISTED_ACTIONS = (argparse._HelpAction, argparse._SubParsersAction)
+_FIRST_WORD = re.compile(r"[a-z]+(?=[ ,;]|'s |$)")
+"""An ordinary word, as opposed to a name such as ``broker.rack``."""
 _MARKUP = re.compile(r"[\\`*<\[]|(?<![^\W_])_|_(?![^\W_])")
 """The characters that Markdown would interpret. An underscore within a word is not one of them."""
 
@@ -29,17 +31,24 @@ def render_command_pages() -> dict[Path, str]:
     parsers = build_parsers()
     pages = {}
     for name, parser in parsers.items():
-        blocks = _render_command(name, parser, programs=parsers.keys())
+        blocks = _render_command(name, parser, programs=parsers.keys(), described={})
         pages[REFERENCE / f"commands/{name}.md"] = MARKER + "\n\n".join(blocks) + "\n"
     return pages
 
 
 def _render_command(
-    name: str, parser: argparse.ArgumentParser, *, programs: Collection[str], summary: str = "", invocation: str = ""
+    name: str,
+    parser: argparse.ArgumentParser,
+    *,
+    programs: Collection[str],
+    described: dict[tuple[str, str], str],
+    summary: str = "",
+    invocation: str = "",
 ) -> Iterator[str]:
     """Yield the Markdown blocks of a command and its subcommands.
 
-    ``programs`` have pages of their own. ``invocation`` replaces the name in the usage line.
+    ``programs`` have pages of their own. ``invocation`` replaces the name in the usage line. ``described`` gathers
+    the command under which the page first describes each option, by the option's form and help.
     """
     # A parser may complete its texts only when it formats them.
     parser.format_help()
@@ -48,7 +57,9 @@ def _render_command(
     yield f"{heading} {name}"
     yield from _render_text(parser.description or summary)
     yield f"```text\n{_format_usage(name, invocation, parser)}\n```"
-    yield from _render_arguments(name, parser, heading + "#")
+    if name == MOCK_PROGRAM:
+        yield from _render_overview(parser)
+    yield from _render_arguments(name, parser, heading + "#", described)
     if parser.epilog:
         yield f"{heading}# Notes"
         yield from _render_text(parser.epilog)
@@ -66,6 +77,7 @@ def _render_command(
                 f"{name} {choice.dest}",
                 subparser,
                 programs=programs,
+                described=described,
                 summary=choice.help or "",
                 invocation=f"{invocation} {choice.dest}",
             )
@@ -95,22 +107,79 @@ def _format_usage(name: str, invocation: str, parser: argparse.ArgumentParser) -
     return " ".join(words)
 
 
-def _render_arguments(name: str, parser: argparse.ArgumentParser, heading: str) -> Iterator[str]:
+def _render_overview(parser: argparse.ArgumentParser) -> Iterator[str]:
+    """Yield one table of the mock's options, each with the summary that begins its help."""
+    rows = []
     for group in parser._action_groups:
-        actions = list(filter(_is_listed, group._group_actions))
+        actions = [action for action in group._group_actions if _is_listed(action) and action.dest in OPTIONS]
+        for action in actions:
+            option = OPTIONS[action.dest]
+            title = _capitalize(group.title or "") if action is actions[0] else ""
+            summary, _, _ = option.help.partition(";")
+            link = _link_heading(f"`{option.flag}`", _format_form(action))
+            rows.append((title, link, _escape(_start_sentence(summary, action)), _escape(option.default_text)))
+    yield "## Overview"
+    yield render_table(("Group", "Option", "Purpose", "Default"), rows).strip()
+
+
+def _render_arguments(
+    name: str, parser: argparse.ArgumentParser, heading: str, described: dict[tuple[str, str], str]
+) -> Iterator[str]:
+    """Yield each group of arguments. An option that the page has already described gets only a link."""
+    for group in parser._action_groups:
+        actions = sorted(filter(_is_listed, group._group_actions), key=lambda action: not _is_essential(parser, action))
         if not actions:
             continue
-        title = group.title or "options"
-        yield f"{heading} {title[0].upper()}{title[1:]}"
+        yield f"{heading} {_capitalize(group.title or 'options')}"
         yield from _render_text(group.description or "")
+
+        flags_by_command: dict[str, list[str]] = {}
+        blocks = []
         for action in actions:
-            form = f"{', '.join(action.option_strings)} {_format_value(action)}".strip()
-            yield f"{heading}# `{form}`"
-            if action.help:
-                # This expands placeholders such as %(default)s, as argparse does.
-                yield _escape(action.help % vars(action))
+            form = _format_form(action)
+            # This expands placeholders such as %(default)s, as argparse does.
+            help_text = (action.help or "") % vars(action)
+            first_command = described.setdefault((form, help_text), name)
+            if action.option_strings and first_command != name:
+                flags_by_command.setdefault(first_command, []).append(f"`{action.option_strings[0]}`")
+                continue
+            blocks.append(f"{heading}# `{form}`")
+            if help_text:
+                blocks.append(_escape(_start_sentence(help_text, action).removesuffix(".") + "."))
             if name == MOCK_PROGRAM and action.dest in OPTIONS:
-                yield _describe_scope(OPTIONS[action.dest])
+                blocks.append(_describe_scope(OPTIONS[action.dest]))
+        for command, flags in flags_by_command.items():
+            yield f"As for {_link_heading(command, command)}: {', '.join(flags)}."
+        yield from blocks
+
+
+def _is_essential(parser: argparse.ArgumentParser, action: argparse.Action) -> bool:
+    """Return whether the command needs this argument or an alternative to it."""
+    groups = [group for group in parser._mutually_exclusive_groups if group.required]
+    # With --fallback, a tool checks its bootstrap options itself.
+    is_bootstrap = action.dest in ("bootstrap_server", "bootstrap_controller")
+    is_alternative = any(action in group._group_actions for group in groups)
+    return not action.option_strings or action.required or is_bootstrap or is_alternative
+
+
+def _start_sentence(text: str, action: argparse.Action) -> str:
+    """Capitalize a help text, unless it begins with a name or with a value of its option."""
+    first_word = _FIRST_WORD.match(text)
+    values = re.findall(r"\w+", _format_value(action))
+    return text if first_word is None or first_word[0] in values else _capitalize(text)
+
+
+def _capitalize(text: str) -> str:
+    return text[:1].upper() + text[1:]
+
+
+def _link_heading(text: str, heading: str) -> str:
+    anchor = re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-")
+    return f"[{text}](#{anchor})"
+
+
+def _format_form(action: argparse.Action) -> str:
+    return f"{', '.join(action.option_strings)} {_format_value(action)}".strip()
 
 
 def _is_listed(action: argparse.Action) -> bool:

@@ -48,6 +48,8 @@ def render_performance_page() -> str:
         f"The {memory['what']} is {_format_quantity(memory, 'own')}.",
         "## Inspection tools",
         _render_comparisons(_select(rows, operation="inspection")),
+        "## Missed targets",
+        _render_missed_targets(figures["targets"]),
     ]
     return replace_generated_part(PERFORMANCE_PAGE, "\n\n".join(map(str.strip, blocks)) + "\n")
 
@@ -71,8 +73,7 @@ def _render_codec_tables(rows: Sequence[_Row], versions: dict[str, str]) -> Iter
 def _render_comparisons(rows: Sequence[_Row]) -> str:
     lines = []
     for row in rows:
-        title = _JOB_TITLES.get(row["case"], row["what"])
-        lines.append([title, _format_quantity(row, "own"), row["against"], _format_quantity(row, "yardstick")])
+        lines.append([_name_job(row), _format_quantity(row, "own"), row["against"], _format_quantity(row, "yardstick")])
     return render_table(["Job", "Result", "Baseline", "Baseline's result"], lines)
 
 
@@ -82,8 +83,37 @@ def _render_large_cluster(rows: Sequence[_Row]) -> str:
     lines = [["Loading the cluster", _format_quantity(loading, "yardstick"), ""]]
     for row in rows:
         smaller = "" if row["against"] == "loading" else _format_quantity(row, "yardstick")
-        lines.append([row["what"], _format_quantity(row, "own"), smaller])
+        lines.append([_name_job(row), _format_quantity(row, "own"), smaller])
     return render_table(["Job", "Time", "Time with 20,000 partitions"], lines)
+
+
+def _render_missed_targets(verdicts: Sequence[str]) -> str:
+    """Return a table of the benchmark's verdicts of the form ``TITLE: RATIO, must be BOUND: MISSED``."""
+    lines = []
+    for verdict in verdicts:
+        result, missed, _ = verdict.partition(": MISSED")
+        if missed:
+            measurement, _, bound = result.partition(", must be ")
+            title, _, ratio = measurement.rpartition(": ")
+            job, _, load = title.partition("requests a second against kfake, ")
+            lines.append([job or f"{_describe_load(load)}, against kfake", ratio, bound])
+    return render_table(["Job", "Ratio to the baseline", "Target"], lines)
+
+
+def _name_job(row: _Row) -> str:
+    if row["operation"] == "serve":
+        return _describe_load(row["case"])
+    title = _JOB_TITLES.get(row["case"], str(row["what"]))
+    # The other titles begin with the name of a command, function or API.
+    return title[0].upper() + title[1:] if title.startswith(("a ", "longest ")) else title
+
+
+def _describe_load(case: str) -> str:
+    """Describe a case of the operation ``serve``, which has the connections and the requests in flight on each."""
+    connections, _, in_flight = case.split()
+    if connections == "1":
+        return f"Small requests, {in_flight} at a time on one connection"
+    return f"Small requests, {in_flight} at a time on each of {connections} connections"
 
 
 def _format_quantity(row: _Row, key: str) -> str:

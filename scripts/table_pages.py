@@ -1,10 +1,14 @@
-"""Generates the ends of the reference pages that list one of the product's tables."""
+"""Generates the ends of the pages that list one of the product's tables."""
 
 from __future__ import annotations
 
+import inspect
+from collections.abc import Mapping
 from itertools import groupby
 from pathlib import Path
 
+from kafkaproto import client
+from kafkaproto.client.blocking import AdminClient
 from kafkaproto.protocol.releases import known_metadata_versions
 from kafkaupgrade.checks.patches import PATCH_DEFECTS
 from kafkaupgrade.checks.rule_sets import list_all_rules
@@ -12,16 +16,47 @@ from mockcontroller.options.faults import PARAMETERS
 from mockcontroller.options.scenario import list_scenarios
 from scripts.pages import REFERENCE, render_table, replace_generated_part
 
+_GUIDES = "../guides/upgrades"
+_SCENARIO_REMEDIES = {
+    "changed-disk": f"[Remove the voter, and add it again]({_GUIDES}/voters.md#add-a-voter-or-replace-its-disk).",
+    "half-upgraded": f"[Upgrade the other two, and finalize]({_GUIDES}/upgrading.md).",
+    "lost-majority": f"[Start a crashed voter with its data]({_GUIDES}/troubleshooting.md#connecting).",
+    "mixed-patches": "Decommission with [open feature ranges](proposals.md#marked-registrations), which both accept.",
+    "scaling-down": f"[Remove the voter]({_GUIDES}/voters.md#steps), and check the quorum before you repeat that.",
+    "scaling-up": f"[Add the voter]({_GUIDES}/voters.md#add-a-voter-or-replace-its-disk), and check the quorum.",
+    "stale-controllers": f"[Decommission both]({_GUIDES}/stale-controller.md).",
+    "static-leftover": f"[Remove it from each node's list]({_GUIDES}/voters.md#in-a-static-quorum).",
+    "static-to-dynamic": f"[Finalize kraft.version=1]({_GUIDES}/dynamic-quorum.md).",
+}
+"""These are not in the scenarios' files, since they link to pages of the manual."""
+
 
 def render_table_pages() -> dict[Path, str]:
     """Return the text of each page."""
     parts = {
+        REFERENCE.parent / "guides/libraries/admin-client.md": _render_admin_client(),
         REFERENCE / "faults.md": _render_fault_parameters(),
         REFERENCE / "glossary.md": _render_levels(),
         REFERENCE / "scenarios.md": _render_scenarios(),
         REFERENCE / "upgrade-rules.md": _render_patch_defects() + _render_rules(),
     }
     return {page: replace_generated_part(page, part) for page, part in parts.items()}
+
+
+def _render_admin_client() -> str:
+    methods = inspect.getmembers(AdminClient, inspect.isfunction)
+    calls = {name: method for name, method in methods if not name.startswith("_")}
+    errors = {name: getattr(client, name) for name in client.__all__ if name.endswith("Error")}
+    return f"## Calls\n\n{_render_summaries('Call', calls)}\n## Errors\n\n{_render_summaries('Error', errors)}"
+
+
+def _render_summaries(kind: str, members: Mapping[str, object]) -> str:
+    """Return a table with the first line of each member's docstring."""
+    rows = []
+    for name, member in sorted(members.items()):
+        summary, _, _ = (inspect.getdoc(member) or "").partition("\n")
+        rows.append((f"`{name}`", summary.replace("``", "`")))
+    return render_table((kind, "Summary"), rows)
 
 
 def _render_fault_parameters() -> str:
@@ -42,8 +77,8 @@ def _render_levels() -> str:
 
 
 def _render_scenarios() -> str:
-    rows = [(f"`{name}`", about) for name, about in list_scenarios().items()]
-    return render_table(("Scenario", "Situation"), rows)
+    rows = [(f"`{name}`", about, _SCENARIO_REMEDIES[name]) for name, about in list_scenarios().items()]
+    return render_table(("Scenario", "Situation", "Remedy"), rows)
 
 
 def _render_patch_defects() -> str:

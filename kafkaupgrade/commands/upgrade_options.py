@@ -159,7 +159,7 @@ def add_gone_option(parser: argparse._ActionsContainer) -> None:
         metavar="ID,...",
         action="append",
         default=[],
-        help="voters and brokers that are permanently gone; a plan removes no others",
+        help="nodes that will never return; a plan removes only these, and stale controllers that block the upgrade",
     )
 
 

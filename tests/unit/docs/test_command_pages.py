@@ -31,3 +31,21 @@ def test_usage_shows_subcommands_only_where_they_belong(usage):
     program = usage.split()[0]
 
     assert usage in (ROOT / f"docs/reference/commands/{program}.md").read_text("utf-8").splitlines()
+
+
+def test_shared_options_are_described_once_and_after_the_bootstrap_options():
+    page = (ROOT / "docs/reference/commands/kafka-upgrade.md").read_text("utf-8")
+    flags = re.findall(r"^#+ `(--[\w-]+)", page, re.MULTILINE)
+
+    assert flags[:2] == ["--bootstrap-server", "--bootstrap-controller"]
+    assert flags.count("--connect-to") == 1
+
+
+def test_overview_of_the_mock_links_to_each_of_its_options():
+    page = (ROOT / "docs/reference/commands/mock-controller.md").read_text("utf-8")
+    own_part, _, _ = page.partition("\n## mock-controller ")
+
+    linked_flags = re.findall(r"\| \[`(--[\w-]+)`\]", own_part)
+
+    assert linked_flags
+    assert linked_flags == re.findall(r"^### `(--[\w-]+)", own_part, re.MULTILINE)
