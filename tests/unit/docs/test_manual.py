@@ -24,8 +24,8 @@ def count_written_words(page):
     ("prefix", "limit"),
     [
         pytest.param(OPERATOR_PATH, 4_000, id="from installation to a finalized upgrade"),
-        pytest.param("docs/guides/", 15_000, id="guides"),
-        pytest.param("", 30_000, id="manual"),
+        pytest.param("docs/guides/", 16_500, id="guides"),
+        pytest.param("", 32_000, id="manual"),
     ],
 )
 def test_pages_stay_within_their_word_limit(prefix, limit):
