@@ -22,27 +22,30 @@ PICTURE = Path(__file__).resolve().parents[2] / "docs/pictures/stopped-roll.svg"
 _EXCERPTS = (
     r"^\$ kafka-upgrade apply .*$",
     r"(?s)^[\d:]+ \[node 2\] .*?\n\nFailed: .*?\n\nRestarts\n.*?(?=\n\n)",
+    r"^# Node 3 started .*(\n# .*)*",
 )
-"""The command, and its output from the first restart to the state of the nodes. The plan lies between them."""
+"""The command, its output from the first restart to the state of the nodes, and the comment on the stop."""
 _STYLES = {
     r"(?m)^\$ .*": "bold",
     r"\d\d:\d\d:\d\d": "dim",
+    r"(?m)^# .*": "cyan",
     r"Done\.": "green",
     r"Failed: .*": "bold red",
 }
-"""Emphasis that only the picture has."""
+"""The demo's own styles, and some emphasis that only the picture has."""
+_TITLE = "kafka-upgrade demo: simulated nodes, so it skips the confirmation and the watch"
 _WEB_FONT = re.compile(r"@font-face \{.*?\}\s*", re.DOTALL)
 
 
 def select_excerpt(output: str) -> str:
     """Return the part of the demo's output that the picture shows. An ellipsis marks each omission."""
-    parts = []
+    parts: list[str] = []
     for pattern in _EXCERPTS:
         match = re.search(pattern, output, re.MULTILINE)
         if match is None:
             raise ValueError(f"the demo's output has no match for {pattern}")
-        parts += [match[0], "…"]
-    return "\n".join(parts)
+        parts.append(match[0])
+    return "\n…\n".join(parts)
 
 
 def draw(excerpt: str) -> str:
@@ -52,7 +55,7 @@ def draw(excerpt: str) -> str:
         text.highlight_regex(pattern, style)
     console = Console(file=io.StringIO(), record=True, width=WIDTH)
     console.print(text)
-    svg = console.export_svg(title="kafka-upgrade demo: three simulated nodes", theme=MONOKAI, unique_id="demo")
+    svg = console.export_svg(title=_TITLE, theme=MONOKAI, unique_id="demo")
     # A reader's browser should not have to contact a font service.
     return _WEB_FONT.sub("", svg)
 

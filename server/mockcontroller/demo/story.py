@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import contextlib
+import os
+import sys
 import tempfile
 import textwrap
+import time
 from functools import partial
 
 from rich.console import Console
@@ -23,6 +26,8 @@ _NODE_IDS = (1, 2, 3)
 _STALE_ID = 9990
 _BROKEN_ID = 3
 """The second node to restart, so that the run has finished one node and not yet touched another."""
+_READING_S = 5
+"""How long a terminal shows the stop before further output scrolls it away."""
 _WORK_REMAINS = 1
 """The exit code of a plan whose target cannot be finalized yet."""
 
@@ -68,7 +73,7 @@ def _upgrade(cluster: MockCluster) -> None:
     _comment(
         "This demo runs the real kafka-upgrade on three simulated nodes. It contacts no Kafka cluster. "
         f"The nodes run Kafka {_OLD_RELEASE}. Controller {_STALE_ID} has left, but is still registered, "
-        "and so blocks the upgrade. First, make a plan."
+        "which would block the finalization. The plan has a step for that."
     )
     _run(["plan", *target], expected_code=_WORK_REMAINS)
 
@@ -82,6 +87,8 @@ def _upgrade(cluster: MockCluster) -> None:
         f"Node {_BROKEN_ID} started on an empty directory. The run has stopped, and has not touched node 1. "
         f"The operator mounts the volume, restarts node {_BROKEN_ID}, and repeats the command."
     )
+    if sys.stdout.isatty():
+        time.sleep(_READING_S)
     cluster.kill(_BROKEN_ID)
     cluster.start(_BROKEN_ID, original_log_directory=True)
     _run([*apply, "--", *COMMAND], expected_code=EXIT_CODES[EventKind.HELD])
@@ -102,7 +109,11 @@ def _run(arguments: list[str], *, expected_code: int) -> None:
     """Show a command as an operator would type it, and run it."""
     # No argument needs quotes.
     _print(f"$ {kafka_upgrade.PROGRAM} {' '.join(arguments)}", style="bold")
+    stdout_before = os.fstat(sys.stdout.fileno())
     exit_code = kafka_upgrade.main(arguments)
+    # A command replaces a closed stdout. apply even goes on without it, which would be pointless here.
+    if not os.path.samestat(stdout_before, os.fstat(sys.stdout.fileno())):
+        raise BrokenPipeError
     if exit_code == EXIT_CODES[EventKind.INTERRUPTED]:
         raise KeyboardInterrupt
     if exit_code != expected_code:

@@ -75,6 +75,18 @@ def test_interrupted_demo_removes_its_files(number, last_line, tmp_path):
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.parametrize("last_line", ["$ kafka-upgrade plan", "Restart node 2 with"])
+def test_demo_ends_once_its_reader_has_left(last_line, tmp_path):
+    with running_demo(tmp_path) as process:
+        assert any(last_line in line for line in process.stdout)
+        process.stdout.close()
+        stderr = process.stderr.read()
+
+        assert process.wait(TIMEOUT_S) == 141
+    assert "Held" not in stderr
+    assert list(tmp_path.iterdir()) == []
+
+
 def test_demo_takes_no_address(tmp_path):
     with running_demo(tmp_path, "--bootstrap-controller", "127.0.0.1:1") as process:
         stdout, stderr = process.communicate(timeout=TIMEOUT_S)

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import subprocess
 from pathlib import Path
 
 import pytest
 
 from mockcontroller import running, running_cluster
 from tests.golden.captures import load_capture
+from tests.unit.control.harness import control_port
 from tests.unit.kafkaupgrade.inspection.client_evidence.logs import RECORDED_LOG
 
 from .console import ROOT, Session
@@ -91,6 +93,12 @@ def test_rehearsal_of_a_roll_works_on_mock_nodes(tmp_path: Path) -> None:
     assert has_examples(section)
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read(section)
+
+    with control_port() as port:
+        cluster_id = port.start_cluster(nodes="1=4.3")["id"]
+        port.request("POST", f"/clusters/{cluster_id}/nodes/1/kill")
+        restart = subprocess.run(["sh", "restart-mock", port.url, "1", "keep"], cwd=tmp_path, check=False)
+    assert restart.returncode == 0, "COMMAND must also start a node that is down"
 
 
 def test_traffic_examples_print_what_the_page_shows(tmp_path: Path) -> None:
