@@ -126,7 +126,8 @@ class DiscreetParser(argparse.ArgumentParser):
     def reject_unrecognized(self, words: Sequence[str]) -> NoReturn:
         """Exit with a usage error for the unexpected arguments (``words``)."""
         # A subcommand has consumed its own options, unless they preceded it.
-        misplaced = [word for word in words if word.startswith("--") and word in self._option_string_actions]
+        names = [word.partition("=")[0] for word in words]
+        misplaced = [name for name in names if name.startswith("--") and name in self._option_string_actions]
         if misplaced and self.parent_options:
             self.reject(f"{' '.join(misplaced)} must come after the command")
         self.reject(self.describe_unrecognized(words))

@@ -12,12 +12,15 @@ from kafkaproto.tools.arguments import OneLineParser
 from kafkaproto.tools.runner import run_printing
 from kafkaupgrade.commands import apply_command, clients_command, demo_command, gate_commands, upgrade_options
 from kafkaupgrade.facts import gate_terms
+from kafkaupgrade.facts.run_options import COMMAND_PLACEHOLDERS
 
 if TYPE_CHECKING:
     from kafkaupgrade.assessment import Assessment
 
 PROGRAM = gate_commands.PROGRAM
 
+_PLACEHOLDERS = frozenset(f"{{{name}}}" for name in COMMAND_PLACEHOLDERS)
+_HELP_OPTIONS = frozenset({"-h", "--help"})
 _EXIT_CODES = "Exit codes: 0 passed; 1 blocked; 2 invalid options or an unreadable cluster; 3 incomplete."
 _DESCRIPTION = f"""\
 Checks a KRaft cluster (Kafka 3.3 or later) and plans its upgrade. Only apply changes the cluster.
@@ -73,9 +76,9 @@ def _reject_command_without_separator(arguments: Sequence[str]) -> None:
     """Exit if ``apply`` has a COMMAND but no ``--``. The error quotes none of it, since it may hold a secret."""
     parser = build_parser()
     apply_parser = parser.find_command_parser(argparse.Namespace(command="apply"))
-    message = "put COMMAND after --, as in: apply [OPTIONS] -- ./restart-node {host} {release}"
+    message = "unexpected argument; if it is part of COMMAND, put COMMAND after --, as in: -- ./restart-node {host}"
     # An option that COMMAND shares with apply, such as --host, would take a placeholder as its value.
-    if any(argument.startswith("{") and argument.endswith("}") for argument in arguments):
+    if not _PLACEHOLDERS.isdisjoint(arguments) and _HELP_OPTIONS.isdisjoint(arguments):
         apply_parser.reject(message)
     _, unknown = parser.parse_known_args(arguments)
     if unknown and not unknown[0].startswith("-"):

@@ -12,6 +12,7 @@ ACCEPT_FORMS = (
     "incomplete, quorum, offline=TOPICS, under-min-isr=TOPICS, edit=CONFIGS, change=CONFIGS, risk=NAMES, "
     "listener=NAMES, verify=WHEN, recovering=NODES, new-directory=NODES or data-loss=NODES"
 )
+COMMAND_PLACEHOLDERS = ("node_id", "host", "roles", "release")
 RECOVERING = "recovering"
 """The kind of ``--accept`` that lets a run restart a broker which may be recovering."""
 RESTORE_LEADERS = "restore"

@@ -16,11 +16,11 @@ from typing import IO
 
 import trio
 
+from kafkaupgrade.facts.run_options import COMMAND_PLACEHOLDERS
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.errors import UNSUPPORTED_PLATFORM, RolloutError
 
 KEEP = "keep"
-_PLACEHOLDERS = ("node_id", "host", "roles", "release")
 _SYNONYMS = {"id": "node_id", "broker_id": "node_id", "version": "release"}
 _PLACEHOLDER_PATTERN = re.compile(r"(?<!\$)\{([\w-]+)\}")
 """A word in braces, unless it is a shell's variable."""
@@ -56,8 +56,8 @@ class CommandTemplate:
         self._uses_roles = "roles" in names
         for name in names:
             # Other words in braces may belong to a script.
-            similar = get_close_matches(_SYNONYMS.get(name, name.lower()), _PLACEHOLDERS, n=1, cutoff=0.65)
-            if similar and name not in _PLACEHOLDERS:
+            similar = get_close_matches(_SYNONYMS.get(name, name.lower()), COMMAND_PLACEHOLDERS, n=1, cutoff=0.65)
+            if similar and name not in COMMAND_PLACEHOLDERS:
                 raise RolloutError(f"{label}: unknown placeholder {{{name}}} (did you mean {{{similar[0]}}}?)")
         if not _PLACEHOLDER_PATTERN.search(arguments[0]):
             self._require_program(arguments[0])
@@ -68,7 +68,7 @@ class CommandTemplate:
 
     def expand(self, node: NodeRestart) -> list[str]:
         """Return the arguments with the node's values."""
-        values = {name: str(getattr(node, name)) for name in _PLACEHOLDERS}
+        values = {name: str(getattr(node, name)) for name in COMMAND_PLACEHOLDERS}
 
         def substitute(placeholder: re.Match[str]) -> str:
             return values.get(placeholder[1], placeholder[0])

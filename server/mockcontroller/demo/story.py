@@ -12,7 +12,7 @@ from functools import partial
 
 from rich.console import Console
 
-from kafkaproto.tools.runner import print_error
+from kafkaproto.tools.runner import NOBODY_READS, print_error
 from kafkaupgrade.commands import kafka_upgrade
 from kafkaupgrade.rollout.events import EXIT_CODES, EventKind
 from kafkaupgrade.text.document import WIDTH
@@ -112,7 +112,7 @@ def _run(arguments: list[str], *, expected_code: int) -> None:
     stdout_before = os.fstat(sys.stdout.fileno())
     exit_code = kafka_upgrade.main(arguments)
     # A command replaces a closed stdout. apply even goes on without it, which would be pointless here.
-    if not os.path.samestat(stdout_before, os.fstat(sys.stdout.fileno())):
+    if exit_code == NOBODY_READS or not os.path.samestat(stdout_before, os.fstat(sys.stdout.fileno())):
         raise BrokenPipeError
     if exit_code == EXIT_CODES[EventKind.INTERRUPTED]:
         raise KeyboardInterrupt

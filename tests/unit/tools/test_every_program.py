@@ -87,6 +87,7 @@ def test_kafka_tool_is_also_a_subcommand_that_its_help_mentions(tool: str, capsy
         ("kafka-upgrade apply -C x:1 --dry", "--dry (did you mean --dry-run?)"),
         ("kafka-upgrade ok-to-stop -C x:1 --id 1", "--id (did you mean --node-id?)"),
         ("kafka-upgrade --verbose plan -C x:1", "--verbose must come after the command"),
+        ("kafka-upgrade --format=json plan -C x:1", "--format must come after the command"),
         ("mock-controller --metadata 3.9", "--metadata (did you mean --metadata-version?)"),
         ("kafka-features describe --bootstrap-server x:1", "--bootstrap-server must come before the command"),
         ("kafka-cluster --bootstrap-server x:1 cluster-id", "--bootstrap-server must come after the command"),
@@ -99,6 +100,11 @@ def test_misspelled_option_is_reported_instead_of_the_missing_one(command: str, 
     assert out == ""
     assert hint in err
     assert "required" not in err
+
+
+def test_placeholders_within_an_option_are_no_restart_command(capsys: Capture) -> None:
+    assert run("kafka-upgrade", "apply", "-C", "x:1", "--verify", "{roles}-check {host}") == 2
+    assert "needs --release-version" in capsys.readouterr().err
 
 
 def test_unknown_option_gets_only_the_options_and_help_of_its_subcommand(capsys: Capture) -> None:
