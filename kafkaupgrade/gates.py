@@ -212,6 +212,10 @@ def _read_announcements(situation: Situation, values: Collection[str]) -> Announ
         # The plan computed its digests for replicas that have caught up.
         caught_up = replace(situation, facts=transitions.catch_up(situation))
         announcements.expand_digests(Availability(caught_up).find_outages())
+        if len(situation.stopped_ids) > 1:
+            # A plan announces the outages of a batch node by node.
+            for node_id in situation.stopped_ids:
+                announcements.expand_digests(Availability(caught_up.focus_on(stopped_id=node_id)).find_outages())
     return announcements
 
 

@@ -17,9 +17,10 @@ from kafkaupgrade.facts.run_options import ACCEPT_FORMS, LEADER_CHOICES, RunOpti
 
 _SHELL_OPERATOR = re.compile(r"[;|&<>\n]+")
 _QUOTED_TEXT = re.compile(r"""\\[^\n]|'[^']*'|"(\\.|[^"\\])*\"""", re.DOTALL)
+_DURATION = re.compile("".join(rf"(?:([0-9]{{1,9}}(?:\.[0-9]+)?){unit})?" for unit in "hms"))
 
 _DESCRIPTION = """\
-Carry out the plan: restart one node at a time with your COMMAND, verify each, and hold before an irreversible step.
+Carry out the plan: restart the nodes with your COMMAND, verify each, and hold before an irreversible step.
 
   kafka-upgrade apply --bootstrap-server HOST:9092 --release-version 4.4 -- ./restart-node {host} {release}
   kafka-upgrade apply --bootstrap-server HOST:9092 --release-version 4.4 --finalize
@@ -27,7 +28,7 @@ Carry out the plan: restart one node at a time with your COMMAND, verify each, a
 COMMAND stops, installs and starts one node. It runs without a shell, and gets the restart as JSON on stdin.
 Its arguments may have {node_id}, {host}, {roles} and {release}, which is a version or "keep".
 
-Exit codes: 0 completed or held; 1 refused or failed; 2 invalid options, or an unreadable cluster or state file;
+Exit codes: 0 completed, held or paused; 1 refused or failed; 2 invalid options, or an unreadable cluster or state file;
 4 a manual step is next; 130 interrupted. The same command resumes.
 """
 
@@ -39,9 +40,10 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     parser.epilog = "The lock covers only the state file, not the cluster: let nobody else restart a node."
     upgrade_options.add_source_options(parser, directory=False, has_events=True)
     upgrade_options.add_report_options(parser)
-    upgrade_options.add_restart_all_option(parser)
+    upgrade_options.add_restart_options(parser)
     _add_approval_options(parser.add_argument_group("what the run may do"))
     _add_restart_options(parser.add_argument_group("how it restarts nodes"))
+    _add_limit_options(parser.add_argument_group("when it pauses; the same command goes on"))
 
 
 def _add_approval_options(group: argparse._ActionsContainer) -> None:
@@ -115,6 +117,32 @@ def _add_restart_options(group: argparse._ActionsContainer) -> None:
         default=RunOptions.state_file,
         help="what the next run needs to resume; default: %(default)s",
     )
+
+
+def _add_limit_options(group: argparse._ActionsContainer) -> None:
+    group.add_argument(
+        "--max-nodes",
+        metavar="N",
+        type=upgrade_options.parse_count,
+        help="pause once this run has verified N nodes; 1 tries the release on a single node",
+    )
+    group.add_argument(
+        "--max-time",
+        dest="max_time_s",
+        metavar="DURATION",
+        type=_parse_duration,
+        help="begin no further restart after this time, such as 90s, 45m or 1h30m; a restart that has begun is "
+        "finished and verified, so leave room for one",
+    )
+
+
+def _parse_duration(text: str) -> float:
+    # As in the other options, a bare number is seconds. Whoever meant more gets a pause too early, never too late.
+    match = _DURATION.fullmatch(f"{text}s") if text.replace(".", "").isdecimal() else _DURATION.fullmatch(text)
+    if not text or match is None:
+        raise argparse.ArgumentTypeError(f"expected a duration such as 90s, 45m or 1h30m, not {text!r}")
+    hours, minutes, seconds = (float(number or 0) for number in match.groups())
+    return (hours * 60 + minutes) * 60 + seconds
 
 
 def _parse_command(text: str) -> list[str]:

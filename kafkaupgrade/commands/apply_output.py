@@ -19,10 +19,11 @@ from kafkaupgrade.rendering.report import render_text
 from kafkaupgrade.rollout.events import Event, EventKind
 from kafkaupgrade.rollout.processes.command_output import write_to_stderr
 from kafkaupgrade.text import document
-from kafkaupgrade.text.wording import capitalize
+from kafkaupgrade.text.wording import capitalize, format_names
 
 _STDIN = 0
 _MAX_ANSWER_BYTES = 1024
+_MAX_NODES_IN_PREFIX = 4
 _INDENT = " " * len("00:00:00 ")
 
 
@@ -115,6 +116,8 @@ def _iter_progress_lines(event: Event, now: datetime) -> Iterator[str]:
     prefix = f"{now.astimezone():%H:%M:%S} "
     if event.node_id is not None:
         prefix += f"[node {event.node_id}] "
+    elif node_ids := event.fields.get("nodeIds"):
+        prefix += f"[{format_names('node', node_ids, _MAX_NODES_IN_PREFIX)}] "
     label = "(waiting) " if event.kind is EventKind.WAITING else ""
     yield from document.wrap_paragraph(label + event.message, document.WIDTH, prefix)
     for section in event.sections:

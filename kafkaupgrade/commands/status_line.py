@@ -30,6 +30,8 @@ class StatusLine:
             return
         node = "" if status.node_id is None else f"[node {status.node_id}] "
         text = f"({status.format_times()}) {node}{visible(status.reason)}"
+        if status.progress:
+            text = f"{status.progress} | {text}"
         with suppress(OSError):
             # A line that wraps could not be rewritten.
             columns = os.get_terminal_size(sys.stderr.fileno()).columns or _DEFAULT_COLUMNS

@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import json
 import math
+import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cache
@@ -143,13 +144,28 @@ def add_report_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--verbose", action="store_true", help="also list the assumptions and the sources")
 
 
-def add_restart_all_option(parser: argparse.ArgumentParser) -> None:
-    """Add ``--restart-all``."""
+def add_restart_options(parser: argparse.ArgumentParser) -> None:
+    """Add ``--restart-all`` and ``--batch``."""
     parser.add_argument(
         "--restart-all",
         action="store_true",
         help="restart every node, also without an upgrade: for a patch release, a certificate or a config",
     )
+    parser.add_argument(
+        "--batch",
+        metavar="N",
+        type=parse_count,
+        default=1,
+        help="restart up to N brokers at once if they share no partition; voters and the first broker go alone, "
+        "and each batch is at most twice the largest before it; default: %(default)s",
+    )
+
+
+def parse_count(text: str) -> int:
+    """Parse the value of an option that takes a number of nodes."""
+    if not re.fullmatch("[0-9]{1,9}", text) or int(text) < 1:
+        raise argparse.ArgumentTypeError(f"expected a number of nodes, from 1 up, not {text!r}")
+    return int(text)
 
 
 def add_gone_option(parser: argparse._ActionsContainer) -> None:
@@ -205,6 +221,7 @@ def build_goal(options: argparse.Namespace, *, predicts_kafka: bool = False) -> 
         # Only some commands have these options.
         downgrade=getattr(options, "downgrade", False),
         restart_all=getattr(options, "restart_all", False),
+        batch_size=getattr(options, "batch", 1),
         config_rules=rules,
         predicts_kafka=predicts_kafka,
         client_evidence=_read_evidence(getattr(options, "client_evidence", None), options.release_version),

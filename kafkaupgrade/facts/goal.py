@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from collections.abc import Set as AbstractSet
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -46,11 +47,17 @@ class Goal:
     """The nodes for which ``restart_all`` has been carried out."""
     client_evidence: ClientEvidence | None = None
     """The clients that the target will reject, as `read_client_evidence` has found them."""
+    batch_size: int = 1
+    """How many brokers may restart at once, if they share no partition."""
+    largest_batches: Mapping[str | None, int] = field(default_factory=dict, compare=False)
+    """The most brokers that have restarted at once so far, by the release that they got, if any."""
 
     def __post_init__(self) -> None:
         # The sets are copied, so that a later change to the caller's sets does not change the goal.
         object.__setattr__(self, "gone", frozenset(self.gone))
         object.__setattr__(self, "restarted", frozenset(self.restarted))
+        if type(self.batch_size) is not int or self.batch_size < 1:
+            raise GoalError(f"batch_size: expected a positive integer, not {self.batch_size!r}")
         if self.release_version is not None and self.explicit_updates is None:
             _validate_version(self.release_version)
         if self.client_evidence is not None and self.client_evidence.release != self.release:

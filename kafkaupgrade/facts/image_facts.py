@@ -93,6 +93,7 @@ def _build_brokers(image: Image) -> dict[int, Broker]:
             fenced=registration.fenced,
             running=registration.active,
             hosts=tuple(endpoint.host for endpoint in registration.endpoints),
+            rack=registration.rack,
             epoch=registration.epoch,
             directory_ids=registration.log_dirs,
             endpoints=registration.endpoints,

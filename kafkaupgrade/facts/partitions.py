@@ -6,6 +6,7 @@ A plan checks the invariants at each restart. The grouping keeps that cheap, sin
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Set as AbstractSet
 from functools import cached_property
 from typing import NamedTuple
 
@@ -107,6 +108,15 @@ class Partitions:
     def broker_ids(self) -> frozenset[int]:
         """The ids of the brokers that hold replicas, including brokers that have been unregistered."""
         return NO_BROKERS.union(*[layout.replicas for layout in self._topics_by_layout])
+
+    @cached_property
+    def neighbours(self) -> Mapping[int, AbstractSet[int]]:
+        """For each broker, all brokers of its partitions. That includes the replicas that a reassignment is adding."""
+        neighbours: dict[int, set[int]] = {}
+        for layout in self._topics_by_layout:
+            for broker_id in layout.replicas:
+                neighbours.setdefault(broker_id, set()).update(layout.replicas)
+        return neighbours
 
     def find_layouts_on(self, broker_ids: Iterable[int]) -> list[Layout]:
         """Return the layouts that have a replica on any of these brokers.

@@ -68,6 +68,7 @@ class Broker:
     """Whether it serves its replicas. A killed broker stays unfenced and in each ISR until its session expires."""
     hosts: tuple[str, ...] = ()
     """The hosts of its advertised listeners, as far as the source shows them."""
+    rack: str | None = None
     is_silent: bool = False
     """Whether the leader saw no fetch from this broker during the inspection."""
     epoch: int | None = None

@@ -50,6 +50,10 @@ class RunOptions:
 
     By default it does if Kafka would rebalance by itself, unless a given ``stable_for_s`` is too short for the probe.
     """
+    max_nodes: int | None = None
+    """After how many nodes the run pauses."""
+    max_time_s: float | None = None
+    """After how many seconds the run begins no further restart, and pauses."""
 
     def limits_watch(self, seconds: float) -> bool:
         """Return whether the operator has asked for a shorter watch than this."""

@@ -277,6 +277,7 @@ class PartialInspection:
                     fenced=node.is_fenced,
                     running=not node.is_fenced,
                     hosts=(node.address.host,),
+                    rack=node.rack,
                 )
             )
         return facts.with_brokers(*brokers), responses

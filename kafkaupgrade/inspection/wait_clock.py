@@ -25,6 +25,8 @@ class WaitStatus(NamedTuple):
     elapsed_s: int
     remaining_s: int | None
     """``None`` if the wait has no limit."""
+    progress: str = ""
+    """How far the whole work has come, if that is known."""
 
     def format_times(self) -> str:
         """Return the times, as in ``0:20 elapsed, 9:40 left``."""
@@ -40,7 +42,7 @@ def _format_duration(seconds: int) -> str:
     return f"{seconds // 60}:{seconds % 60:02}"
 
 
-@dataclass
+@dataclass(eq=False)
 class Wait:
     """What is awaited. Its owner updates the reason and the deadline."""
 
@@ -80,11 +82,13 @@ class WaitClock:
     def wait(self, reason: str, node_id: int | None = None, *, limit_s: float = math.inf) -> Iterator[Wait]:
         """Report this wait during the block. The block itself must keep to the limit."""
         now = trio.current_time()
-        self._waits.append(Wait(reason, node_id, start=now, deadline=now + limit_s))
+        wait = Wait(reason, node_id, start=now, deadline=now + limit_s)
+        self._waits.append(wait)
         try:
-            yield self._waits[-1]
+            yield wait
         finally:
-            self._waits.pop()
+            # The waits of a batch's nodes end in any order.
+            self._waits.remove(wait)
             self._waits[0].start = trio.current_time()
 
     def note_output(self) -> None:

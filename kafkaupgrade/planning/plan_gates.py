@@ -30,16 +30,20 @@ class PlanGates:
             *_format_list("--accept-unseen", _list_unseen(tolerances)),
         ]
 
-    def format_before_stop(self, node_id: int, announced: Sequence[str], awaiting_repair: AbstractSet[int]) -> str:
+    def format_before_stop(
+        self, node_ids: Sequence[int], announced: Sequence[str], awaiting_repair: AbstractSet[int]
+    ) -> str:
         """Return the ``ok-to-stop`` command, which accepts only the announced outages."""
-        options = ["--node-id", str(node_id), "--wait", str(DEFAULT_WAIT_S), "--require-healthy"]
-        options += self._list_tolerances(awaiting_repair - {node_id})
+        options = [*_format_list("--node-id", node_ids), "--wait", str(DEFAULT_WAIT_S), "--require-healthy"]
+        options += self._list_tolerances(awaiting_repair - set(node_ids))
         options += format_announcements(announced)
         return remedies.run_gate("ok-to-stop", options, self._connection)
 
-    def format_after_start(self, node_id: int, release: str | None, awaiting_repair: AbstractSet[int]) -> str:
-        """Return the ``health`` command that verifies a node's start."""
-        options = ["--node-id", str(node_id)]
+    def format_after_start(
+        self, node_ids: Sequence[int], release: str | None, awaiting_repair: AbstractSet[int]
+    ) -> str:
+        """Return the ``health`` command that verifies the start of these nodes."""
+        options = _format_list("--node-id", node_ids)
         if release is not None:
             options += ["--release-version", release]
         options += ["--wait", str(DEFAULT_WAIT_S), *self._list_tolerances(awaiting_repair)]

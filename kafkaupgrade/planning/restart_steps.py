@@ -24,9 +24,10 @@ from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.node_settings import read_bootstrap_servers, read_setting, read_voter_list
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
+from kafkaupgrade.planning.batches import group_restarts
 from kafkaupgrade.planning.restart_order import order_restarts
-from kafkaupgrade.planning.restart_text import describe_restarts, list_details
-from kafkaupgrade.planning.steps import Phase, Restart, Step
+from kafkaupgrade.planning.restart_text import describe_restarts, list_batch_details, list_details
+from kafkaupgrade.planning.steps import Batch, Phase, Restart, Step
 from kafkaupgrade.planning.transitions import list_next_voters
 from kafkaupgrade.text.document import Detail
 from kafkaupgrade.text.wording import format_names
@@ -269,5 +270,9 @@ def _keep_dynamic_configs(situation: Situation, restart: Restart) -> Restart:
 def _order_and_describe(situation: Situation, restarts: Sequence[Restart], reason: str) -> Step:
     restarts = [replace(restart, reason=restart.reason or reason) for restart in order_restarts(situation, restarts)]
     restarts = [_keep_dynamic_configs(situation, restart) for restart in restarts]
-    about = f"{reason} {describe_restarts(situation, restarts)}".lstrip()
-    return Step(command="", about=about, restarts=tuple(restarts), details=list_details(situation, restarts))
+    groups = group_restarts(situation, restarts)
+    restarts = [restart for group in groups for restart in group]
+    batches = tuple(Batch(tuple(restart.node_id for restart in group)) for group in groups if len(group) > 1)
+    about = f"{reason} {describe_restarts(situation, restarts, batches)}".lstrip()
+    details = (*list_details(situation, restarts), *list_batch_details(situation, restarts, batches))
+    return Step(command="", about=about, restarts=tuple(restarts), details=details, batches=batches)

@@ -9,14 +9,15 @@ from kafkaupgrade.checks.patches import choose_patch
 from kafkaupgrade.facts.config_files import ConfigFile
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.planning.steps import Restart
+from kafkaupgrade.planning.batches import explain_single_restarts
+from kafkaupgrade.planning.steps import Batch, Restart
 from kafkaupgrade.text.document import Detail
 from kafkaupgrade.text.wording import format_all_nodes, format_names
 
 
-def describe_restarts(situation: Situation, restarts: Sequence[Restart]) -> str:
+def describe_restarts(situation: Situation, restarts: Sequence[Restart], batches: Sequence[Batch] = ()) -> str:
     """Return a sentence on the order of the restarts, and on the binaries to start with."""
-    order = _describe_order(situation, restarts)
+    order = _describe_order(situation, restarts, batches)
     upgrades = [restart for restart in restarts if restart.release is not None]
     if not upgrades:
         return f"{order}: keep the current release."
@@ -26,7 +27,7 @@ def describe_restarts(situation: Situation, restarts: Sequence[Restart]) -> str:
     return f"{order}: {installation}."
 
 
-def _describe_order(situation: Situation, restarts: Sequence[Restart]) -> str:
+def _describe_order(situation: Situation, restarts: Sequence[Restart], batches: Sequence[Batch]) -> str:
     node_ids = [restart.node_id for restart in restarts]
     members = [situation.members[node_id] for node_id in node_ids]
     down_ids = [member.node_id for member in members if member.is_down and not member.is_starting_broker]
@@ -35,13 +36,37 @@ def _describe_order(situation: Situation, restarts: Sequence[Restart]) -> str:
     actions = []
     if down_ids:
         actions.append(f"start {format_all_nodes(down_ids)}")
-    if len(running_ids) > 1:
+    if batches:
+        actions.append(
+            f"restart nodes {_format_batches(running_ids, batches)} in this order, those in brackets at once"
+        )
+    elif len(running_ids) > 1:
         actions.append(f"restart {format_all_nodes(running_ids)} one at a time in this order")
     elif running_ids:
         actions.append(f"restart {format_all_nodes(running_ids)}")
     if not actions:
         return "Restart each node"
     return ", then ".join(actions).capitalize()
+
+
+def _format_batches(node_ids: Sequence[int], batches: Sequence[Batch]) -> str:
+    first_ids = {batch.node_ids[0] for batch in batches}
+    last_ids = {batch.node_ids[-1] for batch in batches}
+    entries = []
+    for node_id in node_ids:
+        opening = "[" if node_id in first_ids else ""
+        closing = "]" if node_id in last_ids else ""
+        entries.append(f"{opening}{node_id}{closing}")
+    return ", ".join(entries)
+
+
+def list_batch_details(situation: Situation, restarts: Sequence[Restart], batches: Sequence[Batch]) -> list[Detail]:
+    """Return a paragraph on the batches, or on their absence, if the operator has asked for any."""
+    if batches:
+        return [Detail("The brokers of a batch share no partition now. apply checks that again at each batch's gate.")]
+    if situation.goal.batch_size == 1 or len(restarts) == 1:
+        return []
+    return [Detail(f"No batch is possible. {explain_single_restarts(situation, restarts)}")]
 
 
 def list_details(situation: Situation, restarts: Sequence[Restart]) -> tuple[Detail, ...]:

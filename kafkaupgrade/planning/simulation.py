@@ -11,8 +11,9 @@ from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.planning import transitions
 from kafkaupgrade.planning.announcements import format_announcement
+from kafkaupgrade.planning.batches import add_batch
 from kafkaupgrade.planning.plan_gates import PlanGates, choose_tolerances, list_awaiting_repair, list_expected_nodes
-from kafkaupgrade.planning.steps import Restart, Step
+from kafkaupgrade.planning.steps import Batch, Restart, Step
 
 
 class Simulation:
@@ -69,7 +70,13 @@ class Simulation:
         """Start the step's nodes that are down, and then restart the other nodes one at a time.
 
         In the returned step, each restart has its ``health`` command, and ``ok_to_stop`` if the node may be running.
+        The nodes of a batch share no partition, so their single restarts have the same findings as the batch.
         """
+        largest_batches = self.situation.goal.largest_batches
+        for restart in step.restarts:
+            batch = step.find_batch(restart.node_id)
+            size = 1 if batch is None else len(batch.node_ids)
+            largest_batches = add_batch(largest_batches, self.situation, restart, size)
         starts = [restart for restart in step.restarts if self.situation.members[restart.node_id].is_down]
         restarts = [restart for restart in step.restarts if restart not in starts]
         findings: list[Finding] = []
@@ -78,7 +85,7 @@ class Simulation:
         for start in starts:
             stop_command = None
             if self._may_be_running(start.node_id):
-                stop_command = self._format_stop_gate(start.node_id, findings=())
+                stop_command = self._format_stop_gate([start.node_id], findings=())
             findings += self._start(start)
             gated_restarts.append(self._add_gates(start, stop_command))
         self._advance(transitions.catch_up(self.situation, [start.node_id for start in starts]))
@@ -87,29 +94,38 @@ class Simulation:
             node_id = restart.node_id
             had_down_role = self.situation.members[node_id].has_down_role
             stop_findings = collect_findings(STOP_INVARIANTS, self.situation.focus_on(stopped_id=node_id))
-            stop_command = self._format_stop_gate(node_id, stop_findings)
+            stop_command = self._format_stop_gate([node_id], stop_findings)
             findings += stop_findings
             findings += self._start(restart)
             if had_down_role:
                 self._advance(transitions.catch_up(self.situation, [node_id]))
             gated_restarts.append(self._add_gates(restart, stop_command))
 
-        return replace(step, restarts=tuple(gated_restarts), findings=tuple(findings))
+        self.situation = replace(self.situation, goal=replace(self.situation.goal, largest_batches=largest_batches))
+        gated_step = replace(step, restarts=tuple(gated_restarts), findings=tuple(findings))
+        return replace(gated_step, batches=tuple(self._add_batch_gates(gated_step, batch) for batch in step.batches))
+
+    def _add_batch_gates(self, step: Step, batch: Batch) -> Batch:
+        """Add the commands to a batch. Each node that was down has started before it."""
+        findings = [finding for finding in step.findings if finding.outage and finding.outage.node_id in batch.node_ids]
+        release = next(restart.release for restart in step.restarts if restart.node_id in batch.node_ids)
+        health = self.gates.format_after_start(batch.node_ids, release, list_awaiting_repair(self.situation))
+        return batch._replace(ok_to_stop=self._format_stop_gate(batch.node_ids, findings), health=health)
 
     def _may_be_running(self, node_id: int) -> bool:
         """Return whether a node that does not serve has a broker that still has its session, or is starting."""
         member = self.situation.members[node_id]
         return member.broker is not None and (not member.broker.fenced or member.is_starting_broker)
 
-    def _format_stop_gate(self, node_id: int, findings: Sequence[Finding]) -> str:
+    def _format_stop_gate(self, node_ids: Sequence[int], findings: Sequence[Finding]) -> str:
         """Return the command that accepts only the unavoidable outages among the findings."""
         outages = [finding.outage for finding in findings if finding.outage is not None]
-        announced = [format_announcement(outage) for outage in outages if outage.unavoidable]
-        return self.gates.format_before_stop(node_id, announced, list_awaiting_repair(self.situation))
+        announced = list(dict.fromkeys(format_announcement(outage) for outage in outages if outage.unavoidable))
+        return self.gates.format_before_stop(node_ids, announced, list_awaiting_repair(self.situation))
 
     def _add_gates(self, restart: Restart, stop_command: str | None) -> Restart:
         """Add the commands to the restart of a node that has just started."""
-        health = self.gates.format_after_start(restart.node_id, restart.release, list_awaiting_repair(self.situation))
+        health = self.gates.format_after_start([restart.node_id], restart.release, list_awaiting_repair(self.situation))
         return replace(restart, ok_to_stop=stop_command, health=health)
 
     def _start(self, restart: Restart) -> list[Finding]:

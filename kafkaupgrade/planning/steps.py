@@ -73,6 +73,22 @@ class Restart:
         }
 
 
+class Batch(NamedTuple):
+    """Two or more brokers that restart at once, and the commands that replace the gates of their restarts."""
+
+    node_ids: tuple[int, ...]
+    ok_to_stop: str | None = None
+    health: str | None = None
+
+    def as_json(self) -> dict[str, object]:
+        """Return the batch as a JSON object."""
+        return {
+            "nodeIds": list(self.node_ids),
+            **_describe_command("okToStop", self.ok_to_stop),
+            **_describe_command("health", self.health),
+        }
+
+
 class VoterRepair(NamedTuple):
     """The replacement of a voter's old directory by the new directory that its node runs with."""
 
@@ -177,6 +193,8 @@ class Step:
     """The node that the command removes."""
     reason: str = field(default="", compare=False)
     """A sentence on why the plan has this step, unless ``about`` or its restarts say that."""
+    batches: tuple[Batch, ...] = ()
+    """The consecutive ``restarts`` that are expected to happen at once."""
 
     def __post_init__(self) -> None:
         # Programs show only ``about``, so it must also have the edits and cautions that a report lays out separately.
@@ -207,6 +225,10 @@ class Step:
             return None
         return True
 
+    def find_batch(self, node_id: int) -> Batch | None:
+        """Return the batch of this node, unless it goes alone."""
+        return next((batch for batch in self.batches if node_id in batch.node_ids), None)
+
     @property
     def outages(self) -> list[Outage]:
         """The outages that the step's findings report."""
@@ -231,6 +253,7 @@ class Step:
             "to": target_level,
             "updates": [{"feature": update.feature, "level": update.level} for update in self.updates],
             "restarts": [restart.as_json() for restart in self.restarts],
+            "batches": [batch.as_json() for batch in self.batches],
             "repair": repair,
             "reassignment": reassignment,
             "instructions": list(self.instructions),

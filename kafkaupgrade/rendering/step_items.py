@@ -10,7 +10,7 @@ from kafkaupgrade.checks.rules import completeness, configs, features, partition
 from kafkaupgrade.checks.rules.voter_lists import successors_are_listed
 from kafkaupgrade.planning.steps import Phase, Step
 from kafkaupgrade.text.document import Item, Section
-from kafkaupgrade.text.wording import format_names
+from kafkaupgrade.text.wording import format_all_nodes, format_names
 
 _LEVEL_RULES = (
     features.leader_accepts_target,
@@ -61,9 +61,13 @@ def _list_commands(step: Step) -> list[str]:
     # A node that is down may need another one to become healthy, so all of them start before the first gate.
     lines += [f"# start node {restart.node_id}" for restart in step.restarts if restart.ok_to_stop is None]
     for restart in step.restarts:
-        if restart.ok_to_stop is not None:
-            lines += [restart.ok_to_stop, f"# restart node {restart.node_id}"]
-        lines.append(restart.health)
+        batch = step.find_batch(restart.node_id)
+        if batch is None:
+            if restart.ok_to_stop is not None:
+                lines += [restart.ok_to_stop, f"# restart node {restart.node_id}"]
+            lines.append(restart.health)
+        elif restart.node_id == batch.node_ids[0]:
+            lines += [batch.ok_to_stop, f"# restart {format_all_nodes(batch.node_ids)} at once", batch.health]
     return [line for line in lines if line]
 
 

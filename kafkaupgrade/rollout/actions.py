@@ -39,6 +39,12 @@ class Action:
     lacks_permission: bool = False
 
     @property
+    def node_id(self) -> int:
+        """The node of an action that is a restart."""
+        assert self.restart is not None
+        return self.restart.node_id
+
+    @property
     def is_manual(self) -> bool:
         """Whether only the operator can take it."""
         return self.lacks_permission or (self.restart is None and not self.step.command)

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
 from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.facts.gate_terms import Tolerances
 from kafkaupgrade.facts.goal import Goal
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.processes import ProcessIdentity, identify_process
@@ -21,8 +22,9 @@ from kafkaupgrade.rollout.events import Event, EventKind, Listener
 from kafkaupgrade.rollout.processes.interruption import Interruption
 from kafkaupgrade.rollout.processes.restarters import Restarter
 from kafkaupgrade.rollout.processes.verifiers import Verifier
+from kafkaupgrade.rollout.progress import RunProgress
 from kafkaupgrade.rollout.state.journal import Journal
-from kafkaupgrade.rollout.state.records import Approval, Contact, State
+from kafkaupgrade.rollout.state.records import Approval, Contact, RestartStage, State
 
 
 @dataclass(kw_only=True)
@@ -40,12 +42,15 @@ class RunContext:
     state_file: Path
     journal: Journal
     clock: WaitClock
+    progress: RunProgress
     command_line: str | None = None
     """How the operator repeats this run."""
     confirm_changes: Callable[[], bool] | None = None
     """Asks the operator at a terminal whether the other nodes may get the changed configs of the first."""
     spent_permits: set[str] = field(default_factory=set)
     """The permits that this run has used. It stops instead of repeating an action that had no effect."""
+    largest_batches: Mapping[str | None, int] = field(default_factory=dict)
+    """As in `Goal`. Each run begins with one broker again, since COMMAND or the release may have changed."""
     awaited: str | None = None
     """What an interruption would cut short, if that is worth saying."""
     _access: ClusterAccess | None = None
@@ -60,6 +65,14 @@ class RunContext:
         """The approval, which must exist by now."""
         assert self.state.approval is not None
         return self.state.approval
+
+    @property
+    def tolerances(self) -> Tolerances:
+        """What the gates around a restart excuse. The unfinished nodes of a batch must not wait for each other."""
+        approved = self.approval.tolerances
+        pending = self.state.pending.values()
+        unfinished_ids = {restart.node_id for restart in pending if restart.stage is not RestartStage.RETURNED}
+        return replace(approved, awaiting_repair=frozenset({*approved.awaiting_repair, *unfinished_ids}))
 
     @property
     def access(self) -> ClusterAccess:
@@ -86,6 +99,12 @@ class RunContext:
         if kind is EventKind.WAITING:
             fields |= _format_times(self.clock.status, is_reminder=False)
         self.publish(Event(kind, message, node_id, fields))
+
+    def emit_for(self, node_ids: Sequence[int], kind: EventKind, message: str, **fields: Any) -> None:
+        """Report an event about one node, or about a batch."""
+        if len(node_ids) > 1:
+            fields["nodeIds"] = list(node_ids)
+        self.emit(kind, message, get_only_id(node_ids), **fields)
 
     def publish(self, event: Event) -> None:
         """Report an event that is already built."""
@@ -120,6 +139,11 @@ class RunContext:
         """Return what the facts show of a node's process."""
         member = self.find_member(facts, node_id)
         return ProcessIdentity() if member is None else identify_process(facts, member)
+
+
+def get_only_id(node_ids: Sequence[int]) -> int | None:
+    """Return the id of a single node, and otherwise ``None``."""
+    return node_ids[0] if len(node_ids) == 1 else None
 
 
 def build_reminder(status: WaitStatus) -> Event:

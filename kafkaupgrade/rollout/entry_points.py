@@ -32,6 +32,7 @@ from kafkaupgrade.rollout.processes.interruption import Interruption
 from kafkaupgrade.rollout.processes.locks import StateLocks
 from kafkaupgrade.rollout.processes.restarters import CommandRestarter, FunctionRestarter, Restarter
 from kafkaupgrade.rollout.processes.verifiers import CommandVerifier, FunctionVerifier, Verifier
+from kafkaupgrade.rollout.progress import RunProgress
 from kafkaupgrade.rollout.state.journal import Journal
 
 RestartMethod = Callable[[NodeRestart], object] | Sequence[str | Path] | None
@@ -92,6 +93,7 @@ async def apply_plan_async(
     """Carry out the plan for the goal, and return the last event. A failed step is such an event, not an exception.
 
     ``restart`` stops, installs and starts one node. It is a function, which may be async, or the arguments of COMMAND.
+    With the goal's ``batch_size``, it is called for several nodes at once.
     ``confirm`` is asked in a thread before the first change; without it, the plan counts as approved. ``verify`` is
     the check of ``--verify``, in the forms of ``restart``; a function fails by raising or by returning ``False``.
     ``connection`` has the options of `inspect_cluster`.
@@ -103,9 +105,10 @@ async def apply_plan_async(
     # Each name of a file must lead to the same lock.
     state_file = Path(os.path.realpath(options.state_file))  # noqa: ASYNC240, like all access to this small file
     locks = StateLocks(state_file)
-    restarter = _make_restarter(restart, locks, _console)
+    restarter = _make_restarter(restart, locks, _console, names_nodes=goal.batch_size > 1)
     verifier = _make_verifier(verify)
     inputs = Inputs(**{"leader_wait_s": LEADER_WAIT_S, **connection, "release_version": goal.release_version})
+    progress = RunProgress()
     with locks.hold_for_run():
         context = RunContext(
             goal=goal,
@@ -118,7 +121,8 @@ async def apply_plan_async(
             on_event=on_event,
             state_file=state_file,
             journal=Journal.open(state_file, is_dry_run=options.dry_run),
-            clock=WaitClock("Reading the cluster.", lambda status: on_event(build_reminder(status)), _console.on_tick),
+            clock=_make_clock(on_event, _console, progress),
+            progress=progress,
             command_line=_console.command_line,
             confirm_changes=_console.confirm_changes,
         )
@@ -126,12 +130,26 @@ async def apply_plan_async(
             return await Run(context, confirm).execute()
 
 
+def _make_clock(on_event: Listener, console: Console, progress: RunProgress) -> WaitClock:
+    def remind(status: WaitStatus) -> None:
+        on_event(build_reminder(status))
+
+    def tick(status: WaitStatus) -> None:
+        assert console.on_tick is not None
+        console.on_tick(status._replace(progress=progress.describe()))
+
+    return WaitClock("Reading the cluster.", remind, None if console.on_tick is None else tick)
+
+
 def _validate(goal: Goal, options: RunOptions) -> None:
     if goal.release_version is None and not goal.restart_all:
         raise RolloutError("apply needs --release-version or --restart-all")
     if goal.downgrade or goal.predicts_kafka or goal.explicit_updates is not None:
         raise RolloutError("apply takes no goal with downgrade, predicts_kafka or explicit_updates")
-    for name, seconds in (("wait_s", options.wait_s), ("stable_for_s", options.stable_for_s)):
+    if options.max_nodes is not None and (type(options.max_nodes) is not int or options.max_nodes < 1):
+        raise RolloutError(f"max_nodes: expected a positive integer, not {options.max_nodes!r}")
+    durations = {"wait_s": options.wait_s, "stable_for_s": options.stable_for_s, "max_time_s": options.max_time_s or 0}
+    for name, seconds in durations.items():
         if not 0 <= seconds < math.inf:
             raise RolloutError(f"{name}: expected a number of seconds, not {seconds!r}")
     if options.leaders not in (None, *LEADER_CHOICES):
@@ -141,10 +159,14 @@ def _validate(goal: Goal, options: RunOptions) -> None:
             raise RolloutError(f"--host {node_id}: {host!r} is not a host")
 
 
-def _make_restarter(restart: RestartMethod, locks: StateLocks, console: Console) -> Restarter | None:
+def _make_restarter(
+    restart: RestartMethod, locks: StateLocks, console: Console, *, names_nodes: bool
+) -> Restarter | None:
     if callable(restart):
         return FunctionRestarter(restart)
-    return CommandRestarter(_list_arguments("restart", restart), locks, console.on_output) if restart else None
+    if not restart:
+        return None
+    return CommandRestarter(_list_arguments("restart", restart), locks, console.on_output, names_nodes=names_nodes)
 
 
 def _make_verifier(verify: RestartMethod) -> Verifier | None:

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Sequence
 
 from kafkaproto.errors import KafkaProtoError
 from kafkaupgrade.text.document import Item
+from kafkaupgrade.text.wording import format_all_nodes
 
 RESUME = "run the same command again"
 REPAIR = f"Repair the cause, and {RESUME}."
@@ -40,6 +41,35 @@ class StepError(Exception):
         """The values of ``--accept`` with which a run would go on."""
         self.suspect_ids = list(suspect_ids)
         """The nodes to look at, if those may be others than ``node_id``."""
+
+    @property
+    def blamed_ids(self) -> list[int]:
+        """The suspects, or else the node of the failure."""
+        return self.suspect_ids or ([] if self.node_id is None else [self.node_id])
+
+
+def merge_failures(failures: Sequence[StepError]) -> StepError:
+    """Return the first failure in a batch, extended by the others. Its remedy stands for them all."""
+    # A failure of the whole cluster reaches each node's check.
+    first, *others = {(str(failure), *failure.seen): failure for failure in failures}.values()
+    if not others:
+        return first
+    first.suspect_ids = list(dict.fromkeys(node_id for failure in (first, *others) for node_id in failure.blamed_ids))
+    for failure in others:
+        first.seen.append(" ".join([str(failure), *failure.seen]))
+        first.accept += [value for value in failure.accept if value not in first.accept]
+    failed_ids = {failure.node_id for failure in others if failure.node_id is not None}
+    if other_ids := sorted(node_id for node_id in failed_ids if node_id != first.node_id):
+        first.args = (f"{first} Also failed: {format_all_nodes(other_ids)}.",)
+    return first
+
+
+class PauseError(Exception):
+    """A run has reached the ``limit`` of ``--max-nodes`` or ``--max-time``. It becomes the run's last event."""
+
+    def __init__(self, limit: str) -> None:
+        super().__init__(limit)
+        self.limit = limit
 
 
 class CommandError(StepError):

@@ -29,6 +29,7 @@ class EventKind(StrEnum):
 
     COMPLETED = "completed"
     HELD = "held"
+    PAUSED = "paused"
     READY = "ready"
     REFUSED = "refused"
     FAILED = "failed"
@@ -39,6 +40,7 @@ class EventKind(StrEnum):
 EXIT_CODES = {
     EventKind.COMPLETED: 0,
     EventKind.HELD: 0,
+    EventKind.PAUSED: 0,
     EventKind.READY: 0,
     EventKind.REFUSED: 1,
     EventKind.FAILED: 1,

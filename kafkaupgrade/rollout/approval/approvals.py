@@ -79,7 +79,7 @@ def build_approval(plan: Assessment, actions: Sequence[Action], inputs: Inputs) 
         tolerances=choose_tolerances(situation),
         hosts={node_id: host for node_id, host in choose_hosts(situation).items() if isinstance(host, str)},
         bootstrap=get_bootstrap(inputs),
-        spare_addresses=list_spare_addresses(situation.facts, inputs),
+        spare_addresses=list_spare_addresses(situation.facts, inputs, situation.goal.batch_size),
         down_ids=frozenset(node_id for node_id, member in situation.members.items() if member.has_down_role),
         contacts=list_contacts(situation.members.values()),
     )

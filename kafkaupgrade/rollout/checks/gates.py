@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
@@ -11,16 +11,19 @@ from kafkaproto.client.errors import ClientError, ClusterIdError
 from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.checks.rules.replicas import no_recovery_is_interrupted
 from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.facts.goal import Goal
 from kafkaupgrade.facts.outcome import Outcome
 from kafkaupgrade.facts.run_options import RECOVERING
+from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.gates import check_health, check_stop
 from kafkaupgrade.inspection.waiting import describe_stable_time, list_failures, repeat_check
+from kafkaupgrade.planning.batches import BatchRules
 from kafkaupgrade.rollout.checks.node_states import has_seen_start_fail
-from kafkaupgrade.rollout.context import RunContext
+from kafkaupgrade.rollout.context import RunContext, get_only_id
 from kafkaupgrade.rollout.errors import REPAIR, RESUME, StepError
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.state.records import PendingRestart
-from kafkaupgrade.text.wording import format_all_nodes
+from kafkaupgrade.text.wording import capitalize, format_all_nodes
 
 RoundCheck = Callable[[ClusterFacts], Awaitable[None]]
 """Receives the facts of each round, and raises ``StepError`` at a failure that a gate must not wait out."""
@@ -34,52 +37,68 @@ class _Gate(NamedTuple):
     name: str
     activity: str
     failure: str
-    node_id: int | None = None
+    node_ids: Sequence[int] = ()
 
 
 async def pass_stop_gate(context: RunContext, node_id: int) -> ClusterFacts:
     """Wait until the node can be stopped and all others are healthy."""
+    facts, _ = await pass_batch_gate(context, [node_id])
+    return facts
+
+
+async def pass_batch_gate(context: RunContext, node_ids: Sequence[int]) -> tuple[ClusterFacts, list[int]]:
+    """Pass `pass_stop_gate` for the first node together with those others that may restart with it, and return these.
+
+    Replicas may have moved since the plan, so each round decides that from its own facts.
+    """
     approval = context.approval
-    announced = approval.announced.get(node_id, [])
+    first_id, *other_ids = node_ids
 
     def check(facts: ClusterFacts) -> Assessment:
+        rules = BatchRules(Situation(facts, Goal(gone=approval.tolerances.gone)))
+        batch = rules.select(first_id, other_ids, limit=len(node_ids))
+        announced = [value for node_id in batch for value in approval.announced.get(node_id, ())]
         return check_stop(
             facts,
-            node_id,
+            batch,
             accept_unavoidable=bool(announced),
             announced=announced,
-            accept_recovering=context.acceptances.includes(RECOVERING, node_id),
-            has_failed_start=has_seen_start_fail(context, facts, node_id),
+            accept_recovering=all(context.acceptances.includes(RECOVERING, node_id) for node_id in batch),
+            has_failed_start=has_seen_start_fail(context, facts, first_id),
             require_healthy=True,
             expected_ids=approval.expected_ids,
-            tolerances=approval.tolerances,
+            tolerances=context.tolerances,
         )
 
-    gate = _Gate("ok-to-stop", "Checking that it can be stopped.", f"Node {node_id} cannot be stopped.", node_id)
-    return await _pass(context, gate, check)
+    activity = "Checking that they can be stopped together." if other_ids else "Checking that it can be stopped."
+    failure = f"{capitalize(format_all_nodes(node_ids))} cannot be stopped."
+    situation = (await _pass(context, _Gate("ok-to-stop", activity, failure, node_ids), check)).situation
+    return situation.facts, [node_id for node_id in node_ids if node_id in situation.stopped_ids]
 
 
 async def pass_start_gate(
-    context: RunContext, pending: PendingRestart, *, stable_for_s: float = 0, on_round: RoundCheck | None = None
+    context: RunContext, *batch: PendingRestart, stable_for_s: float = 0, on_round: RoundCheck | None = None
 ) -> ClusterFacts:
-    """Wait until the node is a new process with the planned release, in a healthy cluster."""
-    node_id = pending.node_id
+    """Wait until each node is a new process with the planned release, which they share, in a healthy cluster."""
+    node_ids = [pending.node_id for pending in batch]
     check = partial(
         check_health,
-        release_version=pending.planned.release,
-        node_ids=[node_id],
-        expected_ids={*context.approval.expected_ids, node_id},
-        tolerances=context.approval.tolerances,
-        old_processes={} if pending.old_process is None else {node_id: pending.old_process},
+        release_version=batch[0].planned.release,
+        node_ids=node_ids,
+        expected_ids={*context.approval.expected_ids, *node_ids},
+        tolerances=context.tolerances,
+        old_processes={pending.node_id: pending.old_process for pending in batch if pending.old_process is not None},
         # A run makes those checks itself, since only it knows which defects were there before.
         accept_impaired=True,
     )
-    message = _describe_stability(stable_for_s) if stable_for_s else "Checking that it is back and in sync."
-    gate = _Gate("health", message, f"The check after the restart of node {node_id} failed.", node_id)
-    facts = await _pass(context, gate, check, stable_for_s=stable_for_s, on_round=on_round)
-    if not stable_for_s and node_id in context.approval.tolerances.unseen_nodes:
-        _report_assumptions(context, check(facts), node_id)
-    return facts
+    subject = "it is" if len(batch) == 1 else "they are"
+    message = _describe_stability(stable_for_s) if stable_for_s else f"Checking that {subject} back and in sync."
+    gate = _Gate("health", message, f"The check after the restart of {format_all_nodes(node_ids)} failed.", node_ids)
+    result = await _pass(context, gate, check, stable_for_s=stable_for_s, on_round=on_round)
+    for node_id in node_ids:
+        if not stable_for_s and node_id in context.approval.tolerances.unseen_nodes:
+            _report_assumptions(context, result, node_id)
+    return result.situation.facts
 
 
 def _report_assumptions(context: RunContext, result: Assessment, node_id: int) -> None:
@@ -119,9 +138,9 @@ async def _pass(
     *,
     stable_for_s: float = 0,
     on_round: RoundCheck | None = None,
-) -> ClusterFacts:
-    node_id = gate.node_id
-    context.emit(EventKind.GATE, gate.activity, node_id, gate=gate.name)
+) -> Assessment:
+    node_id = get_only_id(gate.node_ids)
+    context.emit_for(gate.node_ids, EventKind.GATE, gate.activity, gate=gate.name)
     # The gate's own event has said that it must keep passing.
     last_reason = describe_stable_time(stable_for_s)
 
@@ -129,7 +148,7 @@ async def _pass(
         nonlocal last_reason
         if reason != last_reason:
             last_reason = reason
-            context.emit(EventKind.WAITING, reason, node_id)
+            context.emit_for(gate.node_ids, EventKind.WAITING, reason)
 
     async def inspect() -> ClusterFacts:
         facts = await context.access.inspect_for_gate()
@@ -147,16 +166,17 @@ async def _pass(
         raise StepError(gate.failure, [str(error)], node_id=node_id) from None
     if result.outcome is not Outcome.PASSED:
         suspect_ids = dict.fromkeys(suspect_id for finding in result.blockers for suspect_id in finding.node_ids)
-        is_recovering = any(finding.is_from(no_recovery_is_interrupted) for finding in result.blockers)
+        recoveries = [finding for finding in result.blockers if finding.is_from(no_recovery_is_interrupted)]
+        recovering_ids = {suspect_id for finding in recoveries for suspect_id in finding.node_ids}
         raise StepError(
             gate.failure,
             list_failures(result),
             node_id=next(iter(suspect_ids), None) if node_id is None else node_id,
-            remedy=_RECOVERY_REMEDY if is_recovering else _choose_remedy(context, result),
-            accept=[f"{RECOVERING}={node_id}"] if is_recovering else [],
+            remedy=_RECOVERY_REMEDY if recoveries else _choose_remedy(context, result),
+            accept=[f"{RECOVERING}={stopped_id}" for stopped_id in gate.node_ids if stopped_id in recovering_ids],
             suspect_ids=suspect_ids,
         )
-    return result.situation.facts
+    return result
 
 
 def _choose_remedy(context: RunContext, result: Assessment) -> str:

@@ -21,7 +21,8 @@ from kafkaupgrade.text.wording import format_names
 async def find_lost_followers(context: RunContext, facts: ClusterFacts, node_id: int) -> dict[PartitionKey, set[int]]:
     """Return the running followers that are out of sync, for each partition that this broker leads.
 
-    A follower that is out of sync with another leader too has a defect of its own, and is left out.
+    A follower that is out of sync with another leader too has a defect of its own, and is left out. That does not
+    hold for another leader of the same batch, which may have the same defect as this one.
     """
     running_ids = {member.node_id for member in context.list_members(facts).values() if not member.has_down_role}
     try:
@@ -34,7 +35,7 @@ async def find_lost_followers(context: RunContext, facts: ClusterFacts, node_id:
         follower_ids = running_ids.intersection(state.replicas).difference(state.isr)
         if state.leader == node_id:
             lost_ids[state.key] = follower_ids
-        else:
+        elif state.leader not in context.state.pending:
             defective_ids |= follower_ids
     return {key: follower_ids - defective_ids for key, follower_ids in lost_ids.items() if follower_ids - defective_ids}
 

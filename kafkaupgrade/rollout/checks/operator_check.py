@@ -36,14 +36,18 @@ class OperatorCheck:
         if self._has_run:
             return
         occasion = f"{BEFORE}{request.node_id}"
-        if reasons := await self._run(replace(request, release=KEEP), may_fail=self._accepts(occasion)):
+        may_fail = self._accepts(occasion)
+        reasons = await self._run(replace(request, release=KEEP), may_fail=may_fail)
+        if reasons and not may_fail:
             reasons.insert(0, "Your check fails before the first restart of this run.")
             raise RefusalError(reasons, accept=[f"{VERIFY}={occasion}"])
 
     async def run_after_restart(self, request: NodeRestart, on_round: RoundCheck) -> bool:
         """Run the check for a restarted node, and return whether it has passed."""
         node_id = request.node_id
-        if reasons := await self._run(request, node_id, on_round, may_fail=self._is_failing or self._accepts(node_id)):
+        may_fail = self._is_failing or self._accepts(node_id)
+        reasons = await self._run(request, node_id, on_round, may_fail=may_fail)
+        if reasons and not may_fail:
             raise StepError(
                 f"Your check fails after the restart of node {node_id}.",
                 reasons,
@@ -51,11 +55,13 @@ class OperatorCheck:
                 remedy=f"Repair the cause, and {RESUME}. To go on until the check passes again, add:",
                 accept=[f"{VERIFY}={node_id}"],
             )
-        return not self._is_failing
+        return not reasons
 
     async def run_before_irreversible_step(self, request: NodeRestart) -> None:
         """Run the check before the step that ends the chance to roll back."""
-        if reasons := await self._run(request, may_fail=self._accepts(IRREVERSIBLE)):
+        may_fail = self._accepts(IRREVERSIBLE)
+        reasons = await self._run(request, may_fail=may_fail)
+        if reasons and not may_fail:
             raise StepError(
                 "Your check fails, so the next step was not taken.",
                 reasons,
@@ -69,7 +75,7 @@ class OperatorCheck:
     async def _run(
         self, request: NodeRestart, node_id: int | None = None, on_round: RoundCheck | None = None, *, may_fail: bool
     ) -> list[str]:
-        """Return the reasons why the run must stop."""
+        """Return the reasons why the check has failed."""
         context = self._context
         verifier = context.verifier
         if verifier is None:
@@ -93,4 +99,4 @@ class OperatorCheck:
         self._is_failing = bool(reasons)
         if reasons:
             context.emit(EventKind.NOTICE, f"Warning: {reasons[0]} That was accepted.", node_id)
-        return []
+        return reasons

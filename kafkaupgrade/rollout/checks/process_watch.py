@@ -25,6 +25,8 @@ class ProcessWatch:
         self._starting_ids: set[int] = set()
         self._returned_ids: set[int] = set()
         self._down_ids: set[int] = set()
+        self._earlier_down_ids: set[int] = set()
+        self._inspection_count = 0
 
     def begin(self, restarts: Collection[PendingRestart]) -> None:
         """Watch all running nodes but those of these restarts, as the latest facts show them."""
@@ -72,11 +74,14 @@ class ProcessWatch:
                 self._watched.setdefault(node_id, process)
 
         # One round may miss the fetches of a running node, as after an election.
-        earlier_down_ids = self._down_ids
+        if self._inspection_count != self._context.access.inspection_count:
+            # The checks of a batch see each round several times.
+            self._inspection_count = self._context.access.inspection_count
+            self._earlier_down_ids = self._down_ids
         serving_ids = {node_id for node_id, member in members.items() if not member.has_down_role}
         self._down_ids = self._returned_ids - serving_ids
         for node_id in self._returned_ids:
-            if node_id in new_processes or node_id in self._down_ids & earlier_down_ids:
+            if node_id in new_processes or node_id in self._down_ids & self._earlier_down_ids:
                 reason = f"Node {node_id} was back, and has stopped or restarted since."
                 raise StepError(f"Node {node_id} is not stable.", [reason], node_id=node_id)
         if new_processes:

@@ -6,6 +6,8 @@ from collections.abc import AsyncIterator, Iterable, Mapping
 from contextlib import aclosing, asynccontextmanager
 from dataclasses import replace
 
+import trio
+
 from kafkaproto.client import AdminClient, AdminError, ClientError, UnsupportedByServerError
 from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.connection import Connection
@@ -26,19 +28,17 @@ from kafkaupgrade.rollout.cluster.roll_call import call_roll
 from kafkaupgrade.rollout.state.records import Approval, Contact, Setting
 from kafkaupgrade.text import remedies
 
-_MAX_SPARE_ADDRESSES = 2
-
 
 def get_bootstrap(inputs: Inputs) -> str:
     """Return the operator's bootstrap list, of either role."""
     return inputs.bootstrap_controllers or inputs.bootstrap_servers or ""
 
 
-def list_spare_addresses(facts: ClusterFacts, inputs: Inputs) -> list[str]:
-    """Return some further addresses at which nodes of the bootstrap list's role have responded."""
+def list_spare_addresses(facts: ClusterFacts, inputs: Inputs, batch_size: int) -> list[str]:
+    """Return addresses of further nodes of the bootstrap list's role, so many that no batch has them all."""
     addresses = map(str, _list_addresses(facts, BROKER if inputs.bootstrap_controllers is None else CONTROLLER))
     given = get_bootstrap(inputs).split(",")
-    return [address for address in addresses if address not in given][:_MAX_SPARE_ADDRESSES]
+    return [address for address in addresses if address not in given][: batch_size + 1]
 
 
 def _list_addresses(facts: ClusterFacts, role: str) -> list[Address]:
@@ -86,6 +86,12 @@ class ClusterAccess:
         self.last_facts: ClusterFacts | None = None
         self.is_unreachable = False
         """Whether the last inspection that ended has failed for lack of a response."""
+        self.inspection_count = 0
+        """How many inspections have returned facts."""
+        self._inspection_lock = trio.Lock()
+        self._begun_count = 0
+        self._last_success: tuple[ClusterInspector, int] | None = None
+        """The source of ``last_facts``, and how many inspections had begun before."""
 
     def _keep_image(self, image: Image) -> None:
         self.last_image = image
@@ -105,13 +111,24 @@ class ClusterAccess:
         return await self._inspect(self._plan_inspector)
 
     async def _inspect(self, inspector: ClusterInspector) -> ClusterFacts:
-        try:
-            self.last_facts = await inspector.inspect()
-        except ClientError as error:
-            self.is_unreachable = is_transient(error)
-            raise
-        self.is_unreachable = False
-        return self.last_facts
+        """Inspect, or share the result of another task's inspection that has begun since this call."""
+        earlier_count = self._begun_count
+        async with self._inspection_lock:
+            if self._last_success is not None and self.last_facts is not None:
+                source, number = self._last_success
+                if source is inspector and number >= earlier_count:
+                    return self.last_facts
+            number = self._begun_count
+            self._begun_count += 1
+            try:
+                self.last_facts = await inspector.inspect()
+            except ClientError as error:
+                self.is_unreachable = is_transient(error)
+                raise
+            self._last_success = (inspector, number)
+            self.inspection_count += 1
+            self.is_unreachable = False
+            return self.last_facts
 
     async def call_roll(self, contacts: Mapping[int, Contact]) -> dict[int, str]:
         """Return the reason for each of these nodes that does not respond."""

@@ -80,6 +80,14 @@ def report_hold(context: RunContext, action: Action, imbalance: Imbalance | Unkn
     )
 
 
+def report_pause(context: RunContext, limit: str, actions: Sequence[Action]) -> Event:
+    """Report that this limit has ended the run before these actions."""
+    node_ids = list(dict.fromkeys(action.restart.node_id for action in actions if action.restart is not None))
+    message = f"The run has reached --{limit}, with {format_count(len(node_ids), 'node')} still to restart."
+    go_on = [Item(f"{capitalize(RESUME)}."), *_show_command(context)]
+    return _build(context, EventKind.PAUSED, message, go_on=go_on, limit=limit, remainingNodeIds=node_ids)
+
+
 def report_manual_step(context: RunContext, step: Step) -> Event:
     """Report a step that the operator must take."""
     # The plan may end at such a step, so what follows has not been approved.
@@ -122,7 +130,8 @@ def report_failure(context: RunContext, error: StepError) -> Event:
     if not is_whole:
         details.append('"Seen" above has all reasons.')
     if isinstance(error, CommandError) and error.last_lines:
-        details.append(Detail("The output of COMMAND ended with:", error.last_lines))
+        of_node = f" for node {error.node_id}" if len(context.state.begun_ids) > 1 else ""
+        details.append(Detail(f"The output of COMMAND{of_node} ended with:", error.last_lines))
     cause = [Item(message, details=details), *map(Item, unsaved), *map(Item, _point_to_hosts(context, error))]
     return _build(
         context,
@@ -165,7 +174,7 @@ def _show_command(context: RunContext) -> list[Item]:
 
 
 def _point_to_hosts(context: RunContext, error: StepError) -> list[str]:
-    node_ids = error.suspect_ids or ([] if error.node_id is None else [error.node_id])
+    node_ids = error.blamed_ids
     if not node_ids or context.state.approval is None:
         return []
     names = []

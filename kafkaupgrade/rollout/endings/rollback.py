@@ -119,15 +119,18 @@ def _plan_restarts(context: RunContext, nodes: Sequence[ChangedNode]) -> list[No
     approval = context.approval
     gates = PlanGates(context.access.describe_connection(), approval.expected_ids, approval.tolerances)
     awaiting_repair = _find_down_ids(context, context.last_facts, nodes).union(approval.tolerances.awaiting_repair)
+    if len(context.state.begun_ids) > 1:
+        # Each node of an unverified batch may be broken, and would block the gates of the others.
+        awaiting_repair.update(context.state.begun_ids)
     rollbacks = []
     for node in nodes:
         awaiting_repair.discard(node.node_id)
         announced = approval.announced.get(node.node_id, [])
-        ok_to_stop = gates.format_before_stop(node.node_id, announced, awaiting_repair)
+        ok_to_stop = gates.format_before_stop([node.node_id], announced, awaiting_repair)
         if _may_be_stuck_starting(context, node.node_id):
             ok_to_stop += " --accept-recovering"
         # A full volume or a failed coordinator may predate the rollout, and must not strand the other nodes.
-        health = f"{gates.format_after_start(node.node_id, None, awaiting_repair)} --accept-impaired"
+        health = f"{gates.format_after_start([node.node_id], None, awaiting_repair)} --accept-impaired"
         restart = Restart(node.node_id, node.previous_release, ok_to_stop=ok_to_stop, health=health)
         rollbacks.append(NodeRollback(node, restart))
     return rollbacks

@@ -64,7 +64,9 @@ for node in {ids}; do
 done
 
 # This keeps kafka-upgrade apply from beginning, and is taken first so that neither can miss the other.
-[ ! -e "$command_lock" ] || fail "A COMMAND or another rollback may still be running. If none is, delete $command_lock."
+for lock in "$command_lock" "$command_lock".[0-9]*; do
+    [ ! -e "$lock" ] || fail "A COMMAND or another rollback may still be running. If none is, delete $lock."
+done
 (set -C; echo "$$ $(uname -n) {scope}" >"$command_lock") || fail "Cannot create the lock $command_lock."
 trap 'rm -f -- "$command_lock"' EXIT
 trap 'exit 130' HUP INT TERM

@@ -109,7 +109,7 @@ async def try_observation(context: RunContext) -> Observation | list[str]:
         if not is_worth_waiting(error):
             raise
         return [str(error)]
-    goal = replace(context.goal, gone=context.approval.tolerances.gone)
+    goal = replace(context.goal, gone=context.approval.tolerances.gone, largest_batches=context.largest_batches)
     plan, actions = observation = plan_remainder(facts, goal, context.state)
     additions = list_additions(plan, actions, context.approval)
     others = [action for action in actions if action not in additions]

@@ -23,6 +23,7 @@ from kafkaupgrade.rollout.checks.node_requests import (
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RefusalError, RolloutError
 from kafkaupgrade.rollout.events import Event, EventKind
+from kafkaupgrade.rollout.loop.limits import iter_limit_notices
 from kafkaupgrade.rollout.loop.observation import Observation, plan_remainder
 from kafkaupgrade.rollout.processes.command_template import NodeRestart
 from kafkaupgrade.rollout.state.journal import Proposal
@@ -127,6 +128,12 @@ def find_hold(state: State, action: Action) -> Hold | None:
 
 def describe_outlook(context: RunContext, actions: Sequence[Action]) -> str:
     """Return sentences on the irreversible steps that the run takes, and on where it ends."""
+    has_restarts = any(action.restart is not None for action in actions)
+    limits = iter_limit_notices(context.options) if has_restarts else ()
+    return " ".join([_describe_holds(context, actions), *limits])
+
+
+def _describe_holds(context: RunContext, actions: Sequence[Action]) -> str:
     sentences: list[str] = []
     may_pass = context.options.finalize and not context.state.owes_hold
     passed_holds = set()

@@ -5,6 +5,7 @@ from __future__ import annotations
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.loop.observation import Observation
+from kafkaupgrade.rollout.progress import Round
 from kafkaupgrade.text.wording import format_names
 
 
@@ -26,6 +27,7 @@ class RestartOrder:
         earlier_ids = self._node_ids
         earlier_leader_id = self._leader_id
         self.remember(observation)
+        self._context.progress.begin_round(len(self._context.state.restarted_ids), _list_rounds(observation))
         # A node may have two restarts, of which the first is done. So the order is that of each node's last restart.
         old_order = dict.fromkeys(node_id for node_id in reversed(earlier_ids) if node_id in self._node_ids)
         new_order = dict.fromkeys(node_id for node_id in reversed(self._node_ids) if node_id in earlier_ids)
@@ -46,3 +48,17 @@ class RestartOrder:
         if node_id not in self._node_ids:
             return ""
         return f"({len(earlier_ids) + 1} of {len(earlier_ids.union(self._node_ids))})"
+
+
+def _list_rounds(observation: Observation) -> list[Round]:
+    """Return the remaining restarts, with each batch as one."""
+    members = observation.plan.situation.members
+    rounds = []
+    for action in observation.actions:
+        if action.restart is None:
+            continue
+        batch = action.step.find_batch(action.node_id)
+        node_ids = (action.node_id,) if batch is None else batch.node_ids
+        if action.node_id == node_ids[0]:
+            rounds.append(Round(len(node_ids), has_broker=members[action.node_id].broker is not None))
+    return rounds

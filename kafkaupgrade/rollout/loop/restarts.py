@@ -1,9 +1,9 @@
-"""Takes a node through its restart: the gate, the record in the state file, COMMAND, and the verification."""
+"""Takes a node or a batch through its restart: the gate, the record of its state, COMMAND, and the verification."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial
+from dataclasses import replace
 
 import trio
 
@@ -12,29 +12,32 @@ from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.processes import ProcessIdentity
 from kafkaupgrade.inspection.liveness import DETECTION_S
+from kafkaupgrade.planning.batches import add_batch
 from kafkaupgrade.planning.steps import Restart
-from kafkaupgrade.rollout.actions import Action, Hold, describe_restart, name_start_permit
+from kafkaupgrade.rollout.actions import Action, Hold, name_start_permit
+from kafkaupgrade.rollout.checks.concurrency import run_for_each
 from kafkaupgrade.rollout.checks.config_check import ConfigCheck
 from kafkaupgrade.rollout.checks.coverage import Coverage
-from kafkaupgrade.rollout.checks.gates import pass_stop_gate
-from kafkaupgrade.rollout.checks.listener_check import record_listeners
+from kafkaupgrade.rollout.checks.gates import pass_batch_gate
+from kafkaupgrade.rollout.checks.listener_check import PassedStages, record_listeners
 from kafkaupgrade.rollout.checks.node_requests import (
-    build_request,
     can_show_restart,
     describe_unseen_restarts,
     format_roles,
 )
 from kafkaupgrade.rollout.checks.operator_check import OperatorCheck
 from kafkaupgrade.rollout.checks.process_watch import ProcessWatch
-from kafkaupgrade.rollout.checks.verification import Verification, record_broker
+from kafkaupgrade.rollout.checks.verification import Verification, record_broker, verify_together
 from kafkaupgrade.rollout.cluster.config_comparison import record_announcements
 from kafkaupgrade.rollout.context import RunContext
-from kafkaupgrade.rollout.endings.rollback_script import delete_script, update_script
-from kafkaupgrade.rollout.errors import LaunchError, StepError
+from kafkaupgrade.rollout.errors import RolloutError, StepError
 from kafkaupgrade.rollout.events import EventKind
+from kafkaupgrade.rollout.loop.launches import Launcher
+from kafkaupgrade.rollout.loop.limits import count_permitted_nodes, enforce_limits
 from kafkaupgrade.rollout.loop.observation import Observation
 from kafkaupgrade.rollout.loop.order import RestartOrder
 from kafkaupgrade.rollout.state.records import Evidence, PendingRestart, RestartStage
+from kafkaupgrade.text.wording import format_all_nodes
 
 
 class Restarts:
@@ -46,9 +49,10 @@ class Restarts:
         self.watch = ProcessWatch(context)
         self.operator_check = OperatorCheck(context)
         self.order = RestartOrder(context)
+        self.launcher = Launcher(context, self.order)
 
     async def take_next(self, observation: Observation, hold: Hold | None) -> None:
-        """Restart the first node of the plan. Nodes that are down start together, since one may need another.
+        """Restart the first node or batch of the plan, or start the nodes that are down. Raises ``PauseError`` too.
 
         ``hold`` is the one that this restart passes.
         """
@@ -56,21 +60,68 @@ class Restarts:
         first = observation.actions[0]
         of_step = [action for action in observation.actions if action.step is first.step]
         starts = [action for action in of_step if action.restart and action.restart.ok_to_stop is None]
-        records = [
-            await self._prepare(observation, action, is_last=action is of_step[-1]) for action in starts or [first]
-        ]
+        if starts:
+            await self._start_together(observation, starts, hold)
+        else:
+            await self._restart_batch(observation, self.list_next_batch(observation), hold)
 
+    def list_next_batch(self, observation: Observation) -> list[Action]:
+        """Return the first action, which is a restart, with the others of its batch that the run may take."""
+        first = observation.actions[0]
+        batch = first.step.find_batch(first.node_id)
+        if batch is None:
+            return [first]
+        of_step = [action for action in observation.actions if action.step is first.step]
+        actions = [action for action in of_step if action.node_id in batch.node_ids]
+        return actions[: max(1, count_permitted_nodes(self._context))]
+
+    async def _start_together(self, observation: Observation, actions: Sequence[Action], hold: Hold | None) -> None:
+        """Start all these nodes before any is verified, since one may need another."""
+        records = [_describe_restart(observation, action) for action in actions]
         await trio.lowlevel.checkpoint()
-        context = self._context
         self.watch.begin(records)
         leading, *queue = records
-        await self.launch(leading, hold=hold, queue=queue)
+        await self.launcher.launch([leading], hold=hold, queue=queue)
         for node_id in [queued.node_id for queued in queue]:
             if await self._is_still_down(observation.plan.situation.members[node_id]):
-                await self.launch(context.state.pending[node_id])
+                await self.launcher.launch([self._context.state.pending[node_id]])
             else:
                 self.withdraw(node_id)
         await self.verify_pending()
+
+    async def _restart_batch(self, observation: Observation, actions: Sequence[Action], hold: Hold | None) -> None:
+        context = self._context
+        situation = observation.plan.situation
+        node_ids = [action.node_id for action in actions]
+
+        async def try_listeners(node_id: int) -> PassedStages:
+            return await record_listeners(context, situation.members[node_id], situation.members.values())
+
+        # A listener that is out of reach takes seconds, in which the gate's result would grow stale.
+        listeners = dict(zip(node_ids, await run_for_each(try_listeners, node_ids), strict=True))
+        facts, batch_ids = await pass_batch_gate(context, node_ids)
+        # The gate may have waited for minutes.
+        enforce_limits(context)
+        if postponed_ids := [node_id for node_id in node_ids if node_id not in batch_ids]:
+            cause = "since a partition is now shared or a broker is no longer healthy"
+            context.emit(EventKind.NOTICE, f"Left for a later batch, {cause}: {format_all_nodes(postponed_ids)}.")
+
+        async def record(action: Action) -> PendingRestart:
+            member = situation.members[action.node_id]
+            pending = _describe_restart(observation, action)
+            return await self._add_evidence(facts, member, pending, listeners[action.node_id])
+
+        records = await run_for_each(record, [action for action in actions if action.node_id in batch_ids])
+        await trio.lowlevel.checkpoint()
+        self.watch.begin(records)
+        try:
+            await self.launcher.launch(records, hold=hold)
+        except RolloutError:
+            # No COMMAND has failed, but the state file or the program is missing for a further one.
+            await self.verify_pending()
+            raise
+        await self.verify_pending()
+        context.largest_batches = add_batch(context.largest_batches, situation, records[0].planned, len(records))
 
     async def _is_still_down(self, before: Member) -> bool:
         """Return whether a node is known not to have begun a start while COMMAND ran for another."""
@@ -86,32 +137,18 @@ class Restarts:
             return False
         return now.is_starting_broker == before.is_starting_broker
 
-    async def _prepare(self, observation: Observation, action: Action, *, is_last: bool) -> PendingRestart:
-        """Pass the gate of a running node, and record the node as it is."""
-        planned = action.restart
-        assert planned is not None
-        member = observation.plan.situation.members[planned.node_id]
-        old_process = settings = evidence = None
-        if planned.ok_to_stop is not None:
-            # A listener that is out of reach takes seconds, in which the gate's result would grow stale.
-            listeners = await record_listeners(self._context, member, observation.plan.situation.members.values())
-            facts = await pass_stop_gate(self._context, planned.node_id)
-            old_process = self.identify_old_process(facts, planned)
-            settings = await self._config_check.read(facts, planned.node_id)
-            announced = {} if settings is None else record_announcements(member.config, settings)
-            evidence = Evidence(announced_configs=announced, listeners=listeners)
-            if member.broker is not None and planned.node_id in facts.brokers:
-                evidence = await record_broker(self._context, facts, facts.brokers[planned.node_id], evidence)
-        return PendingRestart(
-            planned=planned,
-            roles=format_roles(member),
-            permits=action.permits - {name_start_permit(planned.node_id)},
-            pause_s=action.step.pause_s if is_last else 0,
-            previous_release=member.release if isinstance(member.release, str) else None,
-            settings=settings,
-            evidence=evidence,
-            old_process=old_process,
-        )
+    async def _add_evidence(
+        self, facts: ClusterFacts, member: Member, pending: PendingRestart, listeners: PassedStages
+    ) -> PendingRestart:
+        """Record a node that has passed its gate with these facts, as it is."""
+        node_id = pending.node_id
+        old_process = self.identify_old_process(facts, pending.planned)
+        settings = await self._config_check.read(facts, node_id)
+        announced = {} if settings is None else record_announcements(member.config, settings)
+        evidence = Evidence(announced_configs=announced, listeners=listeners)
+        if member.broker is not None and node_id in facts.brokers:
+            evidence = await record_broker(self._context, facts, facts.brokers[node_id], evidence)
+        return replace(pending, settings=settings, evidence=evidence, old_process=old_process)
 
     def identify_old_process(self, facts: ClusterFacts, planned: Restart) -> ProcessIdentity | None:
         """Return the process that the restart must replace, or ``None`` if the operator vouches for COMMAND."""
@@ -122,39 +159,6 @@ class Restarts:
             reason = describe_unseen_restarts([planned.node_id])
             raise StepError(f"Node {planned.node_id} cannot be restarted.", [reason], node_id=planned.node_id)
         return None
-
-    async def launch(
-        self, pending: PendingRestart, *, hold: Hold | None = None, queue: Sequence[PendingRestart] = ()
-    ) -> None:
-        """Run COMMAND for a node, after storing that it may be down from now on."""
-        context = self._context
-        restarter = context.restarter
-        assert restarter is not None
-        node_id = pending.node_id
-        request = build_request(context, pending.planned, pending.roles)
-        arguments = restarter.list_arguments(request)
-        message = f"{describe_restart(pending.planned)} {self.order.format_position(node_id)}".rstrip()
-        is_first_attempt = node_id not in context.state.begun_ids
-
-        await trio.lowlevel.checkpoint_if_cancelled()
-        with context.interruption.defer(partial(context.emit, EventKind.NOTICE, restarter.stop_notice, node_id)):
-            delete_script(context)
-            context.journal.launch(pending, hold=hold, queue=queue)
-            update_script(context)
-            context.emit(EventKind.RESTARTING, message, node_id, command=arguments, restart=request.as_json())
-            try:
-                with context.clock.wait("COMMAND is running.", node_id):
-                    await restarter.restart(request)
-            except trio.Cancelled:
-                context.awaited = restarter.cancellation
-                raise
-            except StepError as error:
-                if isinstance(error, LaunchError) and is_first_attempt:
-                    context.journal.cancel_launch(node_id)
-                else:
-                    context.journal.record_failure(node_id)
-                raise
-            context.journal.record_return(node_id)
 
     def withdraw(self, node_id: int) -> None:
         """Leave a queued node to the next plan, since it may be running by now."""
@@ -168,35 +172,66 @@ class Restarts:
         self.watch.add_withdrawn(pending.node_id)
 
     async def verify_pending(self) -> None:
-        """Verify each node whose COMMAND has run, and record it as done."""
+        """Verify each node whose COMMAND has run, and record it as done. Up to a batch's size, they share a watch."""
         context = self._context
-        for pending in list(context.state.pending.values()):
-            assert pending.stage is RestartStage.RETURNED
-            node_id = pending.node_id
-            if pending.old_process is None:
-                # Nothing tells the old process from the new one, and it may still seem to fetch.
-                await trio.sleep(DETECTION_S)
-            await trio.lowlevel.checkpoint()
-            try:
-                coverage = await self.verify(pending, context.options.stable_for_s)
-            except StepError:
-                facts = context.last_facts
-                process = None if facts is None else context.identify_process(facts, node_id)
-                context.journal.record_failure(node_id, process)
-                raise
-            if pending.pause_s:
-                message = f"The plan pauses for {pending.pause_s} s."
-                with context.clock.wait(message, limit_s=pending.pause_s):
-                    context.emit(EventKind.WAITING, message)
-                    await trio.sleep(pending.pause_s)
+        while returned := [pending for pending in context.state.begun if pending.stage is RestartStage.RETURNED]:
+            batch = [pending for pending in returned if pending.planned.release == returned[0].planned.release]
+            await self._finish(batch[: context.goal.batch_size])
 
+    async def _finish(self, batch: Sequence[PendingRestart]) -> None:
+        context = self._context
+        if any(pending.old_process is None for pending in batch):
+            # Nothing tells the old process from the new one, and it may still seem to fetch.
+            await trio.sleep(DETECTION_S)
+        await trio.lowlevel.checkpoint()
+        try:
+            coverages = await self.verify(batch, context.options.stable_for_s)
+        except StepError as error:
+            self._record_failure(batch, error)
+            raise
+        if pause_s := sum(pending.pause_s for pending in batch):
+            message = f"The plan pauses for {pause_s} s."
+            with context.clock.wait(message, limit_s=pause_s):
+                context.emit(EventKind.WAITING, message)
+                await trio.sleep(pause_s)
+
+        for pending, coverage in zip(batch, coverages, strict=True):
+            node_id = pending.node_id
             context.journal.record_verification(node_id, self.watch.get_process(node_id), coverage.gaps)
             context.spent_permits |= pending.permits
+            context.progress.verified_count += 1
             message = f"Done. {coverage.describe()} {self._config_check.summarize(pending)}".rstrip()
             context.emit(EventKind.RESTARTED, message, node_id, verified=coverage.verified, notVerified=coverage.gaps)
 
-    async def verify(self, pending: PendingRestart, stable_for_s: float = 0) -> Coverage:
-        """Verify one node, without recording the result."""
-        verification = Verification(self._context, pending, self.watch, self._config_check)
-        await verification.run(self.operator_check, stable_for_s)
-        return verification.coverage
+    def _record_failure(self, batch: Sequence[PendingRestart], error: StepError) -> None:
+        """Mark the nodes that the failure blames, or else all. Any other is only verified again, as it may be fine."""
+        context = self._context
+        facts = context.last_facts
+        node_ids = [pending.node_id for pending in batch]
+        for node_id in [node_id for node_id in node_ids if node_id in error.blamed_ids] or node_ids:
+            process = None if facts is None else context.identify_process(facts, node_id)
+            context.journal.record_failure(node_id, process)
+
+    async def verify(self, batch: Sequence[PendingRestart], stable_for_s: float = 0) -> list[Coverage]:
+        """Verify these nodes together, without recording the result."""
+        nodes = [Verification(self._context, pending, self.watch, self._config_check) for pending in batch]
+        await verify_together(self._context, nodes, self.operator_check, stable_for_s)
+        return [node.coverage for node in nodes]
+
+
+def _describe_restart(observation: Observation, action: Action) -> PendingRestart:
+    """Return the record of a restart, as far as the plan shows it."""
+    planned = action.restart
+    assert planned is not None
+    member = observation.plan.situation.members[planned.node_id]
+    *_, last_of_step = (other for other in observation.actions if other.step is action.step)
+    return PendingRestart(
+        planned=planned,
+        roles=format_roles(member),
+        permits=action.permits - {name_start_permit(planned.node_id)},
+        pause_s=action.step.pause_s if action is last_of_step else 0,
+        previous_release=member.release if isinstance(member.release, str) else None,
+        settings=None,
+        evidence=None,
+        old_process=None,
+    )

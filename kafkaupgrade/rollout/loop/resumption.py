@@ -4,6 +4,8 @@
 * After a crash during COMMAND, the run waits for the node, and then does the same.
 * If the run ended while it verified the node, the node is verified again.
 * A node that was to start together with it starts now, if it is still down.
+* Of a batch, the nodes that are down start first. Then those that have restarted are verified. Only then does COMMAND
+  stop a node again, one at a time, since the batch has just failed.
 
 If the node still serves on its old release, any step that the plan now puts before its restart comes first.
 ``--restart-all`` also repeats a finished node that has restarted since, as in a rollback.
@@ -12,6 +14,7 @@ If the node still serves on its old release, any step that the plan now puts bef
 from __future__ import annotations
 
 from dataclasses import replace
+from enum import Enum, auto
 
 import trio
 
@@ -22,7 +25,7 @@ from kafkaupgrade.rollout.actions import Action
 from kafkaupgrade.rollout.checks.change_check import find_deviation
 from kafkaupgrade.rollout.checks.gates import pass_stop_gate
 from kafkaupgrade.rollout.checks.node_states import is_down, is_serving, is_unseen, try_inspection
-from kafkaupgrade.rollout.context import RunContext
+from kafkaupgrade.rollout.context import RunContext, get_only_id
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.loop.observation import Observation, observe
 from kafkaupgrade.rollout.loop.restarts import Restarts
@@ -32,23 +35,48 @@ _START_S = 60
 """How long to wait for the effect of a COMMAND whose end was not seen. It may have returned before the restart."""
 
 
+class _Need(Enum):
+    """What COMMAND must do for a pending node."""
+
+    START = auto()
+    RESTART = auto()
+
+
 async def finish_pending(context: RunContext, restarts: Restarts) -> None:
     """Run COMMAND again where it has not had its effect, and verify the nodes. Raises ``StepError``."""
     restarts.watch.begin(context.state.pending.values())
+    await _wait_for_effects(context)
+    running_ids = []
     for node_id in list(context.state.pending):
-        if pending := await _prepare_repetition(context, restarts, context.state.pending[node_id]):
-            restarts.watch.begin({**context.state.pending, node_id: pending}.values())
-            await restarts.launch(pending)
+        match await _examine(context, restarts, context.state.pending[node_id]):
+            case _Need.START:
+                await _repeat(context, restarts, context.state.pending[node_id])
+            case _Need.RESTART:
+                running_ids.append(node_id)
     await restarts.verify_pending()
+
+    for node_id in running_ids:
+        if pending := await _pass_gate(context, restarts, context.state.pending[node_id]):
+            await _repeat(context, restarts, pending)
+            await restarts.verify_pending()
+
+
+async def _repeat(context: RunContext, restarts: Restarts, pending: PendingRestart) -> None:
+    restarts.watch.begin({**context.state.pending, pending.node_id: pending}.values())
+    await restarts.launcher.launch([pending])
 
 
 async def check_pending(context: RunContext, restarts: Restarts) -> bool:
     """Raise ``StepError`` unless `finish_pending` could begin now. Returns whether all its nodes serve."""
-    records = list(context.state.pending.values())
-    repetitions = [await _prepare_repetition(context, restarts, pending) for pending in records]
-    if not any(repetitions):
+    await _wait_for_effects(context)
+    repeats_command = False
+    for pending in list(context.state.pending.values()):
+        need = await _examine(context, restarts, pending)
+        if need is _Need.START or (need is _Need.RESTART and await _pass_gate(context, restarts, pending)):
+            repeats_command = True
+    if not repeats_command:
         for pending in context.state.pending.values():
-            await restarts.verify(pending)
+            await restarts.verify([pending])
     return all(is_serving(context, context.last_facts, node_id) for node_id in context.state.pending)
 
 
@@ -64,26 +92,27 @@ async def can_replan_first(context: RunContext) -> bool:
     return all(is_serving(context, facts, node_id) for node_id in node_ids - gone_ids)
 
 
-async def _prepare_repetition(
-    context: RunContext, restarts: Restarts, pending: PendingRestart
-) -> PendingRestart | None:
-    """Return the restart to launch, after passing the gate for that, or ``None`` if COMMAND must not run."""
+async def _examine(context: RunContext, restarts: Restarts, pending: PendingRestart) -> _Need | None:
+    """Return what COMMAND must do for a node, or else record why it must not run."""
     if pending.stage is RestartStage.RETURNED:
         return None
-    facts = await _wait_for_effect(context, pending)
+    facts = await try_inspection(context)
     if pending.stage is RestartStage.QUEUED:
         if is_down(context, facts, pending):
-            return pending
+            return _Need.START
         restarts.withdraw(pending.node_id)
         return None
     if _has_taken_effect(context, facts, pending):
         context.journal.record_return(pending.node_id)
         context.emit(EventKind.NOTICE, "It has restarted, so COMMAND is not run again.", pending.node_id)
         return None
-    if is_down(context, facts, pending):
-        return pending
+    return _Need.START if is_down(context, facts, pending) else _Need.RESTART
 
-    if is_serving(context, facts, pending.node_id):
+
+async def _pass_gate(context: RunContext, restarts: Restarts, pending: PendingRestart) -> PendingRestart | None:
+    """Return the restart of a running node once it may be stopped, or ``None`` if it is left to the plan."""
+    # No plan fits while another node of the batch is broken.
+    if all(is_serving(context, context.last_facts, node_id) for node_id in context.state.pending):
         # Days may have passed since the plan.
         observation = await observe(context)
         if _is_superseded(context, pending, observation):
@@ -113,19 +142,23 @@ def _includes_restart(action: Action, pending: PendingRestart) -> bool:
     return action.restart is not None and action.restart.node_id == pending.node_id
 
 
-async def _wait_for_effect(context: RunContext, pending: PendingRestart) -> ClusterFacts | None:
-    facts = await try_inspection(context)
-    if pending.stage is not RestartStage.LAUNCHED or _has_taken_effect(context, facts, pending):
-        return facts
+async def _wait_for_effects(context: RunContext) -> None:
+    """Wait for the nodes whose COMMAND was running when the earlier run ended."""
+    launched = [pending for pending in context.state.pending.values() if pending.stage is RestartStage.LAUNCHED]
+
+    async def list_awaited_ids() -> list[int]:
+        facts = await try_inspection(context)
+        return [pending.node_id for pending in launched if not _has_taken_effect(context, facts, pending)]
+
+    if not launched or not (node_ids := await list_awaited_ids()):
+        return
     wait_s = min(context.options.wait_s, _START_S)
     message = f"The earlier COMMAND has up to {wait_s:g} s to take effect, and is then run again."
-    with context.clock.wait(message, pending.node_id, limit_s=wait_s) as wait:
-        context.emit(EventKind.WAITING, message, pending.node_id)
-        # The last inspection is never cut short, since it decides whether COMMAND needs a gate.
-        while trio.current_time() < wait.deadline and not _has_taken_effect(context, facts, pending):
+    with context.clock.wait(message, get_only_id(node_ids), limit_s=wait_s) as wait:
+        context.emit_for(node_ids, EventKind.WAITING, message)
+        while trio.current_time() < wait.deadline and node_ids:
             await trio.sleep(waiting.ROUND_PAUSE_S)
-            facts = await try_inspection(context)
-    return facts
+            node_ids = await list_awaited_ids()
 
 
 def _has_taken_effect(context: RunContext, facts: ClusterFacts | None, pending: PendingRestart) -> bool:

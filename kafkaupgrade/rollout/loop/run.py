@@ -20,7 +20,7 @@ from kafkaupgrade.inspection import waiting
 from kafkaupgrade.inspection.liveness import WATCH_S
 from kafkaupgrade.rollout.actions import SNAPSHOTS_PERMIT, Action, Hold
 from kafkaupgrade.rollout.approval.approvals import list_unfinished_goals
-from kafkaupgrade.rollout.checks.gates import pass_health_gate, pass_irreversible_gate, pass_stop_gate
+from kafkaupgrade.rollout.checks.gates import pass_batch_gate, pass_health_gate, pass_irreversible_gate
 from kafkaupgrade.rollout.checks.node_requests import build_last_request
 from kafkaupgrade.rollout.cluster import admin_steps
 from kafkaupgrade.rollout.context import RunContext
@@ -28,9 +28,10 @@ from kafkaupgrade.rollout.endings import reports
 from kafkaupgrade.rollout.endings.balance import find_imbalance
 from kafkaupgrade.rollout.endings.diagnosis import diagnose
 from kafkaupgrade.rollout.endings.rollback_script import delete_script
-from kafkaupgrade.rollout.errors import RolloutError, StepError
+from kafkaupgrade.rollout.errors import PauseError, RolloutError, StepError
 from kafkaupgrade.rollout.events import Event, EventKind
 from kafkaupgrade.rollout.loop import opening
+from kafkaupgrade.rollout.loop.limits import enforce_limits
 from kafkaupgrade.rollout.loop.observation import Observation, observe, try_observation
 from kafkaupgrade.rollout.loop.restarts import Restarts
 from kafkaupgrade.rollout.loop.resumption import can_replan_first, check_pending, finish_pending
@@ -185,7 +186,7 @@ class Run:
         if first is not None and (ending := self._stop_for_manual_work(first)):
             return ending
         if first is not None and first.restart is not None and first.restart.ok_to_stop is not None:
-            await pass_stop_gate(context, first.restart.node_id)
+            await pass_batch_gate(context, [action.node_id for action in self._restarts.list_next_batch(observation)])
         elif first is None or first.hold is not None:
             await pass_health_gate(context)
         return reports.report_readiness(context, opening.describe_outlook(context, observation.actions))
@@ -194,8 +195,11 @@ class Run:
         """Take one action, or return the last event."""
         context = self._context
         if not observation.actions:
+            context.progress.end_rounds()
             return await self._complete(observation)
         action = observation.actions[0]
+        if action.restart is None:
+            context.progress.end_rounds()
         if ending := self._stop_for_manual_work(action):
             return ending
 
@@ -208,10 +212,16 @@ class Run:
             await self._restarts.operator_check.run_before_irreversible_step(request)
             observation = await self._pass_hold(action)
 
-        if action.restart is None:
-            await self._take_step(observation)
-        else:
-            await self._restarts.take_next(observation, hold)
+        try:
+            # After the last node there is nothing to pause before, since the run ends at a hold.
+            if any(later.restart is not None for later in observation.actions):
+                enforce_limits(context)
+            if action.restart is None:
+                await self._take_step(observation)
+            else:
+                await self._restarts.take_next(observation, hold)
+        except PauseError as pause:
+            return reports.report_pause(context, pause.limit, observation.actions)
         return None
 
     def _stop_for_manual_work(self, action: Action) -> Event | None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import codecs
 import os
+import re
 import sys
 from collections.abc import Callable
 from contextlib import suppress
@@ -18,6 +19,8 @@ _CHUNK_BYTES = 2**20
 _TAIL_CHARACTERS = 4096
 _LAST_LINE_COUNT = 2
 _MAX_LINE_CHARACTERS = 160
+_LINE_END = re.compile(r"\r?\n|\r(?=[^\n])")
+"""A carriage return would overwrite the prefix. One at the end may be half of a line end."""
 
 
 def write_to_stderr(text: str) -> None:
@@ -25,6 +28,28 @@ def write_to_stderr(text: str) -> None:
     with suppress(OSError, ValueError):
         sys.stderr.write(text)
         sys.stderr.flush()
+
+
+class LinePrefixer:
+    """Passes on whole lines with a prefix, so that the output of several COMMANDs does not mix within a line."""
+
+    def __init__(self, prefix: str, on_output: Callable[[str], object]) -> None:
+        self._prefix = prefix
+        self._on_output = on_output
+        self._unfinished_line = ""
+
+    def write(self, text: str) -> None:
+        """Pass on the lines that this text completes."""
+        *lines, self._unfinished_line = _LINE_END.split(self._unfinished_line + text)
+        if lines:
+            self._on_output("".join(f"{self._prefix}{line}\n" for line in lines))
+        if len(self._unfinished_line) > _TAIL_CHARACTERS:
+            self.close()
+
+    def close(self) -> None:
+        """End an unfinished line."""
+        if self._unfinished_line:
+            self.write("\n")
 
 
 class CommandOutput:

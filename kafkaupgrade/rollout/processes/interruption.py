@@ -13,13 +13,13 @@ class Interruption:
 
     def __init__(self) -> None:
         self.scope = trio.CancelScope()
-        self._is_requested = False
+        self.is_requested = False
         self._on_deferred: Callable[[], object] | None = None
 
     def request(self) -> None:
         """End the run. The first request lets a restart finish. This must be called in the run's trio thread."""
-        is_repeated = self._is_requested
-        self._is_requested = True
+        is_repeated = self.is_requested
+        self.is_requested = True
         if self._on_deferred is None or is_repeated:
             self.scope.cancel()
         else:
@@ -27,7 +27,7 @@ class Interruption:
 
     def request_once(self) -> None:
         """Call `request`, unless that would count as a repetition."""
-        if not self._is_requested:
+        if not self.is_requested:
             self.request()
 
     @contextmanager
@@ -38,5 +38,5 @@ class Interruption:
             yield
         finally:
             self._on_deferred = None
-            if self._is_requested:
+            if self.is_requested:
                 self.scope.cancel()

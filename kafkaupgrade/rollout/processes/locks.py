@@ -8,16 +8,18 @@ machine, which inherits its lock for good. So each COMMAND gets a new lock file,
   still stop the node, even one that has closed the descriptor, as sudo does.
 * ``PID HOST script``: the rollback script, for which the file alone is the lock, since a shell has no ``flock``.
 
-The file is deleted only once that has ended.
+The file is deleted only once that has ended. The further COMMANDs of a batch get files with a number appended.
 """
 
 from __future__ import annotations
 
+import glob
 import os
 import platform
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from itertools import count
 from pathlib import Path
 
 from kafkaproto.records.files import open_private
@@ -67,13 +69,16 @@ class StateLocks:
         self._state_file = state_file
         self._run_lock = name_run_lock(state_file)
         self._command_lock = name_command_lock(state_file)
+        self._held_paths: set[Path] = set()
 
     @contextmanager
     def hold_for_run(self) -> Iterator[None]:
         """Exclude other runs during the block."""
         with self._hold(self._run_lock):
             try:
-                self._clear_command_lock()
+                numbered_locks = self._command_lock.parent.glob(f"{glob.escape(self._command_lock.name)}.[0-9]*")
+                for path in (self._command_lock, *sorted(numbered_locks)):
+                    self._clear_command_lock(path)
                 yield
             finally:
                 _delete(self._run_lock)
@@ -81,13 +86,17 @@ class StateLocks:
     @contextmanager
     def hold_for_command(self) -> Iterator[CommandLock]:
         """Yield the lock of a new COMMAND."""
-        with self._hold(self._command_lock) as descriptor:
+        paths = (Path(f"{self._command_lock}.{number}") if number else self._command_lock for number in count())
+        path = next(path for path in paths if path not in self._held_paths)
+        with self._hold(path) as descriptor:
             lock = CommandLock(descriptor)
+            self._held_paths.add(path)
             try:
                 yield lock
             finally:
                 if not lock.is_needed:
-                    _delete(self._command_lock)
+                    self._held_paths.remove(path)
+                    _delete(path)
 
     @contextmanager
     def _hold(self, path: Path) -> Iterator[int]:
@@ -106,9 +115,9 @@ class StateLocks:
         except OSError as error:
             raise RolloutError(f"--state-file {self._state_file}: cannot open {path}: {error.strerror}") from None
 
-    def _clear_command_lock(self) -> None:
+    def _clear_command_lock(self, path: Path) -> None:
         """Delete the lock of an earlier COMMAND, if that has ended."""
-        with os.fdopen(self._open(self._command_lock), encoding="utf-8", errors="replace") as file:
+        with os.fdopen(self._open(path), encoding="utf-8", errors="replace") as file:
             last_line = file.read(_MAX_LOCK_BYTES).strip().rpartition("\n")[2]
             is_held = not _try_lock(file.fileno())
         pid, _, rest = last_line.partition(" ")
@@ -118,19 +127,17 @@ class StateLocks:
         if scope == SCRIPT_SCOPE and (not is_local or is_process_running(int(pid))):
             raise RolloutError(
                 f"--state-file {self._state_file}: its rollback script may be running (process {pid} on {host}); "
-                f"if it is not, delete the lock {self._command_lock}"
+                f"if it is not, delete the lock {path}"
             )
         prefix = f"--state-file {self._state_file}: COMMAND of an earlier run"
         if scope == _GROUP and (not is_local or is_group_running(int(pid))):
             raise RolloutError(
                 f"{prefix} was terminated, but its process group {pid} on {host} may still run; end that, or delete "
-                f"the lock {self._command_lock} if the group is no longer that of COMMAND"
+                f"the lock {path} if the group is no longer that of COMMAND"
             )
         if is_held and (not is_local or is_process_running(int(pid))):
-            raise RolloutError(
-                f"{prefix} (process {pid or 'unknown'}) still holds the lock {self._command_lock}; wait until it ends"
-            )
-        self._command_lock.unlink()
+            raise RolloutError(f"{prefix} (process {pid or 'unknown'}) still holds the lock {path}; wait until it ends")
+        path.unlink()
 
 
 def _delete(path: Path) -> None:

@@ -5,13 +5,13 @@ from __future__ import annotations
 import inspect
 import tempfile
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from typing import Protocol
 
 import trio
 
 from kafkaupgrade.rollout.errors import CommandError, LaunchError, RolloutError
-from kafkaupgrade.rollout.processes.command_output import CommandOutput
+from kafkaupgrade.rollout.processes.command_output import CommandOutput, LinePrefixer
 from kafkaupgrade.rollout.processes.command_template import CommandTemplate, NodeRestart, describe_exit
 from kafkaupgrade.rollout.processes.locks import CommandLock, StateLocks
 from kafkaupgrade.rollout.processes.process_groups import end_group
@@ -23,8 +23,8 @@ class Restarter(Protocol):
     uses_host: bool
     stop_notice: str
     """What a first and a second interruption do during a restart."""
-    cancellation: str | None
-    """What has become of a restart that was cancelled."""
+    cancellations: list[str]
+    """What has become of each restart that was cancelled."""
 
     def list_arguments(self, node: NodeRestart) -> list[str] | None:
         """Return the command line that restarts the node, if there is one."""
@@ -44,7 +44,7 @@ class FunctionRestarter:
         # Nothing can end a thread, and the lock must outlast it.
         if inspect.iscoroutinefunction(function):
             self.stop_notice += " Interrupt again to cancel it, which may leave the node down."
-        self.cancellation: str | None = None
+        self.cancellations: list[str] = []
 
     def list_arguments(self, node: NodeRestart) -> None:
         """Return ``None``, since a function has no command line."""
@@ -56,27 +56,39 @@ class FunctionRestarter:
             if inspect.iscoroutinefunction(self._function):
                 result = self._function(node)
             else:
-                result = await trio.to_thread.run_sync(self._function, node)
+                # With the shared limiter, part of a large batch would wait for a thread.
+                result = await trio.to_thread.run_sync(self._function, node, limiter=trio.CapacityLimiter(1))
             if inspect.isawaitable(result):
                 await result
         except trio.Cancelled:
-            self.cancellation = f"The restart function was cancelled, so node {node.node_id} may be down."
+            self.cancellations.append(f"The restart function was cancelled, so node {node.node_id} may be down.")
             raise
         except Exception as error:
             raise CommandError(node.node_id, f"The function raised {error!r}.") from error
 
 
 class CommandRestarter:
-    """Runs COMMAND without a shell. Raises ``RolloutError`` if it has a misspelled placeholder or cannot be found."""
+    """Runs COMMAND without a shell. Raises ``RolloutError`` if it has a misspelled placeholder or cannot be found.
+
+    With ``names_nodes``, each line of its output begins with the node.
+    """
 
     stop_notice = "Stopping once COMMAND has ended. Interrupt again to terminate it, which may leave the node down."
 
-    def __init__(self, arguments: Sequence[str], locks: StateLocks, on_output: Callable[[str], object]) -> None:
-        self.cancellation: str | None = None
+    def __init__(
+        self,
+        arguments: Sequence[str],
+        locks: StateLocks,
+        on_output: Callable[[str], object],
+        *,
+        names_nodes: bool = False,
+    ) -> None:
+        self.cancellations: list[str] = []
         self.template = CommandTemplate(arguments, "COMMAND")
         self.uses_host = self.template.uses_host
         self._on_output = on_output
         self._locks = locks
+        self._names_nodes = names_nodes
 
     def list_arguments(self, node: NodeRestart) -> list[str]:
         """Return COMMAND with the node's values. Raises ``RolloutError`` if its program cannot be found."""
@@ -94,29 +106,31 @@ class CommandRestarter:
                 raise LaunchError(message, [f"{error}."]) from None
 
             lock.guard(process.pid)
-            output = CommandOutput(output_file, self._on_output)
+            on_output = self._on_output
+            if self._names_nodes:
+                on_output = stack.enter_context(closing(LinePrefixer(f"[node {node.node_id}] ", on_output))).write
+            output = CommandOutput(output_file, on_output)
             try:
                 exit_code = await output.follow(process)
             except trio.Cancelled:
-                await self._terminate(node, process, lock)
+                self.cancellations.append(await self._terminate(node, process, lock))
                 raise
             lock.release()
 
         if exit_code:
             raise CommandError(node.node_id, describe_exit("COMMAND", exit_code), output.last_lines)
 
-    async def _terminate(self, node: NodeRestart, process: trio.Process, lock: CommandLock) -> None:
+    async def _terminate(self, node: NodeRestart, process: trio.Process, lock: CommandLock) -> str:
+        """End COMMAND, and return a sentence on the result."""
         if process.poll() is not None:
             # It has just finished, and what it leaves running may be the node itself.
             lock.release()
-            self.cancellation = f"COMMAND has ended with {process.returncode}, but node {node.node_id} is not verified."
-            return
+            return f"COMMAND has ended with {process.returncode}, but node {node.node_id} is not verified."
         lock.guard(process.pid, whole_group=True)
         if await end_group(process):
             lock.release()
-            self.cancellation = f"COMMAND was terminated, so node {node.node_id} may be down."
-        else:
-            self.cancellation = (
-                f"COMMAND has not ended even after SIGKILL, and may still stop node {node.node_id}. "
-                f"No run begins until its process group {process.pid} has ended."
-            )
+            return f"COMMAND was terminated, so node {node.node_id} may be down."
+        return (
+            f"COMMAND has not ended even after SIGKILL, and may still stop node {node.node_id}. "
+            f"No run begins until its process group {process.pid} has ended."
+        )

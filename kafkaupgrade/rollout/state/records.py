@@ -240,7 +240,7 @@ class State:
     passed_holds: frozenset[str] = frozenset()
     """The irreversible steps that have begun."""
     pending: Mapping[int, PendingRestart] = field(default_factory=dict)
-    """At most one node, except that all nodes that were down start together."""
+    """One node, one batch, or all nodes that were down, which start together."""
     restarted: tuple[ChangedNode, ...] = ()
     """The nodes that are done for the present goal."""
     other_changes: tuple[ChangedNode, ...] = ()

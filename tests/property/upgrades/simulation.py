@@ -155,7 +155,7 @@ class SimulatedCluster:
         if node.is_broker:
             endpoints = (endpoint_of(build_broker_listener(node)),)
             offset = self.raft.log.end_offset
-            self.raft.broker_state.add(node_id, endpoints, rack=None, release=config.facts, offset=offset)
+            self.raft.broker_state.add(node_id, endpoints, rack=node.rack, release=config.facts, offset=offset)
         plaintext_settings: dict[str, str] = {}
         controller = Controller(
             config,

@@ -46,6 +46,7 @@ class NodeSpec:
     """Its controller.quorum.voters."""
     min_isr: int | None = None
     """Its dynamic min.insync.replicas."""
+    rack: str | None = None
 
     @property
     def is_controller(self) -> bool:
@@ -58,7 +59,7 @@ class NodeSpec:
     def __str__(self) -> str:
         return (
             f"node {self.node_id}: {self.roles}, {self.release}, {self.condition}, "
-            f"lists {list(self.voter_list)}, min.insync.replicas {self.min_isr}"
+            f"lists {list(self.voter_list)}, min.insync.replicas {self.min_isr}, rack {self.rack}"
         )
 
 

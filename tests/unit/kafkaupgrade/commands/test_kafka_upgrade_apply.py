@@ -53,9 +53,9 @@ With ``i``, it waits for a child that ignores SIGTERM.
 class Operator:
     """Runs a rolling restart of three mock controllers in a directory."""
 
-    def __init__(self, directory, stack):
+    def __init__(self, directory, stack, nodes="1=4.2,2=4.2,3=4.2", **options):
         self.directory = directory
-        self.cluster = stack.enter_context(running_cluster(nodes="1=4.2,2=4.2,3=4.2"))
+        self.cluster = stack.enter_context(running_cluster(nodes=nodes, **options))
         self._stack = stack
         self._server = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
         self._server.settimeout(TIMEOUT_S)
@@ -248,3 +248,71 @@ def test_command_holds_the_lock_after_a_crash_but_its_daemon_does_not(operator):
         resumed = operator.start()
         operator.serve_restarts(3, 1)
         assert read_last_event(resumed)["event"] == "completed"
+
+
+@pytest.fixture
+def batch_operator(tmp_path):
+    """An operator whose restarts are 2, 3, 4, then 5 and 6 together, and 1."""
+    nodes = [f"{node_id}=4.2" for node_id in range(1, 7)]
+    with ExitStack() as stack:
+        yield Operator(tmp_path, stack, nodes, voters="1,2,3", broker_listen="127.0.0.1:0")
+
+
+@contextmanager
+def accept_batch(operator):
+    """Serve the single restarts, and yield the streams to the COMMANDs of the batch, which run at the same time."""
+    for _ in range(3):
+        with operator.accept_command() as (request, command):
+            operator.restart(request["nodeId"])
+            finish(command)
+    with operator.accept_command() as first, operator.accept_command() as second:
+        yield {request["nodeId"]: command for request, command in (first, second)}
+
+
+def test_failure_in_a_batch_lets_the_other_command_finish_and_output_names_its_node(batch_operator):
+    process = batch_operator.start("--yes --batch 2")
+    with accept_batch(batch_operator) as commands:
+        finish(commands[5], exit_code=b"3")
+        batch_operator.restart(6)
+        finish(commands[6])
+    output, errors = process.communicate(timeout=TIMEOUT_S)
+
+    assert process.returncode == 1
+    assert "[nodes 5, 6] Checking that they can be stopped together." in output
+    assert "Begun, but not verified: nodes 5, 6." in output
+    assert "The output of COMMAND for node 5 ended with:" in output
+    assert sorted(errors.splitlines()) == [f"[node {node_id}] output of COMMAND" for node_id in range(2, 7)]
+
+
+def test_repeated_interrupt_terminates_each_command_of_a_batch(batch_operator):
+    process = batch_operator.start("--yes --batch 2 --format json")
+    with accept_batch(batch_operator) as commands:
+        interrupt(process)
+        os.killpg(process.pid, signal.SIGINT)
+        ending = read_last_event(process)
+
+        assert [command.read() for command in commands.values()] == [b"", b""]
+    assert (ending["event"], ending["pendingNodeIds"]) == ("interrupted", [5, 6])
+    assert all(f"node {node_id} may be down" in ending["seen"][0] for node_id in (5, 6))
+    assert not list(batch_operator.directory.glob("*.lock*"))
+
+
+def test_each_command_of_a_killed_batch_excludes_a_run_and_the_rollback(batch_operator):
+    process = batch_operator.start("--yes --batch 2")
+    with accept_batch(batch_operator) as commands:
+        process.kill()
+        process.wait()
+        finish(commands[5])
+        assert commands[5].read() == b""
+
+        assert_error(batch_operator.start(), "still holds the lock")
+        rollback = subprocess.run(
+            ["sh", "kafka-upgrade-state.json.rollback.sh"],
+            cwd=batch_operator.directory,
+            env={**os.environ, "RESTORED": "yes"},
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        assert (rollback.returncode, "command.lock.1" in rollback.stderr) == (1, True)
+        finish(commands[6])

@@ -78,7 +78,7 @@ class ServingCluster:
         run_options = replace(RunOptions(state_file=self.state_file, wait_s=5, stable_for_s=WATCH_S), **options)
         return await apply_plan_async(
             goal or Goal(restart_all=True),
-            self._restart,
+            self.restart,
             run_options,
             on_event=self._record,
             verify=verify and check,
@@ -89,7 +89,7 @@ class ServingCluster:
         self.events.append(event)
         self.on_event(event)
 
-    async def _restart(self, request):
+    async def restart(self, request):
         node_id = request.node_id
         if node_id in self.simulated.processes:
             await self.simulated.stop(node_id)

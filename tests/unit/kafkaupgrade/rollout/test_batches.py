@@ -1,0 +1,125 @@
+"""Tests runs with batches, on controller 1 and the mock brokers 10 to 15.
+
+Brokers 10 and 13, 11 and 14, and 12 and 15 share no partition. So the order is 1, 10, [11, 14], [12, 15], 13.
+"""
+
+import uuid
+from contextlib import asynccontextmanager
+from itertools import product
+from unittest import mock
+
+import trio
+
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaupgrade import Goal
+from mockcontroller.decisions.configs import static_configs
+from mockcontroller.state.broker_state import LogDirectory
+from tests.property.upgrades.specs import ClusterSpec, NodeSpec, TopicSpec
+from tests.property.upgrades.startup import simulate
+from tests.unit.kafkaupgrade.rollout.serving_cluster import QUICK, SHORT_LAG_TIME, ServingCluster, virtually
+
+GOAL = Goal(restart_all=True, batch_size=4)
+BATCH = [11, 14]
+_ASSIGNMENTS = [
+    replicas[shift:] + replicas[:shift] for replicas in product((10, 13), (11, 14), (12, 15)) for shift in range(3)
+]
+
+
+@asynccontextmanager
+async def serve_brokers(directory):
+    roles = {1: "controller", **dict.fromkeys(range(10, 16), "broker")}
+    nodes = tuple(NodeSpec(node_id, "4.2", role, voter_list=(1,)) for node_id, role in roles.items())
+    topics = (TopicSpec("orders", tuple(_ASSIGNMENTS), min_isr=2),)
+    spec = ClusterSpec(nodes=nodes, voters=(1,), is_dynamic=False, metadata_version="4.2", topics=topics)
+    with mock.patch.object(static_configs, "list_controller_settings", return_value=SHORT_LAG_TIME):
+        async with simulate(spec) as simulated:
+            cluster = ServingCluster(simulated, directory / "state.json")
+            # Only the batches are of interest.
+            await cluster.apply(goal=GOAL, accept=["quorum"], max_nodes=1, **QUICK)
+            cluster.events.clear()
+            cluster.restarted_ids.clear()
+            yield cluster
+
+
+def list_gates(cluster, node_ids):
+    return [event.message for event in cluster.list_events("gate") if event.fields.get("nodeIds") == node_ids]
+
+
+@virtually
+async def test_nodes_of_a_batch_get_every_check_with_one_watch(tmp_path):
+    async with serve_brokers(tmp_path) as cluster:
+        checked_ids = []
+
+        ending = await cluster.apply(goal=GOAL, max_nodes=4, verify=lambda node: checked_ids.append(node.node_id))
+
+        assert (ending.kind, cluster.restarted_ids) == ("paused", [10, *BATCH, 12]), ending
+        alone, *together, _ = (event.fields["verified"] for event in cluster.list_events("restarted"))
+        assert "leadership" in alone
+        assert together == [alone, alone]
+        assert sorted(checked_ids) == [10, 10, 11, 12, 14]
+        assert list_gates(cluster, BATCH).count("Checking that the cluster stays healthy for 8 s.") == 1
+
+
+@virtually
+async def test_failure_names_each_broken_node_of_the_batch_with_its_acceptance(tmp_path):
+    async with serve_brokers(tmp_path) as cluster:
+
+        def lose_volume(node_id):
+            if node_id in BATCH:
+                cluster.simulated.raft.broker_state.directories[node_id] = LogDirectory(uuid.UUID(int=1000 + node_id))
+
+        cluster.on_start = lose_volume
+
+        ending = await cluster.apply(goal=GOAL, **QUICK)
+
+        assert (ending.kind, ending.fields["pendingNodeIds"]) == ("failed", BATCH)
+        assert sorted(ending.fields["accept"]) == ["new-directory=11", "new-directory=14"]
+        assert "Also failed: node" in ending.message
+        last, other, *_ = ending.fields["goBackRestarts"]
+        assert (last["nodeId"], other["nodeId"]) == (14, 11)
+        assert "--awaiting-repair 11" in last["okToStop"]
+
+        ending = await cluster.apply(goal=GOAL, accept=ending.fields["accept"], max_nodes=2, **QUICK)
+
+        assert (ending.kind, cluster.restarted_ids) == ("paused", [10, *BATCH])
+
+
+@virtually
+async def test_failed_command_lets_the_other_finish_which_is_verified_before_the_repetition(tmp_path):
+    async with serve_brokers(tmp_path) as cluster:
+        restart = cluster.restart
+
+        async def fail_for_first(request):
+            if request.node_id == BATCH[0]:
+                await trio.sleep(1)
+                raise OSError("no route to the host")
+            await restart(request)
+
+        cluster.restart = fail_for_first
+        ending = await cluster.apply(goal=GOAL, **QUICK)
+
+        assert (ending.kind, ending.node_id, ending.fields["pendingNodeIds"]) == ("failed", 11, BATCH)
+        assert cluster.restarted_ids == [10, 14]
+        assert 14 in cluster.simulated.processes
+
+        cluster.restart = restart
+        cluster.events.clear()
+        await cluster.apply(goal=GOAL, max_nodes=2, **QUICK)
+
+        order = [(event.kind, event.node_id) for event in cluster.events if event.kind in ("restarting", "restarted")]
+        assert order == [("restarted", 14), ("restarting", 11), ("restarted", 11)]
+
+
+@virtually
+async def test_broker_that_dies_before_the_gate_is_not_excused_by_its_batch(tmp_path):
+    async with serve_brokers(tmp_path) as cluster:
+
+        def fail_directory(node_id, response):
+            if node_id == 14 and list_gates(cluster, BATCH):
+                response.results[0].error_code = 56
+
+        cluster.edit(ApiKey.DESCRIBE_LOG_DIRS, fail_directory)
+
+        ending = await cluster.apply(goal=GOAL, **QUICK)
+
+        assert (ending.kind, ending.node_id, cluster.restarted_ids) == ("failed", 14, [10])
