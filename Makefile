@@ -52,7 +52,7 @@ unexport PYTHONDONTWRITEBYTECODE
 # The groups of `make help`. Each target's text is the comment after its ##.
 DAILY_WORK := setup serve check test lint fmt generate docs clean help
 LONG_TESTS := test-core test-debian test-nightly test-extended sanitize lowest-test fuzz differential histories plan-test \
-	replan-test gate-test resume-test upgrade-test tools-test live-test nodes-test follow-test clients-test suites-test \
+	replan-test gate-test resume-test batch-test upgrade-test tools-test live-test nodes-test follow-test clients-test suites-test \
 	failure-points wireshark-test capture-test handshake-test kill-test power-test disk-test bench
 RELEASING  := wheel dist workflows pictures schemas lock
 .PHONY: force kerberos $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
@@ -199,6 +199,10 @@ gate-test: setup ## apply plans to mock clusters that are damaged, or in which a
 resume-test: setup ## kill apply at each of its steps on mock clusters, and resume it (CLUSTERS=5, FIRST=0, KAFKAPROTO_SEED=n)
 	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),5) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -rfEP \
 		--numprocesses auto --maxprocesses 4 tests/property/upgrades/test_resumption.py tests/property/upgrades/test_transitions.py
+
+batch-test: setup ## roll mock clusters in batches, with wrong racks, moving replicas, failures and kills (CLUSTERS=50, FIRST=0, KAFKAPROTO_SEED=n)
+	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),50) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -rfEP \
+		--numprocesses auto --maxprocesses 4 tests/property/upgrades/test_batches.py
 
 tools-test: setup ## our tools under every fault, and on real clusters of each release (RELEASES="x.y.z ...")
 	$(LONG) KAFKAPROTO_RELEASES="$(RELEASES)" $(BIN)/pytest -q tests/soak/test_tool_faults.py \

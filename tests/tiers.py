@@ -12,6 +12,7 @@ CORE_EXPRESSION = "core"
 EXTENDED = (
     "tests/differential/",
     "tests/interop/",
+    "tests/property/upgrades/test_batches.py",
     "tests/property/upgrades/test_repairs.py",
     "tests/property/upgrades/test_resumption.py",
     "tests/property/upgrades/test_transitions.py",

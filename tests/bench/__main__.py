@@ -17,6 +17,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from tests.bench import (
+    batches,
     clusters,
     codec,
     compilation,
@@ -51,6 +52,7 @@ _PARTS = (
     request_log.PART,
     rollout.PART,
     rollout_bytes.PART,
+    batches.PART,
 )
 
 
@@ -78,6 +80,7 @@ def main() -> int:
         *request_log.TARGETS,
         *rollout.TARGETS,
         *rollout_bytes.TARGETS,
+        *batches.TARGETS,
     )
     verdicts = targets.report(rows, options.only or _PARTS, more_targets)
     print("", *verdicts, sep="\n")
@@ -121,6 +124,8 @@ def _measure_parts(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[
         yield from rollout.measure_rows()
     if rollout_bytes.PART in parts:
         yield from rollout_bytes.measure_rows()
+    if batches.PART in parts:
+        yield from batches.measure_rows()
 
 
 if __name__ == "__main__":

@@ -12,6 +12,7 @@ import traceback
 
 import pytest
 
+from .batch_cases import BATCH_CHECKS
 from .cases import CASES
 from .claims import HAZARD_CHECKS
 from .client_cases import CLIENT_CHECKS
@@ -38,6 +39,7 @@ def list_checks(seed, random_count):
         | CLIENT_CHECKS
         | GATE_CHECKS
         | ROLLOUT_CHECKS
+        | BATCH_CHECKS
         | SABOTAGE_CHECKS
         | SERVICE_CHECKS
         | START_CHECKS

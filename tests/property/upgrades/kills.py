@@ -33,9 +33,9 @@ class Killer:
         try:
             with mock.patch("kafkaupgrade.rollout.state.journal.write_state", self._write_state):
                 return await self._rollout.advance()
-        except _Killed:
+        except* _Killed:
             self._is_dead = False
-            return None
+        return None
 
     def _write_state(self, path: Path, state: State) -> None:
         self._pass_point("the state file, before a write")
@@ -43,6 +43,9 @@ class Killer:
         self._pass_point("the state file, after a write")
 
     def _pass_point(self, point: str) -> None:
+        if self._is_dead and self._rollout.goal.batch_size > 1:
+            # Another task of the batch has yet to be cancelled.
+            raise _Killed
         assert not self._is_dead, f"a killed run reached {point}"
         number = len(self.points)
         self.points.append(point)
