@@ -14,6 +14,7 @@ from functools import cached_property
 
 from kafkaupgrade.checks.rules.replicas import find_lagging_brokers
 from kafkaupgrade.facts.members import Member
+from kafkaupgrade.facts.roles import DIRECTORIES_DENIED
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.planning.steps import Restart
@@ -48,10 +49,16 @@ class BatchRules:
         """The brokers that need not go alone."""
         if self.unknown_placement is not None:
             return frozenset()
-        brokers = [member for member in self._situation.broker_members if _may_be_in_batch(self._situation, member)]
         # The gate of a batch excuses the defects of its own nodes, so a defective one would be stopped unnoticed.
-        node_ids = {member.node_id for member in brokers if _is_healthy(member) and not _may_have_hidden_topics(member)}
-        return frozenset(node_ids.difference(find_lagging_brokers(self._situation, with_adding=False)))
+        brokers = [self._situation.members[node_id] for node_id in self.healthy_ids]
+        candidates = [member for member in brokers if _may_be_in_batch(self._situation, member)]
+        return frozenset(member.node_id for member in candidates if not _may_have_hidden_topics(member))
+
+    @cached_property
+    def healthy_ids(self) -> frozenset[int]:
+        """The brokers that are known to run, and to be in sync."""
+        node_ids = frozenset(member.node_id for member in self._situation.broker_members if _is_healthy(member))
+        return node_ids.difference(find_lagging_brokers(self._situation, with_adding=False))
 
     @cached_property
     def unknown_placement(self) -> str | None:
@@ -79,7 +86,9 @@ def _may_be_in_batch(situation: Situation, member: Member) -> bool:
 def _is_healthy(member: Member) -> bool:
     broker = member.broker
     assert broker is not None
-    has_defect = broker.fenced or broker.is_silent or broker.is_lagging or broker.failed_directories != ()
+    # Single restarts do without the directories too, if the principal may not describe them.
+    has_working_directories = broker.failed_directories in ((), DIRECTORIES_DENIED)
+    has_defect = broker.fenced or broker.is_silent or broker.is_lagging or not has_working_directories
     return not has_defect and all(state is True for state in member.states)
 
 

@@ -63,7 +63,9 @@ def _format_batches(node_ids: Sequence[int], batches: Sequence[Batch]) -> str:
 def list_batch_details(situation: Situation, restarts: Sequence[Restart], batches: Sequence[Batch]) -> list[Detail]:
     """Return a paragraph on the batches, or on their absence, if the operator has asked for any."""
     if batches:
-        return [Detail("The brokers of a batch share no partition now. apply checks that again at each batch's gate.")]
+        return [
+            Detail("The brokers of a batch share no partition now. apply checks that again, but ok-to-stop does not.")
+        ]
     if situation.goal.batch_size == 1 or len(restarts) == 1:
         return []
     return [Detail(f"No batch is possible. {explain_single_restarts(situation, restarts)}")]

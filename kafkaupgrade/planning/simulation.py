@@ -67,7 +67,7 @@ class Simulation:
         self._advance(outcome)
 
     def restart(self, step: Step) -> Step:
-        """Start the step's nodes that are down, and then restart the other nodes one at a time.
+        """Start the step's nodes that are down, and then restart the other nodes in order.
 
         In the returned step, each restart has its ``health`` command, and ``ok_to_stop`` if the node may be running.
         The nodes of a batch share no partition, so their single restarts have the same findings as the batch.

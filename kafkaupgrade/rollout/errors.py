@@ -41,6 +41,8 @@ class StepError(Exception):
         """The values of ``--accept`` with which a run would go on."""
         self.suspect_ids = list(suspect_ids)
         """The nodes to look at, if those may be others than ``node_id``."""
+        self.others: list[StepError] = []
+        """The further failures of the same batch."""
 
     @property
     def blamed_ids(self) -> list[int]:
@@ -49,7 +51,7 @@ class StepError(Exception):
 
 
 def merge_failures(failures: Sequence[StepError]) -> StepError:
-    """Return the first failure in a batch, extended by the others. Its remedy stands for them all."""
+    """Return the first failure in a batch, with the others and their reasons."""
     # A failure of the whole cluster reaches each node's check.
     first, *others = {(str(failure), *failure.seen): failure for failure in failures}.values()
     if not others:
@@ -57,7 +59,7 @@ def merge_failures(failures: Sequence[StepError]) -> StepError:
     first.suspect_ids = list(dict.fromkeys(node_id for failure in (first, *others) for node_id in failure.blamed_ids))
     for failure in others:
         first.seen.append(" ".join([str(failure), *failure.seen]))
-        first.accept += [value for value in failure.accept if value not in first.accept]
+        first.others += [failure, *failure.others]
     failed_ids = {failure.node_id for failure in others if failure.node_id is not None}
     if other_ids := sorted(node_id for node_id in failed_ids if node_id != first.node_id):
         first.args = (f"{first} Also failed: {format_all_nodes(other_ids)}.",)

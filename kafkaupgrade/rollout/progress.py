@@ -9,8 +9,6 @@ from typing import NamedTuple
 
 import trio
 
-from kafkaupgrade.text.wording import format_count
-
 
 class Round(NamedTuple):
     """The restart of one node, or of the nodes that restart together."""
@@ -54,19 +52,22 @@ class RunProgress:
         self._is_in_round = False
 
     def describe(self) -> str:
-        """Return the nodes done and the time that the others will take, or nothing outside the restarts."""
+        """Return the nodes done and the time that the others will take, or nothing outside the restarts.
+
+        It is terse, since it shares one line of the terminal with the present wait.
+        """
         if not self._is_in_round:
             return ""
         total_count = self._done_count + sum(remaining.node_count for remaining in self._remaining)
-        done = f"{self._done_count} of {format_count(total_count, 'node')} done"
+        done = f"{self._done_count}/{total_count} done"
         all_durations = [*self._durations[True], *self._durations[False]]
         if not all_durations:
             return done
         present_s, *later_s = (mean(self._durations[part.has_broker] or all_durations) for part in self._remaining)
         present_left_s = max(0, present_s - (trio.current_time() - self._round_start))
-        return f"{done}, about {_format_estimate(present_left_s + sum(later_s))} to go"
+        return f"{done}, ~{_format_estimate(present_left_s + sum(later_s))} to go"
 
 
 def _format_estimate(seconds: float) -> str:
     hours, minutes = divmod(max(1, math.ceil(seconds / 60)), 60)
-    return f"{hours} h {minutes} min" if hours else f"{minutes} min"
+    return f"{hours}h{minutes:02}m" if hours else f"{minutes}m"

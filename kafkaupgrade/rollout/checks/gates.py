@@ -67,7 +67,8 @@ async def pass_batch_gate(context: RunContext, node_ids: Sequence[int]) -> tuple
             has_failed_start=has_seen_start_fail(context, facts, first_id),
             require_healthy=True,
             expected_ids=approval.expected_ids,
-            tolerances=context.tolerances,
+            # A healthy node is not stopped while another of its unfinished batch is broken.
+            tolerances=approval.tolerances if first_id in rules.healthy_ids else context.tolerances,
         )
 
     activity = "Checking that they can be stopped together." if other_ids else "Checking that it can be stopped."

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import NamedTuple
 
 import trio
 
@@ -17,6 +18,17 @@ from kafkaupgrade.rollout.processes.command_template import KEEP, NodeRestart
 _ACTIVITY = "Running the check of --verify."
 _SHORTEST_ATTEMPT_S = 30
 """What an attempt gets even if ``--wait`` ends sooner. A client may need that long to start and to time out."""
+
+
+class _Result(NamedTuple):
+    """Why the check has failed, if it has, and whether the operator has accepted that."""
+
+    reasons: list[str]
+    is_excused: bool = False
+
+    @property
+    def stops_run(self) -> bool:
+        return bool(self.reasons) and not self.is_excused
 
 
 class OperatorCheck:
@@ -36,35 +48,32 @@ class OperatorCheck:
         if self._has_run:
             return
         occasion = f"{BEFORE}{request.node_id}"
-        may_fail = self._accepts(occasion)
-        reasons = await self._run(replace(request, release=KEEP), may_fail=may_fail)
-        if reasons and not may_fail:
-            reasons.insert(0, "Your check fails before the first restart of this run.")
+        result = await self._run(replace(request, release=KEEP), is_accepted=self._accepts(occasion))
+        if result.stops_run:
+            reasons = ["Your check fails before the first restart of this run.", *result.reasons]
             raise RefusalError(reasons, accept=[f"{VERIFY}={occasion}"])
 
     async def run_after_restart(self, request: NodeRestart, on_round: RoundCheck) -> bool:
         """Run the check for a restarted node, and return whether it has passed."""
         node_id = request.node_id
-        may_fail = self._is_failing or self._accepts(node_id)
-        reasons = await self._run(request, node_id, on_round, may_fail=may_fail)
-        if reasons and not may_fail:
+        result = await self._run(request, node_id, on_round, is_accepted=self._accepts(node_id))
+        if result.stops_run:
             raise StepError(
                 f"Your check fails after the restart of node {node_id}.",
-                reasons,
+                result.reasons,
                 node_id=node_id,
                 remedy=f"Repair the cause, and {RESUME}. To go on until the check passes again, add:",
                 accept=[f"{VERIFY}={node_id}"],
             )
-        return not reasons
+        return not result.reasons
 
     async def run_before_irreversible_step(self, request: NodeRestart) -> None:
         """Run the check before the step that ends the chance to roll back."""
-        may_fail = self._accepts(IRREVERSIBLE)
-        reasons = await self._run(request, may_fail=may_fail)
-        if reasons and not may_fail:
+        result = await self._run(request, is_accepted=self._accepts(IRREVERSIBLE))
+        if result.stops_run:
             raise StepError(
                 "Your check fails, so the next step was not taken.",
-                reasons,
+                result.reasons,
                 remedy=f"Repair the cause, and {RESUME}. To take the step nevertheless, add:",
                 accept=[f"{VERIFY}={IRREVERSIBLE}"],
             )
@@ -73,13 +82,13 @@ class OperatorCheck:
         return self._context.acceptances.includes(VERIFY, occasion)
 
     async def _run(
-        self, request: NodeRestart, node_id: int | None = None, on_round: RoundCheck | None = None, *, may_fail: bool
-    ) -> list[str]:
-        """Return the reasons why the check has failed."""
+        self, request: NodeRestart, node_id: int | None = None, on_round: RoundCheck | None = None, *, is_accepted: bool
+    ) -> _Result:
+        """Run the check. ``is_accepted`` says whether ``--accept`` names this occasion."""
         context = self._context
         verifier = context.verifier
         if verifier is None:
-            return []
+            return _Result([])
         self._has_run = True
         deadline = trio.current_time() + context.options.wait_s
 
@@ -90,13 +99,14 @@ class OperatorCheck:
             return [f"The check of --verify did not end within {limit_s:.0f} s."]
 
         context.emit(EventKind.NOTICE, _ACTIVITY, node_id)
-        if not may_fail:
+        if not is_accepted and not (self._is_failing and node_id is not None):
             self._is_failing = False
-            return await retry_check(context, attempt, _ACTIVITY, node_id, on_round)
+            return _Result(await retry_check(context, attempt, _ACTIVITY, node_id, on_round))
         # A restart that has repaired the check must be noticed, although its clients need a moment.
         limit_s = 0 if node_id is None else min(context.options.wait_s, _SHORTEST_ATTEMPT_S)
         reasons = await retry_check(context, attempt, _ACTIVITY, node_id, on_round, limit_s=limit_s)
-        self._is_failing = bool(reasons)
-        if reasons:
+        # The check may have passed for another node of the batch meanwhile, which ends the excuse.
+        self._is_failing = bool(reasons) and (is_accepted or self._is_failing)
+        if self._is_failing:
             context.emit(EventKind.NOTICE, f"Warning: {reasons[0]} That was accepted.", node_id)
-        return reasons
+        return _Result(reasons, is_excused=self._is_failing)

@@ -74,12 +74,13 @@ class ProcessWatch:
                 self._watched.setdefault(node_id, process)
 
         # One round may miss the fetches of a running node, as after an election.
-        if self._inspection_count != self._context.access.inspection_count:
-            # The checks of a batch see each round several times.
-            self._inspection_count = self._context.access.inspection_count
+        # The checks of a batch bring each round here several times, and some of them late.
+        access = self._context.access
+        if facts is access.last_facts and self._inspection_count != access.inspection_count:
+            self._inspection_count = access.inspection_count
             self._earlier_down_ids = self._down_ids
-        serving_ids = {node_id for node_id, member in members.items() if not member.has_down_role}
-        self._down_ids = self._returned_ids - serving_ids
+            serving_ids = {node_id for node_id, member in members.items() if not member.has_down_role}
+            self._down_ids = self._returned_ids - serving_ids
         for node_id in self._returned_ids:
             if node_id in new_processes or node_id in self._down_ids & self._earlier_down_ids:
                 reason = f"Node {node_id} was back, and has stopped or restarted since."

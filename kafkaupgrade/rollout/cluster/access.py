@@ -34,7 +34,7 @@ def get_bootstrap(inputs: Inputs) -> str:
     return inputs.bootstrap_controllers or inputs.bootstrap_servers or ""
 
 
-def list_spare_addresses(facts: ClusterFacts, inputs: Inputs, batch_size: int) -> list[str]:
+def list_spare_addresses(facts: ClusterFacts, inputs: Inputs, batch_size: int = 1) -> list[str]:
     """Return addresses of further nodes of the bootstrap list's role, so many that no batch has them all."""
     addresses = map(str, _list_addresses(facts, BROKER if inputs.bootstrap_controllers is None else CONTROLLER))
     given = get_bootstrap(inputs).split(",")

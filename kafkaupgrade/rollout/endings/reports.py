@@ -115,23 +115,23 @@ def is_refusal(context: RunContext, error: StepError) -> bool:
 
 def report_failure(context: RunContext, error: StepError) -> Event:
     """Report a refusal or a failure."""
-    accept = [argument for value in error.accept for argument in ("--accept", value)]
-    go_on = [Item(error.remedy, [shlex.join(accept)] if accept else [])] if error.remedy else []
-    if error.preparation is not None:
-        go_on.insert(0, error.preparation)
+    failures = [error, *error.others]
+    accept = list(dict.fromkeys(value for failure in failures for value in failure.accept))
+    go_on = _list_remedies(failures)
     message = str(error)
     if is_refusal(context, error):
         kind = EventKind.REFUSED
-        return _build(context, kind, message, error.node_id, seen=error.seen, go_on=go_on, accept=error.accept)
+        return _build(context, kind, message, error.node_id, seen=error.seen, go_on=go_on, accept=accept)
 
     unsaved = _describe_unsaved_state(context, error.seen)
     details: list[str | Detail] = [*map(_shorten, error.seen[:_MAX_CLOSING_REASONS])]
     is_whole = details == error.seen
     if not is_whole:
         details.append('"Seen" above has all reasons.')
-    if isinstance(error, CommandError) and error.last_lines:
-        of_node = f" for node {error.node_id}" if len(context.state.begun_ids) > 1 else ""
-        details.append(Detail(f"The output of COMMAND{of_node} ended with:", error.last_lines))
+    for failure in failures[:_MAX_CLOSING_REASONS]:
+        if isinstance(failure, CommandError) and failure.last_lines:
+            of_node = f" for node {failure.node_id}" if context.goal.batch_size > 1 else ""
+            details.append(Detail(f"The output of COMMAND{of_node} ended with:", failure.last_lines))
     cause = [Item(message, details=details), *map(Item, unsaved), *map(Item, _point_to_hosts(context, error))]
     return _build(
         context,
@@ -142,8 +142,21 @@ def report_failure(context: RunContext, error: StepError) -> Event:
         go_on=[*go_on, *_show_command(context)],
         closing=Section("Cause", cause),
         shows_seen=not is_whole,
-        accept=error.accept,
+        accept=accept,
     )
+
+
+def _list_remedies(failures: Sequence[StepError]) -> list[Item]:
+    """Return the preparations, and then each distinct remedy with the options that it offers."""
+    values_by_remedy: dict[str, dict[str, None]] = {}
+    for failure in failures:
+        if failure.remedy:
+            values_by_remedy.setdefault(failure.remedy, {}).update(dict.fromkeys(failure.accept))
+    items = [failure.preparation for failure in failures if failure.preparation is not None]
+    for remedy, values in values_by_remedy.items():
+        options = [argument for value in values for argument in ("--accept", value)]
+        items.append(Item(remedy, [shlex.join(options)] if options else []))
+    return items
 
 
 def report_interruption(context: RunContext) -> Event:

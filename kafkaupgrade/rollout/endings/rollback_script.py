@@ -65,7 +65,8 @@ done
 
 # This keeps kafka-upgrade apply from beginning, and is taken first so that neither can miss the other.
 for lock in "$command_lock" "$command_lock".[0-9]*; do
-    [ ! -e "$lock" ] || fail "A COMMAND or another rollback may still be running. If none is, delete $lock."
+    [ ! -e "$lock" ] || fail "A COMMAND or another rollback may still be running. If none is, delete $lock" \\
+        "and each file like it."
 done
 (set -C; echo "$$ $(uname -n) {scope}" >"$command_lock") || fail "Cannot create the lock $command_lock."
 trap 'rm -f -- "$command_lock"' EXIT

@@ -30,7 +30,7 @@ from kafkaupgrade.rollout.checks.process_watch import ProcessWatch
 from kafkaupgrade.rollout.checks.verification import Verification, record_broker, verify_together
 from kafkaupgrade.rollout.cluster.config_comparison import record_announcements
 from kafkaupgrade.rollout.context import RunContext
-from kafkaupgrade.rollout.errors import RolloutError, StepError
+from kafkaupgrade.rollout.errors import RolloutError, StepError, merge_failures
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.loop.launches import Launcher
 from kafkaupgrade.rollout.loop.limits import count_permitted_nodes, enforce_limits
@@ -116,12 +116,26 @@ class Restarts:
         self.watch.begin(records)
         try:
             await self.launcher.launch(records, hold=hold)
-        except RolloutError:
-            # No COMMAND has failed, but the state file or the program is missing for a further one.
-            await self.verify_pending()
+        except (RolloutError, StepError) as error:
+            await self._verify_despite(error)
             raise
         await self.verify_pending()
         context.largest_batches = add_batch(context.largest_batches, situation, records[0].planned, len(records))
+
+    async def _verify_despite(self, error: RolloutError | StepError) -> None:
+        """Verify the nodes that a failed batch has restarted. One of them may be deleting records by now."""
+        context = self._context
+        node_ids = [pending.node_id for pending in self._list_returned()]
+        if not node_ids or context.interruption.is_requested:
+            return
+        context.emit(EventKind.NOTICE, f"{error} The run ends once it has verified {format_all_nodes(node_ids)}.")
+        try:
+            await self.verify_pending()
+        except StepError as failure:
+            raise merge_failures([error, failure]) if isinstance(error, StepError) else failure from None
+
+    def _list_returned(self) -> list[PendingRestart]:
+        return [pending for pending in self._context.state.begun if pending.stage is RestartStage.RETURNED]
 
     async def _is_still_down(self, before: Member) -> bool:
         """Return whether a node is known not to have begun a start while COMMAND ran for another."""
@@ -173,10 +187,9 @@ class Restarts:
 
     async def verify_pending(self) -> None:
         """Verify each node whose COMMAND has run, and record it as done. Up to a batch's size, they share a watch."""
-        context = self._context
-        while returned := [pending for pending in context.state.begun if pending.stage is RestartStage.RETURNED]:
+        while returned := self._list_returned():
             batch = [pending for pending in returned if pending.planned.release == returned[0].planned.release]
-            await self._finish(batch[: context.goal.batch_size])
+            await self._finish(batch[: self._context.goal.batch_size])
 
     async def _finish(self, batch: Sequence[PendingRestart]) -> None:
         context = self._context
@@ -204,11 +217,22 @@ class Restarts:
             context.emit(EventKind.RESTARTED, message, node_id, verified=coverage.verified, notVerified=coverage.gaps)
 
     def _record_failure(self, batch: Sequence[PendingRestart], error: StepError) -> None:
-        """Mark the nodes that the failure blames, or else all. Any other is only verified again, as it may be fine."""
+        """Mark all unverified nodes of the batch, since the operator may now repair or roll back any of them.
+
+        A broker that is still starting is spared unless it is blamed. The mark would let a run interrupt its recovery.
+        """
         context = self._context
         facts = context.last_facts
-        node_ids = [pending.node_id for pending in batch]
-        for node_id in [node_id for node_id in node_ids if node_id in error.blamed_ids] or node_ids:
+        returned = self._list_returned()
+        blamed_ids = {pending.node_id for pending in returned}.intersection(error.blamed_ids)
+        blamed_ids = blamed_ids or {pending.node_id for pending in batch}
+        for pending in returned:
+            node_id = pending.node_id
+            member = None if facts is None else context.find_member(facts, node_id)
+            is_starting = member is not None and member.is_starting_broker
+            was_down = pending.planned.ok_to_stop is None
+            if node_id not in blamed_ids and (is_starting or (was_down and pending not in batch)):
+                continue
             process = None if facts is None else context.identify_process(facts, node_id)
             context.journal.record_failure(node_id, process)
 

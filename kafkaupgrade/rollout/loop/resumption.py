@@ -5,7 +5,7 @@
 * If the run ended while it verified the node, the node is verified again.
 * A node that was to start together with it starts now, if it is still down.
 * Of a batch, the nodes that are down start first. Then those that have restarted are verified. Only then does COMMAND
-  stop a node again, one at a time, since the batch has just failed.
+  stop a node again, one at a time since the batch has just failed, and a broken node before a healthy one.
 
 If the node still serves on its old release, any step that the plan now puts before its restart comes first.
 ``--restart-all`` also repeats a finished node that has restarted since, as in a rollback.
@@ -20,13 +20,17 @@ import trio
 
 from kafkaproto.protocol.releases import is_since
 from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.facts.goal import Goal
+from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.inspection import waiting
+from kafkaupgrade.planning.batches import BatchRules
 from kafkaupgrade.rollout.actions import Action
 from kafkaupgrade.rollout.checks.change_check import find_deviation
 from kafkaupgrade.rollout.checks.gates import pass_stop_gate
 from kafkaupgrade.rollout.checks.node_states import is_down, is_serving, is_unseen, try_inspection
 from kafkaupgrade.rollout.context import RunContext, get_only_id
 from kafkaupgrade.rollout.events import EventKind
+from kafkaupgrade.rollout.loop.limits import enforce_limits
 from kafkaupgrade.rollout.loop.observation import Observation, observe
 from kafkaupgrade.rollout.loop.restarts import Restarts
 from kafkaupgrade.rollout.state.records import PendingRestart, RestartStage
@@ -55,10 +59,29 @@ async def finish_pending(context: RunContext, restarts: Restarts) -> None:
                 running_ids.append(node_id)
     await restarts.verify_pending()
 
-    for node_id in running_ids:
+    for node_id in _put_broken_first(context, running_ids):
+        _enforce_limits(context)
         if pending := await _pass_gate(context, restarts, context.state.pending[node_id]):
+            _enforce_limits(context)
             await _repeat(context, restarts, pending)
             await restarts.verify_pending()
+
+
+def _put_broken_first(context: RunContext, node_ids: list[int]) -> list[int]:
+    if context.last_facts is None:
+        return node_ids
+    healthy_ids = BatchRules(Situation(context.last_facts, Goal(gone=context.approval.tolerances.gone))).healthy_ids
+    return sorted(node_ids, key=lambda node_id: node_id in healthy_ids)
+
+
+def _enforce_limits(context: RunContext) -> None:
+    """A pause must not leave a node out of service."""
+    if _do_pending_nodes_serve(context):
+        enforce_limits(context)
+
+
+def _do_pending_nodes_serve(context: RunContext) -> bool:
+    return all(is_serving(context, context.last_facts, node_id) for node_id in context.state.pending)
 
 
 async def _repeat(context: RunContext, restarts: Restarts, pending: PendingRestart) -> None:
@@ -69,15 +92,18 @@ async def _repeat(context: RunContext, restarts: Restarts, pending: PendingResta
 async def check_pending(context: RunContext, restarts: Restarts) -> bool:
     """Raise ``StepError`` unless `finish_pending` could begin now. Returns whether all its nodes serve."""
     await _wait_for_effects(context)
-    repeats_command = False
-    for pending in list(context.state.pending.values()):
-        need = await _examine(context, restarts, pending)
-        if need is _Need.START or (need is _Need.RESTART and await _pass_gate(context, restarts, pending)):
+    needs = {pending.node_id: await _examine(context, restarts, pending) for pending in context.state.pending.values()}
+    repeats_command = _Need.START in needs.values()
+    running_ids = [node_id for node_id, need in needs.items() if need is _Need.RESTART]
+    # Only the first gate can pass now, since the others wait for the restarts before them.
+    for node_id in [] if repeats_command else _put_broken_first(context, running_ids):
+        if await _pass_gate(context, restarts, context.state.pending[node_id]):
             repeats_command = True
+            break
     if not repeats_command:
         for pending in context.state.pending.values():
             await restarts.verify([pending])
-    return all(is_serving(context, context.last_facts, node_id) for node_id in context.state.pending)
+    return _do_pending_nodes_serve(context)
 
 
 async def can_replan_first(context: RunContext) -> bool:
@@ -112,7 +138,7 @@ async def _examine(context: RunContext, restarts: Restarts, pending: PendingRest
 async def _pass_gate(context: RunContext, restarts: Restarts, pending: PendingRestart) -> PendingRestart | None:
     """Return the restart of a running node once it may be stopped, or ``None`` if it is left to the plan."""
     # No plan fits while another node of the batch is broken.
-    if all(is_serving(context, context.last_facts, node_id) for node_id in context.state.pending):
+    if _do_pending_nodes_serve(context):
         # Days may have passed since the plan.
         observation = await observe(context)
         if _is_superseded(context, pending, observation):

@@ -78,14 +78,7 @@ class Run:
         """Return the last event of a run that does not fail. Raises ``StepError``."""
         context = self._context
         try:
-            ending = await self._open()
-            self._may_have_changed_cluster = True
-            # A restart is still pending if a new approval had to precede it.
-            if ending is None and context.state.pending:
-                await finish_pending(context, self._restarts)
-            while ending is None:
-                context.journal.save_outcomes()
-                ending = await self._take_first_action(await observe(context))
+            return await self._take_actions()
         except (ClientError, DirectoryError, GoalError, RolloutError) as error:
             if isinstance(error, ClusterIdError) and context.state.approval and context.last_facts is None:
                 raise RolloutError(
@@ -94,6 +87,20 @@ class Run:
             if not self._may_have_changed_cluster:
                 raise
             raise StepError("The run cannot go on.", [str(error)]) from None
+
+    async def _take_actions(self) -> Event:
+        context = self._context
+        try:
+            ending = await self._open()
+            self._may_have_changed_cluster = True
+            # A restart is still pending if a new approval had to precede it.
+            if ending is None and context.state.pending:
+                await finish_pending(context, self._restarts)
+            while ending is None:
+                context.journal.save_outcomes()
+                ending = await self._take_first_action(await observe(context))
+        except PauseError as pause:
+            return reports.report_pause(context, pause.limit, (await observe(context)).actions)
         return ending
 
     async def _open(self) -> Event | None:
@@ -212,16 +219,13 @@ class Run:
             await self._restarts.operator_check.run_before_irreversible_step(request)
             observation = await self._pass_hold(action)
 
-        try:
-            # After the last node there is nothing to pause before, since the run ends at a hold.
-            if any(later.restart is not None for later in observation.actions):
-                enforce_limits(context)
-            if action.restart is None:
-                await self._take_step(observation)
-            else:
-                await self._restarts.take_next(observation, hold)
-        except PauseError as pause:
-            return reports.report_pause(context, pause.limit, observation.actions)
+        # After the last node there is nothing to pause before, since the run ends at a hold.
+        if any(later.restart is not None for later in observation.actions):
+            enforce_limits(context)
+        if action.restart is None:
+            await self._take_step(observation)
+        else:
+            await self._restarts.take_next(observation, hold)
         return None
 
     def _stop_for_manual_work(self, action: Action) -> Event | None:

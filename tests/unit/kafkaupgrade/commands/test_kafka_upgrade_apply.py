@@ -279,7 +279,8 @@ def test_failure_in_a_batch_lets_the_other_command_finish_and_output_names_its_n
 
     assert process.returncode == 1
     assert "[nodes 5, 6] Checking that they can be stopped together." in output
-    assert "Begun, but not verified: nodes 5, 6." in output
+    assert "Done: nodes 2, 3, 4, 6." in output
+    assert "Begun, but not verified: node 5." in output
     assert "The output of COMMAND for node 5 ended with:" in output
     assert sorted(errors.splitlines()) == [f"[node {node_id}] output of COMMAND" for node_id in range(2, 7)]
 

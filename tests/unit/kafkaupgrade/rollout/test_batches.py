@@ -10,7 +10,9 @@ from unittest import mock
 
 import trio
 
+from kafkaproto.messages import PartitionChangeRecord
 from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaupgrade import Goal
 from mockcontroller.decisions.configs import static_configs
 from mockcontroller.state.broker_state import LogDirectory
@@ -41,6 +43,10 @@ async def serve_brokers(directory):
             yield cluster
 
 
+def replace_directory(cluster, node_id):
+    cluster.simulated.raft.broker_state.directories[node_id] = LogDirectory(uuid.UUID(int=1000 + node_id))
+
+
 def list_gates(cluster, node_ids):
     return [event.message for event in cluster.list_events("gate") if event.fields.get("nodeIds") == node_ids]
 
@@ -63,18 +69,14 @@ async def test_nodes_of_a_batch_get_every_check_with_one_watch(tmp_path):
 @virtually
 async def test_failure_names_each_broken_node_of_the_batch_with_its_acceptance(tmp_path):
     async with serve_brokers(tmp_path) as cluster:
-
-        def lose_volume(node_id):
-            if node_id in BATCH:
-                cluster.simulated.raft.broker_state.directories[node_id] = LogDirectory(uuid.UUID(int=1000 + node_id))
-
-        cluster.on_start = lose_volume
+        cluster.on_start = lambda node_id: node_id in BATCH and replace_directory(cluster, node_id)
 
         ending = await cluster.apply(goal=GOAL, **QUICK)
 
         assert (ending.kind, ending.fields["pendingNodeIds"]) == ("failed", BATCH)
         assert sorted(ending.fields["accept"]) == ["new-directory=11", "new-directory=14"]
         assert "Also failed: node" in ending.message
+        assert all(f"Act now: node {node_id}" in ending.fields["goOn"] for node_id in BATCH)
         last, other, *_ = ending.fields["goBackRestarts"]
         assert (last["nodeId"], other["nodeId"]) == (14, 11)
         assert "--awaiting-repair 11" in last["okToStop"]
@@ -84,39 +86,82 @@ async def test_failure_names_each_broken_node_of_the_batch_with_its_acceptance(t
         assert (ending.kind, cluster.restarted_ids) == ("paused", [10, *BATCH])
 
 
+async def fail_commands(cluster, *node_ids):
+    """Run until the COMMANDs of these nodes have failed without stopping them, and return the last event."""
+    restart = cluster.restart
+
+    async def restart_or_fail(request):
+        if request.node_id in node_ids:
+            await trio.sleep(1)
+            raise OSError("no route to the host")
+        await restart(request)
+
+    with mock.patch.object(cluster, "restart", restart_or_fail):
+        return await cluster.apply(goal=GOAL, **QUICK)
+
+
 @virtually
-async def test_failed_command_lets_the_other_finish_which_is_verified_before_the_repetition(tmp_path):
+async def test_failed_command_lets_the_other_finish_and_still_checks_its_node(tmp_path):
     async with serve_brokers(tmp_path) as cluster:
-        restart = cluster.restart
+        cluster.on_start = lambda node_id: node_id == 14 and replace_directory(cluster, node_id)
 
-        async def fail_for_first(request):
-            if request.node_id == BATCH[0]:
-                await trio.sleep(1)
-                raise OSError("no route to the host")
-            await restart(request)
+        ending = await fail_commands(cluster, 11)
 
-        cluster.restart = fail_for_first
-        ending = await cluster.apply(goal=GOAL, **QUICK)
-
-        assert (ending.kind, ending.node_id, ending.fields["pendingNodeIds"]) == ("failed", 11, BATCH)
-        assert cluster.restarted_ids == [10, 14]
-        assert 14 in cluster.simulated.processes
-
-        cluster.restart = restart
-        cluster.events.clear()
-        await cluster.apply(goal=GOAL, max_nodes=2, **QUICK)
-
-        order = [(event.kind, event.node_id) for event in cluster.events if event.kind in ("restarting", "restarted")]
-        assert order == [("restarted", 14), ("restarting", 11), ("restarted", 11)]
+        assert ending.message == "The restart of node 11 failed. Also failed: node 14."
+        assert (cluster.restarted_ids, ending.fields["accept"]) == ([10, 14], ["new-directory=14"])
 
 
 @virtually
-async def test_broker_that_dies_before_the_gate_is_not_excused_by_its_batch(tmp_path):
+async def test_resumed_run_repeats_a_broken_node_first_and_keeps_to_its_limit(tmp_path):
+    async with serve_brokers(tmp_path) as cluster:
+        assert (await fail_commands(cluster, *BATCH)).fields["pendingNodeIds"] == BATCH
+
+        simulated = cluster.simulated
+        topic = simulated.image.topics.find("orders")
+        index, partition = next(
+            item for item in topic.partitions.items() if 14 in item[1].replicas and item[1].leader != 14
+        )
+        simulated.raft.broker_state.lagging.add(14)
+        isr = [node_id for node_id in partition.isr if node_id != 14]
+        await simulated.write(PartitionChangeRecord(topic_id=topic.topic_id, partition_id=index, isr=isr))
+
+        ending = await cluster.apply(goal=GOAL, max_nodes=1, **QUICK)
+
+        assert (ending.kind, cluster.restarted_ids, ending.fields["pendingNodeIds"]) == ("paused", [10, 14], [11])
+
+
+@virtually
+async def test_run_without_batches_starts_a_node_that_has_died_after_its_batch_failed(tmp_path):
+    async with serve_brokers(tmp_path) as cluster:
+        cluster.on_start = lambda node_id: node_id == 11 and replace_directory(cluster, node_id)
+        accept = (await cluster.apply(goal=GOAL, **QUICK)).fields["accept"]
+        await cluster.simulated.stop(14)
+        await cluster.simulated.settle()
+
+        ending = await cluster.apply(accept=accept, max_nodes=2, **QUICK)
+
+        assert (ending.kind, cluster.restarted_ids) == ("paused", [10, *BATCH, 14])
+
+
+@virtually
+async def test_pass_of_the_operators_check_for_one_node_ends_the_excuse_for_its_batch(tmp_path):
+    async with serve_brokers(tmp_path) as cluster:
+
+        def check(node):
+            return node.node_id == 11 or not cluster.restarted_ids
+
+        ending = await cluster.apply(goal=GOAL, verify=check, accept=["verify=10"], **QUICK)
+
+        assert (ending.kind, ending.node_id, cluster.restarted_ids) == ("failed", 14, [10, *BATCH])
+
+
+@virtually
+async def test_broker_that_breaks_before_the_gate_is_not_excused_by_its_batch(tmp_path):
     async with serve_brokers(tmp_path) as cluster:
 
         def fail_directory(node_id, response):
             if node_id == 14 and list_gates(cluster, BATCH):
-                response.results[0].error_code = 56
+                response.results[0].error_code = ErrorCode.KAFKA_STORAGE_ERROR
 
         cluster.edit(ApiKey.DESCRIBE_LOG_DIRS, fail_directory)
 

@@ -87,7 +87,7 @@ def test_terminal_shows_the_nodes_done_and_the_time_left(cluster):
     cluster.apply(command=restart_slowly(cluster, 140))
 
     assert list(dict.fromkeys(status.progress for status in ticks if status.progress)) == [
-        "0 of 3 nodes done",
-        *(f"1 of 3 nodes done, about {minutes} min to go" for minutes in (5, 4, 3)),
-        *(f"2 of 3 nodes done, about {minutes} min to go" for minutes in (3, 2, 1)),
+        "0/3 done",
+        *(f"1/3 done, ~{minutes}m to go" for minutes in (5, 4, 3)),
+        *(f"2/3 done, ~{minutes}m to go" for minutes in (3, 2, 1)),
     ]
