@@ -133,6 +133,9 @@ class Restarts:
             await self.verify_pending()
         except StepError as failure:
             raise merge_failures([error, failure]) if isinstance(error, StepError) else failure from None
+        except ClientError as failure:
+            # The first error must remain the cause.
+            context.emit(EventKind.NOTICE, f"The verification has ended early: {failure}")
 
     def _list_returned(self) -> list[PendingRestart]:
         return [pending for pending in self._context.state.begun if pending.stage is RestartStage.RETURNED]

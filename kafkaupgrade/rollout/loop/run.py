@@ -90,6 +90,7 @@ class Run:
 
     async def _take_actions(self) -> Event:
         context = self._context
+        observation = None
         try:
             ending = await self._open()
             self._may_have_changed_cluster = True
@@ -98,9 +99,12 @@ class Run:
                 await finish_pending(context, self._restarts)
             while ending is None:
                 context.journal.save_outcomes()
-                ending = await self._take_first_action(await observe(context))
+                observation = await observe(context)
+                ending = await self._take_first_action(observation)
         except PauseError as pause:
-            return reports.report_pause(context, pause.limit, (await observe(context)).actions)
+            # A run that pauses within an unfinished batch has no plan yet.
+            observation = observation or await observe(context)
+            return reports.report_pause(context, pause.limit, observation.actions)
         return ending
 
     async def _open(self) -> Event | None:
