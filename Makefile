@@ -52,8 +52,8 @@ unexport PYTHONDONTWRITEBYTECODE
 # The groups of `make help`. Each target's text is the comment after its ##.
 DAILY_WORK := setup serve check test lint fmt generate docs clean help
 LONG_TESTS := test-core test-debian test-nightly test-extended sanitize lowest-test fuzz differential histories plan-test \
-	replan-test gate-test resume-test batch-test upgrade-test hosts-test tools-test live-test nodes-test follow-test \
-	clients-test suites-test failure-points wireshark-test capture-test handshake-test kill-test power-test disk-test bench
+	replan-test gate-test resume-test batch-test upgrade-test hosts-test kubernetes-test tools-test live-test nodes-test \
+	follow-test clients-test suites-test failure-points wireshark-test capture-test handshake-test kill-test power-test disk-test bench
 RELEASING  := wheel dist workflows pictures schemas lock
 .PHONY: force kerberos $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
 
@@ -186,6 +186,9 @@ upgrade-test: setup ## upgrade real clusters by the plan of kafka-upgrade (CASES
 
 hosts-test: setup ## follow the systemd and Ansible guides on hosts with real systemd and sshd (needs Debian and root; CASES="names")
 	$(BIN)/python -m tests.hosts $(CASES)
+
+kubernetes-test: setup ## follow the guide for StatefulSets on real Kubernetes (CASES="names"; needs root and micromamba)
+	$(BIN)/python -m tests.kubernetes $(CASES)
 
 plan-test: setup ## execute upgrade plans on random mock clusters (CLUSTERS=2000, FIRST=0, KAFKAPROTO_SEED=n)
 	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),2000) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -s \

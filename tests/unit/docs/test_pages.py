@@ -19,6 +19,7 @@ TESTED_ELSEWHERE = {
     "docs/guides/installing.md": "interop/test_installing.py",
     "docs/guides/upgrades/connecting.md": "interop/test_upgrade_guide.py",
     "docs/guides/upgrades/upgrading.md": "interop/test_upgrade_guide.py",
+    "docs/guides/upgrades/statefulsets.md": "kubernetes/guide.py",
     "docs/guides/upgrades/rehearsal.md": "interop/test_rehearsals.py",
     "docs/guides/testing/setups.md": "interop/test_real_brokers_option.py",
     "docs/guides/testing/real-brokers.md": "interop/test_other_languages.py",
