@@ -45,22 +45,26 @@ def run_scenario(name, directory):
     start = time.monotonic()
     with transcript.open("w") as log:
         # In another session it gets no Ctrl-C of its own. This call kills it, which ends all that it has started.
-        result = subprocess.run(
-            isolate(command),
-            stdin=subprocess.DEVNULL,
-            stdout=log,
-            stderr=log,
-            start_new_session=True,
-            timeout=_SCENARIO_TIMEOUT_S,
-            check=False,
-        )
+        try:
+            subprocess.run(
+                isolate(command),
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
+                timeout=_SCENARIO_TIMEOUT_S,
+                check=True,
+            )
+            has_passed = True
+        except (subprocess.CalledProcessError, subprocess.TimeoutExpired):
+            has_passed = False
     seconds = time.monotonic() - start
     lines = transcript.read_text("utf-8").splitlines()
-    if result.returncode == 0:
+    if has_passed:
         print(f"{name}: passed in {seconds:.0f} s. {lines[-1]}", flush=True)
     else:
         print(*lines[-_SHOWN_LINE_COUNT:], f"{name}: FAILED after {seconds:.0f} s", sep="\n", flush=True)
-    return result.returncode == 0
+    return has_passed
 
 
 def main():

@@ -38,6 +38,7 @@ def running_deployment(log_directory, pod_management_policy="Parallel"):
         release.install(pod_management_policy)
         topics = _create_topics(release)
         guide = Guide(kubernetes)
+        guide.follow("Stop automatic restarts")
         guide.follow("Grant the permissions")
         guide.follow("Forward the ports")
         with Traffic(topics) as traffic:

@@ -23,7 +23,13 @@ OPERATOR = "operator"
 
 _CONSOLE_BLOCK = re.compile(r"^```console\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 # The page leaves these to the administrator. Every other command has only the permissions of the Role.
-_ADMINISTRATOR_COMMANDS = ("kubectl apply ", "kubectl create rolebinding ", "sh set-image.sh ")
+_ADMINISTRATOR_COMMANDS = (
+    "helm ",
+    "kubectl get -n kafka statefulset/",
+    "kubectl apply ",
+    "kubectl create ",
+    "sh set-image.sh ",
+)
 _COMMAND_TIMEOUT_S = 1800
 
 

@@ -56,6 +56,12 @@ class Release:
         assert result.returncode == 0, result.stderr
         self._kubernetes.wait_until(self._has_started, "Kafka has started in each pod")
 
+    def use_rolling_updates(self):
+        """Restore the chart's update strategy. No pod restarts while all have the template's revision."""
+        options = ["--reuse-values", "--set", "updateStrategy.type=RollingUpdate"]
+        result = self._kubernetes.run("helm", "upgrade", _NAME, CHART, *options)
+        assert result.returncode == 0, result.stderr
+
     def list_running(self, role):
         return [pod for pod in self.pods if role in pod.roles]
 

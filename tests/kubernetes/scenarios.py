@@ -21,6 +21,7 @@ def upgrade(log_directory):
     """Every command of the page: 3.9 goes to 4.4, back to 3.9, and to a finalized 4.4."""
     with running_deployment(log_directory) as deployment:
         release, guide = deployment.release, deployment.guide
+        guide.follow("Save the scripts")
         _restart_on_new_release(deployment)
 
         guide.follow("Roll back")
@@ -94,17 +95,19 @@ def restart_script(log_directory):
         _require_confinement(deployment)
 
         uids = release.read_uids()
+        release.use_rolling_updates()
+        _require_failure(guide, f"sh set-image.sh {NEW}", "OnDelete first")
         _require_failure(guide, "sh upgrade.sh --yes", "needs the update strategy OnDelete")
-        _set_image(guide, OLD)
+        guide.follow("Stop automatic restarts")
         _require_failure(guide, "sh upgrade.sh --yes", f"not Kafka {NEW}")
         assert release.list_replaced(uids) == []
 
         commands = [f"echo '{{}}' | sh restart-pod.sh {pod.host} keep" for pod in release.pods]
         with ThreadPoolExecutor(len(commands)) as executor:
+            assert {result.returncode for result in executor.map(guide.run, commands)} == {0}
+            assert release.list_replaced(uids) == release.pods
             # The second round meets pods that are missing or still starting.
-            for _ in range(2):
-                assert {result.returncode for result in executor.map(guide.run, commands)} == {0}
-                assert release.list_replaced(uids) == release.pods
+            assert {result.returncode for result in executor.map(guide.run, commands)} == {0}
         assert guide.run(_HEALTH).returncode == 0
 
         uids = release.read_uids()

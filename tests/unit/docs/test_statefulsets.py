@@ -21,11 +21,11 @@ DELETION = "deleted kafka-broker-10\n"
 KUBECTL = r"""
 kubectl() {
     case $* in
-        "get statefulset/kafka-broker -o "*.serviceName}) printf kafka-headless ;;
-        "get statefulset/kafka-broker -o "*.updateStrategy.type}) printf %s "$STRATEGY" ;;
-        "get statefulset/kafka-broker -o "*.image}) printf %s "$IMAGE" ;;
-        "delete pod "*) echo "deleted $3"; return "$DELETE_STATUS" ;;
-        *) echo "NotFound: $2" >&2; return 1 ;;
+        "get -n kafka statefulset/kafka-broker -o "*.serviceName}) printf kafka-headless ;;
+        "get -n kafka statefulset/kafka-broker -o "*.updateStrategy.type}) printf %s "$STRATEGY" ;;
+        "get -n kafka statefulset/kafka-broker -o "*.image}) printf %s "$IMAGE" ;;
+        "delete -n kafka pod "*) echo "deleted $5"; return "$DELETE_STATUS" ;;
+        *) echo "NotFound: $4" >&2; return 1 ;;
     esac
 }
 """
