@@ -116,6 +116,7 @@ class _Disturbances:
         self._counts = counts
         self._cluster = rollout.hosts.cluster
         self._gate_ids: list[int] = []
+        self._last_restart: NodeRestart | None = None
         broker_ids = [node.node_id for node in self._cluster.spec.nodes if node.is_broker]
         rollout.hosts.unstartable_ids.update(rng.sample(broker_ids, rng.randint(0, 2)))
         self._failing_ids = set(rng.sample(broker_ids, rng.randint(0, 2)))
@@ -151,7 +152,15 @@ class _Disturbances:
         self._failing_ids.difference_update(node_ids)
         self._rollout.hosts.unstartable_ids.difference_update(node_ids)
 
+    def start_last_node(self) -> None:
+        """Start a node by hand, as a run asks if it cannot see through the brokers that the only voter is down."""
+        node = self._last_restart
+        assert self._cluster.spec.voters == (node.node_id,)
+        assert self._cluster.spec.through_broker
+        self._rollout.hosts.launch(node.as_json())
+
     async def _run_or_fail(self, node: NodeRestart) -> None:
+        self._last_restart = node
         if node.node_id not in self._failing_ids:
             await self._run_command(node)
             return
@@ -200,5 +209,7 @@ async def _complete(
             rolled_back_ids = {restart["nodeId"] for restart in ending.fields["goBackRestarts"]}
             assert rolled_back_ids >= set(ending.fields["pendingNodeIds"]), "the rollback omits part of the batch"
             disturbances.repair(ending.fields["pendingNodeIds"])
+            if ending.message == "The state of the unfinished node is unknown.":
+                disturbances.start_last_node()
         await trio.sleep(rng.choice([0, 2 * SESSION_S]))
     raise AssertionError("the rollout does not complete")
