@@ -42,6 +42,7 @@ class OperatorCheck:
         self._context = context
         self._has_run = False
         self._is_failing = False
+        self._pass_count = 0
 
     async def run_before_first_restart(self, request: NodeRestart) -> None:
         """Run the check unless this run has already, since one that fails anyway would blame the first node."""
@@ -95,7 +96,10 @@ class OperatorCheck:
         async def attempt() -> list[str]:
             limit_s = max(deadline - trio.current_time(), _SHORTEST_ATTEMPT_S)
             with trio.move_on_after(limit_s):
-                return await verifier.verify(request)
+                reasons = await verifier.verify(request)
+                if not reasons:
+                    self._pass_count += 1
+                return reasons
             return [f"The check of --verify did not end within {limit_s:.0f} s."]
 
         context.emit(EventKind.NOTICE, _ACTIVITY, node_id)
@@ -104,9 +108,11 @@ class OperatorCheck:
             return _Result(await retry_check(context, attempt, _ACTIVITY, node_id, on_round))
         # A restart that has repaired the check must be noticed, although its clients need a moment.
         limit_s = 0 if node_id is None else min(context.options.wait_s, _SHORTEST_ATTEMPT_S)
+        earlier_pass_count = self._pass_count
         reasons = await retry_check(context, attempt, _ACTIVITY, node_id, on_round, limit_s=limit_s)
-        # The check may have passed for another node of the batch meanwhile, which ends the excuse.
-        self._is_failing = bool(reasons) and (is_accepted or self._is_failing)
-        if self._is_failing:
+        # A pass ends the excuse, even one for another node of the batch.
+        self._is_failing = self._pass_count == earlier_pass_count
+        is_excused = bool(reasons) and (is_accepted or self._is_failing)
+        if is_excused:
             context.emit(EventKind.NOTICE, f"Warning: {reasons[0]} That was accepted.", node_id)
-        return _Result(reasons, is_excused=self._is_failing)
+        return _Result(reasons, is_excused)

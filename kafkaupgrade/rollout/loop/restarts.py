@@ -128,7 +128,9 @@ class Restarts:
         node_ids = [pending.node_id for pending in self._list_returned()]
         if not node_ids or context.interruption.is_requested:
             return
-        context.emit(EventKind.NOTICE, f"{error} The run ends once it has verified {format_all_nodes(node_ids)}.")
+        # The operator may interrupt the verification, and must still learn the cause.
+        cause = " ".join([str(error), *(error.seen if isinstance(error, StepError) else ())])
+        context.emit(EventKind.NOTICE, f"{cause} The run ends once it has verified {format_all_nodes(node_ids)}.")
         try:
             await self.verify_pending()
         except StepError as failure:

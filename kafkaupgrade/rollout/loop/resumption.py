@@ -6,6 +6,7 @@
 * A node that was to start together with it starts now, if it is still down.
 * Of a batch, the nodes that are down start first. Then those that have restarted are verified. Only then does COMMAND
   stop a node again, one at a time since the batch has just failed, and a broken node before a healthy one.
+* No limit pauses this, since exit code 0 must not hide an unverified node.
 
 If the node still serves on its old release, any step that the plan now puts before its restart comes first.
 ``--restart-all`` also repeats a finished node that has restarted since, as in a rollback.
@@ -30,7 +31,6 @@ from kafkaupgrade.rollout.checks.gates import pass_stop_gate
 from kafkaupgrade.rollout.checks.node_states import is_down, is_serving, is_unseen, try_inspection
 from kafkaupgrade.rollout.context import RunContext, get_only_id
 from kafkaupgrade.rollout.events import EventKind
-from kafkaupgrade.rollout.loop.limits import enforce_limits
 from kafkaupgrade.rollout.loop.observation import Observation, observe
 from kafkaupgrade.rollout.loop.restarts import Restarts
 from kafkaupgrade.rollout.state.records import PendingRestart, RestartStage
@@ -60,9 +60,7 @@ async def finish_pending(context: RunContext, restarts: Restarts) -> None:
     await restarts.verify_pending()
 
     for node_id in _put_broken_first(context, running_ids):
-        _enforce_limits(context)
         if pending := await _pass_gate(context, restarts, context.state.pending[node_id]):
-            _enforce_limits(context)
             await _repeat(context, restarts, pending)
             await restarts.verify_pending()
 
@@ -72,12 +70,6 @@ def _put_broken_first(context: RunContext, node_ids: list[int]) -> list[int]:
         return node_ids
     healthy_ids = BatchRules(Situation(context.last_facts, Goal(gone=context.approval.tolerances.gone))).healthy_ids
     return sorted(node_ids, key=lambda node_id: node_id in healthy_ids)
-
-
-def _enforce_limits(context: RunContext) -> None:
-    """A pause must not leave a node out of service."""
-    if _do_pending_nodes_serve(context):
-        enforce_limits(context)
 
 
 def _do_pending_nodes_serve(context: RunContext) -> bool:

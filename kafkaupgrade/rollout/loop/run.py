@@ -90,21 +90,18 @@ class Run:
 
     async def _take_actions(self) -> Event:
         context = self._context
-        observation = None
-        try:
-            ending = await self._open()
-            self._may_have_changed_cluster = True
-            # A restart is still pending if a new approval had to precede it.
-            if ending is None and context.state.pending:
-                await finish_pending(context, self._restarts)
-            while ending is None:
-                context.journal.save_outcomes()
-                observation = await observe(context)
+        ending = await self._open()
+        self._may_have_changed_cluster = True
+        # A restart is still pending if a new approval had to precede it.
+        if ending is None and context.state.pending:
+            await finish_pending(context, self._restarts)
+        while ending is None:
+            context.journal.save_outcomes()
+            observation = await observe(context)
+            try:
                 ending = await self._take_first_action(observation)
-        except PauseError as pause:
-            # A run that pauses within an unfinished batch has no plan yet.
-            observation = observation or await observe(context)
-            return reports.report_pause(context, pause.limit, observation.actions)
+            except PauseError as pause:
+                ending = reports.report_pause(context, pause.limit, observation.actions)
         return ending
 
     async def _open(self) -> Event | None:

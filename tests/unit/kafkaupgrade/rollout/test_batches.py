@@ -112,7 +112,7 @@ async def test_failed_command_lets_the_other_finish_and_still_checks_its_node(tm
 
 
 @virtually
-async def test_resumed_run_repeats_a_broken_node_first_and_keeps_to_its_limit(tmp_path):
+async def test_resumed_run_repeats_a_broken_node_first_and_finishes_the_batch_before_it_pauses(tmp_path):
     async with serve_brokers(tmp_path) as cluster:
         assert (await fail_commands(cluster, *BATCH)).fields["pendingNodeIds"] == BATCH
 
@@ -127,7 +127,7 @@ async def test_resumed_run_repeats_a_broken_node_first_and_keeps_to_its_limit(tm
 
         ending = await cluster.apply(goal=GOAL, max_nodes=1, **QUICK)
 
-        assert (ending.kind, cluster.restarted_ids, ending.fields["pendingNodeIds"]) == ("paused", [10, 14], [11])
+        assert (ending.kind, cluster.restarted_ids, ending.fields["pendingNodeIds"]) == ("paused", [10, 14, 11], [])
 
 
 @virtually
@@ -141,6 +141,24 @@ async def test_run_without_batches_starts_a_node_that_has_died_after_its_batch_f
         ending = await cluster.apply(accept=accept, max_nodes=2, **QUICK)
 
         assert (ending.kind, cluster.restarted_ids) == ("paused", [10, *BATCH, 14])
+
+
+@virtually
+async def test_accepted_failure_excuses_no_later_batch_if_the_check_has_passed_beside_it(tmp_path):
+    async with serve_brokers(tmp_path) as cluster:
+        ending = await cluster.apply(
+            goal=GOAL, verify=lambda node: node.node_id in (10, 14), accept=["verify=11"], **QUICK
+        )
+
+        assert (ending.kind, ending.fields["pendingNodeIds"]) == ("failed", [12, 15])
+
+
+@virtually
+async def test_reason_of_a_failed_command_precedes_the_verification_of_the_others(tmp_path):
+    async with serve_brokers(tmp_path) as cluster:
+        await fail_commands(cluster, 11)
+
+        assert "no route to the host" in cluster.list_events("notice")[-1].message
 
 
 @virtually
