@@ -73,7 +73,7 @@ RUN_MOCK = "mock-controller --listen 127.0.0.1:0 --end-with-stdin </dev/null | g
 INSTALL_AND_RUN_DEMO = {
     "README": "pip install pipx\n" + find_files((ROOT / "README.md").read_text("utf-8"))["demo.sh"],
     "wheel": 'pip install "$(make -s wheel)"\ncd "$OUTSIDE"\nkafka-upgrade demo\n',
-    "git URL": f'cd "$OUTSIDE"\npip install "kafkaproto @ git+{ROOT.as_uri()}"\nkafka-upgrade demo\n',
+    "git URL": f'cd "$OUTSIDE"\npip install "kafkaproto @ git+file://localhost{ROOT}"\nkafka-upgrade demo\n',
 }
 """The last two install no extra. git installs the last commit."""
 
