@@ -36,9 +36,11 @@ def _time_roll(batch_size):
     nodes = [f"{node_id}=4.3/broker-rack=rack-{node_id % 3}" for node_id in node_ids]
 
     def restart(node):
+        # The mock starts one node at a time, unlike real hosts. So its work counts towards the fixed time.
+        deadline = time.monotonic() + _RESTART_S
         cluster.kill(node.node_id)
-        time.sleep(_RESTART_S)
         cluster.start(node.node_id, release=node.release)
+        time.sleep(max(0, deadline - time.monotonic()))
 
     with (
         tempfile.TemporaryDirectory() as directory,
