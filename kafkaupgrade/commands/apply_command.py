@@ -138,7 +138,8 @@ def _add_limit_options(group: argparse._ActionsContainer) -> None:
 
 def _parse_duration(text: str) -> float:
     # As in the other options, a bare number is seconds. Whoever meant more gets a pause too early, never too late.
-    match = _DURATION.fullmatch(f"{text}s") if text.replace(".", "").isdecimal() else _DURATION.fullmatch(text)
+    is_bare_number = text.replace(".", "").isdecimal()
+    match = _DURATION.fullmatch(f"{text}s" if is_bare_number else text)
     if not text or match is None:
         raise argparse.ArgumentTypeError(f"expected a duration such as 90s, 45m or 1h30m, not {text!r}")
     hours, minutes, seconds = (float(number or 0) for number in match.groups())

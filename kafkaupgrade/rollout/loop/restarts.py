@@ -134,7 +134,9 @@ class Restarts:
         try:
             await self.verify_pending()
         except StepError as failure:
-            raise merge_failures([error, failure]) if isinstance(error, StepError) else failure from None
+            if not isinstance(error, StepError):
+                raise
+            raise merge_failures([error, failure]) from None
         except ClientError as failure:
             # The first error must remain the cause.
             context.emit(EventKind.NOTICE, f"The verification has ended early: {failure}")
