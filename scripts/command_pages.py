@@ -15,6 +15,7 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 
 from kafkaproto.tools.inspect.command_completion import build_parsers, find_subparsers
+from kafkaupgrade.text.wording import capitalize
 from mockcontroller.command.process import PROGRAM as MOCK_PROGRAM
 from mockcontroller.options.table import OPTIONS, Option, Scope
 from scripts.pages import MARKER, REFERENCE, render_table
@@ -114,7 +115,7 @@ def _render_overview(parser: argparse.ArgumentParser) -> Iterator[str]:
         actions = [action for action in group._group_actions if _is_listed(action) and action.dest in OPTIONS]
         for action in actions:
             option = OPTIONS[action.dest]
-            title = _capitalize(group.title or "") if action is actions[0] else ""
+            title = capitalize(group.title or "") if action is actions[0] else ""
             summary, _, _ = option.help.partition(";")
             link = _link_heading(f"`{option.flag}`", _format_form(action))
             rows.append((title, link, _escape(_start_sentence(summary, action)), _escape(option.default_text)))
@@ -130,7 +131,7 @@ def _render_arguments(
         actions = sorted(filter(_is_listed, group._group_actions), key=lambda action: not _is_essential(parser, action))
         if not actions:
             continue
-        yield f"{heading} {_capitalize(group.title or 'options')}"
+        yield f"{heading} {capitalize(group.title or 'options')}"
         yield from _render_text(group.description or "")
 
         flags_by_command: dict[str, list[str]] = {}
@@ -166,11 +167,7 @@ def _start_sentence(text: str, action: argparse.Action) -> str:
     """Capitalize a help text, unless it begins with a name or with a value of its option."""
     first_word = _FIRST_WORD.match(text)
     values = re.findall(r"\w+", _format_value(action))
-    return text if first_word is None or first_word[0] in values else _capitalize(text)
-
-
-def _capitalize(text: str) -> str:
-    return text[:1].upper() + text[1:]
+    return text if first_word is None or first_word[0] in values else capitalize(text)
 
 
 def _link_heading(text: str, heading: str) -> str:
