@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from mockcontroller.node.notifier import Notifier
     from mockcontroller.node.plan import Plan
     from mockcontroller.node.real_brokers.brokers import RealBrokers
+    from mockcontroller.node.real_brokers.leadership import BrokerLeadership
     from mockcontroller.node.real_brokers.runner import BrokerRunner
     from mockcontroller.options.listener_config import ListenerKind
     from mockcontroller.state.committer import HeldCommitter
@@ -103,6 +104,15 @@ class Cluster:
     def real_brokers(self) -> Mapping[int, BrokerRunner]:
         """The brokers of ``--real-brokers`` by id, including those that are down."""
         return {} if self._real_brokers is None else self._real_brokers.runners
+
+    @property
+    def leadership(self) -> BrokerLeadership:
+        """The partition leaders and coordinators of the real brokers. Raises `ClusterStateError` without any."""
+        if self.plan.real_brokers is None:
+            raise ClusterStateError("the mock has no real brokers; start it with --real-brokers")
+        from mockcontroller.node.real_brokers.leadership import BrokerLeadership
+
+        return BrokerLeadership(self, self.plan.real_brokers)
 
     @property
     def nursery(self) -> trio.Nursery:

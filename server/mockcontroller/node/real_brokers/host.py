@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from mockcontroller.node.node import Node
     from mockcontroller.node.notifier import Notifier
     from mockcontroller.node.plan import Plan
+    from mockcontroller.node.real_brokers.runner import BrokerRunner
     from mockcontroller.options.listener_config import ListenerConfig
     from mockcontroller.state.raft import Raft
 
@@ -31,6 +32,8 @@ class BrokerHost(Quorum, Protocol):
     def cluster_id(self) -> str: ...
     @property
     def nodes(self) -> Mapping[int, Node]: ...
+    @property
+    def real_brokers(self) -> Mapping[int, BrokerRunner]: ...
     @property
     def nursery(self) -> trio.Nursery: ...
     @property
