@@ -2,6 +2,12 @@
 
 Kafka reads only a subset of each format. The rules are measured on 4.4.0 in ``tests/differential/test_batches.py``.
 This module reads only the framing. It does not report damaged data, because decompression does.
+
+Kafka cannot read these variants:
+
+* lz4: linked blocks, a dictionary id, and records after the first frame or after an empty block.
+* snappy: a second stream whose header is truncated or has a version below 1.
+* zstd: frames from before zstd 0.8, and message formats 0 and 1.
 """
 
 from __future__ import annotations

@@ -43,6 +43,7 @@ async def wait_until_passed_async(
 
     The rounds end once all have passed for ``stable_for_s`` seconds, or if waiting cannot help. After ``wait_s``
     seconds they end even if nodes hang, but neither the first round nor one that follows a pass is cut short.
+    The first may have to read the whole log.
     ``on_wait`` receives the reason for each further round. ``options`` and the errors are those of `inspect_cluster`.
     """
     return await wait_for_gate(check, options, WaitClock(""), wait_s=wait_s, stable_for_s=stable_for_s, on_wait=on_wait)

@@ -2,7 +2,7 @@
 
 A record is `RECORD_START` and a JSON object. That begins with the request's header and body, and ends with the
 connection and the principal. The response lies between them and is never parsed, so a record that is cut off there
-still names its client.
+still names its client, but not its host or principal.
 """
 
 from __future__ import annotations

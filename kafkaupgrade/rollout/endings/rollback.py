@@ -128,6 +128,7 @@ def _plan_restarts(context: RunContext, nodes: Sequence[ChangedNode]) -> list[No
         announced = approval.announced.get(node.node_id, [])
         ok_to_stop = gates.format_before_stop([node.node_id], announced, awaiting_repair)
         if _may_be_stuck_starting(context, node.node_id):
+            # Otherwise no gate would let the broker stop.
             ok_to_stop += " --accept-recovering"
         # A full volume or a failed coordinator may predate the rollout, and must not strand the other nodes.
         health = f"{gates.format_after_start([node.node_id], None, awaiting_repair)} --accept-impaired"

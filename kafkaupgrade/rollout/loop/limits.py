@@ -2,6 +2,9 @@
 
 A limit applies only once the run has verified a node, so that repeating the command always makes progress. Such a run
 owes a hold, and a pause does not settle that. So a paused run never finalizes, and neither does the next.
+
+Beyond its limits, a run finishes a failed batch, since exit code 0 must hide no unverified node. It also starts all
+stopped nodes, which may need each other.
 """
 
 from __future__ import annotations
