@@ -6,7 +6,7 @@ import os
 import re
 import subprocess
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 DRIVERS_DIRECTORY = Path(__file__).with_name("programs")
@@ -28,14 +28,19 @@ def _read_manifest(language: str) -> str:
     return (DRIVERS_DIRECTORY / _MANIFESTS[language]).read_text("utf-8")
 
 
+def install_python_packages(directory: Path, requirements: Sequence[str]) -> None:
+    """Install packages in a directory for ``PYTHONPATH``, unless the directory exists."""
+    pip = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
+    if not directory.exists():
+        subprocess.run([*pip, "--target", str(directory), *requirements], check=True)
+
+
 def install(directory: Path) -> Mapping[str, str]:
     """Install and build the clients in a directory, and return the environment variables that they need."""
     directory.mkdir(parents=True, exist_ok=True)
     python_directory = directory / "python"
     node_directory = directory / "node"
-    pip = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
-    if not python_directory.exists():
-        subprocess.run([*pip, "--target", str(python_directory), *_PYTHON_PACKAGES], check=True)
+    install_python_packages(python_directory, _PYTHON_PACKAGES)
     # Node resolves packages next to the program, so copy the drivers to keep node_modules out of the source tree.
     node_directory.mkdir(exist_ok=True)
     for file in (DRIVERS_DIRECTORY / "node").iterdir():
