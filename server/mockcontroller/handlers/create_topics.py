@@ -28,7 +28,7 @@ from collections.abc import Container, Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import NamedTuple
 
-from kafkaproto.constants import METADATA_TOPIC, AclOperation, AclResourceType, ConfigResourceType
+from kafkaproto.constants import METADATA_TOPIC, PARTITIONS_MAX, AclOperation, AclResourceType, ConfigResourceType
 from kafkaproto.kraft.metadata.acls import AclPattern
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import ConfigRecord, CreateTopicsRequest, CreateTopicsResponse, TopicRecord
@@ -46,7 +46,7 @@ from mockcontroller.exchange.api_error import ApiError, Rejection
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.describe_configs import Configured, TopicDefaults, find_topic_defaults
 from mockcontroller.handlers.registry import decides_itself
-from mockcontroller.options.configs import PARTITIONS_MAX, check_topic_name
+from mockcontroller.options.configs import check_topic_name
 from mockcontroller.state.node import NodeState
 
 DEFAULT = -1

@@ -6,15 +6,13 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from kafkaproto.constants import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS
+from kafkaproto.constants import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS, PARTITIONS_MAX
 from kafkaproto.kraft.controller_rules.options import OptionError, parse_validation_options
 from kafkaproto.protocol.releases import RELEASES, release_of
 
 if TYPE_CHECKING:
     from kafkaproto.config.constraints import Constraints
 
-PARTITIONS_MAX = 10_000
-"""The most partitions that one request may create on a real controller."""
 TOTAL_PARTITIONS_MAX = 500_000
 """The limit for all ``--topic`` options together. Copied or stored metadata has none."""
 TOPIC_NAME_MAX = 249
