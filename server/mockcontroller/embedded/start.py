@@ -57,12 +57,12 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``advertise`` HOST:PORT: address advertised to clients
     * ``broker_listen`` HOST:PORT: address of a broker listener over the same state
     * ``broker_advertise`` HOST:PORT: advertised address of the broker listener
-    * ``broker_rack`` RACK: broker.rack of a node with a broker listener
+    * ``broker_rack`` RACK: broker.rack of a node with a broker listener, and of all real brokers
     * ``api_versions`` API=VERSIONS,...: serve only these versions of an API
     * ``real_brokers`` N: start this many real Kafka brokers, for producers and consumers
     * ``proxy_brokers``: put a listener of the mock in front of each real broker, so that faults and the request history
       cover all client requests
-    * ``real_broker_property`` NAME=VALUE: a server property of the real brokers
+    * ``real_broker_property`` [ID:]NAME=VALUE: a server property of all real brokers, or of the one with that id
     * ``config`` FILE: a node's server.properties
     * ``override`` NAME=VALUE: override a property of --config
     * ``tls`` auto: enable TLS with a generated certificate
@@ -157,12 +157,12 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     * ``advertise`` HOST:PORT: address advertised to clients
     * ``broker_listen`` HOST:PORT: address of a broker listener over the same state
     * ``broker_advertise`` HOST:PORT: advertised address of the broker listener
-    * ``broker_rack`` RACK: broker.rack of a node with a broker listener
+    * ``broker_rack`` RACK: broker.rack of a node with a broker listener, and of all real brokers
     * ``api_versions`` API=VERSIONS,...: serve only these versions of an API
     * ``real_brokers`` N: start this many real Kafka brokers, for producers and consumers
     * ``proxy_brokers``: put a listener of the mock in front of each real broker, so that faults and the request history
       cover all client requests
-    * ``real_broker_property`` NAME=VALUE: a server property of the real brokers
+    * ``real_broker_property`` [ID:]NAME=VALUE: a server property of all real brokers, or of the one with that id
     * ``config`` FILE: a node's server.properties
     * ``override`` NAME=VALUE: override a property of --config
     * ``tls`` auto: enable TLS with a generated certificate

@@ -82,7 +82,12 @@ class Fault:
         self._match_count += 1
         if self._match_count <= self["skip"]:
             return False
-        return self["times"] is None or self.hits < self["times"]
+        return not self.is_exhausted
+
+    @property
+    def is_exhausted(self) -> bool:
+        """Whether it has triggered as often as it may."""
+        return self["times"] is not None and self.hits >= self["times"]
 
     def hit(self) -> None:
         """Record that it triggered."""

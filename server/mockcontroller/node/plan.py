@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.addresses import parse_addresses
-from kafkaproto.protocol.releases import release_facts
+from kafkaproto.protocol.releases import release_facts, release_number, release_of
 from mockcontroller.listener.limits import Limits
 from mockcontroller.node.node import OPEN_TO_ALL, Security
 from mockcontroller.options.configs import check_replicas
@@ -85,8 +85,15 @@ class Plan(NamedTuple):
         brokers = self.real_brokers
         if brokers is None:
             return FaultReach(self.nodes, self.listeners)
-        broker_facts = release_facts(brokers.version)
-        return FaultReach(self.nodes, self.listeners, brokers.node_ids, broker_facts, is_proxied=bool(brokers.proxies))
+        releases = (release_of(settings.version) for settings in brokers.settings_by_id.values())
+        return FaultReach(
+            self.nodes,
+            self.listeners,
+            brokers.node_ids,
+            broker_release=release_facts(max(releases, key=release_number)),
+            is_proxied=bool(brokers.proxies),
+            fetch_session_ids=brokers.fetch_session_ids,
+        )
 
     def check_fault(self, parameters: Mapping[str, Any]) -> None:
         """Raise `OptionError` if the fault does not fit this mock."""

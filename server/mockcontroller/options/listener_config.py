@@ -13,6 +13,7 @@ from kafkaproto.protocol.addresses import Address
 ListenerKind = Literal["controller", "broker"]
 """The kinds of listeners, by their names in the release facts."""
 LISTENER_KINDS: tuple[ListenerKind, ...] = get_args(ListenerKind)
+LOCAL_HOSTS = ("localhost", "127.0.0.1", "::1")
 
 
 class ListenerConfig(NamedTuple):

@@ -62,7 +62,7 @@ class StaleRegistration(NamedTuple):
             raise OptionError(f"{option}: expected ID=RELEASE[@HOST:PORT], for example 9990=4.0")
         release_text, at_sign, address = rest.partition("@")
         node_id = _parse_node_id(id_text, option)
-        release = _parse_release(release_text, option, REGISTERING_RELEASES)
+        release = parse_known_release(release_text, option, REGISTERING_RELEASES)
         if not at_sign:
             return cls(node_id, release)
 
@@ -171,7 +171,7 @@ class NodeConfig(NamedTuple):
 
     def with_release(self, version: str) -> NodeConfig:
         """Return the config with the same options on another release. Raises ``OptionError`` if they do not fit it."""
-        release = _parse_release(version, "release")
+        release = parse_known_release(version, "release")
         values = {**self.values, "release": release}
         config = self._replace(
             release=release,
@@ -199,7 +199,7 @@ class NodeConfig(NamedTuple):
         static_voters = None
         if values["static_voters"] is not None:
             static_voters = ids_of(values["static_voters"], "--static-voters")
-        facts = release_facts(_parse_release(values["release"], "--release"))
+        facts = release_facts(parse_known_release(values["release"], "--release"))
         level = _parse_metadata_version(facts, values["metadata_version"])
 
         voters = _choose_voters(values, node_id, static_voters, observer=observer)
@@ -333,7 +333,8 @@ def _parse_registrations(
     return tuple(registrations.values())
 
 
-def _parse_release(text: str, option: str, releases: tuple[str, ...] = RELEASES) -> str:
+def parse_known_release(text: str, option: str, releases: tuple[str, ...] = RELEASES) -> str:
+    """Return the release of a version, such as 4.2 for 4.2.1. Raises ``OptionError`` unless it is in ``releases``."""
     release = release_of(str(text))
     if release not in releases:
         raise OptionError(f"{option}: unknown release {text!r}; expected one of {', '.join(releases)}")

@@ -164,7 +164,8 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "broker_rack", "RACK",
-            "broker.rack of a node with a broker listener; per node, as in --nodes 1=4.4/broker-rack=a",
+            "broker.rack of a node with a broker listener, and of all real brokers; per node, as in --nodes "
+            "1=4.4/broker-rack=a; per real broker, as in --real-broker-property 1:broker.rack=a",
             otherwise="none", in_nodes=True,
         ),
         Option(
@@ -188,8 +189,10 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             SWITCH, scope=Scope.SERVER, default=False,
         ),
         Option(
-            "real_broker_property", "NAME=VALUE",
-            "a server property of the real brokers; may be repeated; node.id sets their lowest id",
+            "real_broker_property", "[ID:]NAME=VALUE",
+            "a server property of all real brokers, or of the one with that id; may be repeated; a broker's own value "
+            "takes precedence; node.id sets their lowest id; a property that only the controller reads logs a "
+            "warning; num.partitions and default.replication.factor apply only to automatically created topics",
             REPEATED, scope=Scope.SERVER, otherwise="none",
         ),
     ),

@@ -200,14 +200,15 @@ def join_mock(
 
     Property names have ``_`` for ``.``. A broker sends heartbeats often enough for the mock's session timeout.
     """
-    properties = {name.replace("_", "."): _format_property_value(value) for name, value in server_properties.items()}
+    properties = {name.replace("_", "."): format_property_value(value) for name, value in server_properties.items()}
     if role == "broker":
         interval_ms = choose_heartbeat_interval_ms(mock.broker_session_timeout_ms)
         properties.setdefault("broker.heartbeat.interval.ms", str(interval_ms))
     return JoiningNode(version, role, find_quorum(mock.bootstrap), node_id, properties=properties)
 
 
-def _format_property_value(value: object) -> str:
+def format_property_value(value: object) -> str:
+    """Return a value as server.properties spells it."""
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 

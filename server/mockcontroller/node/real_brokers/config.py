@@ -5,18 +5,16 @@ A broker has the mock's broker listeners, under the same names, and an inter-bro
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Iterable, Mapping
 from itertools import count, islice
 from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple
 
-from kafkaproto.constants import MIN_INSYNC_REPLICAS
 from kafkaproto.kraft.binaries.distribution import parse_version
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.addresses import Address
-from kafkaproto.protocol.bootstrap_features import bootstrap_feature_levels
-from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
+from mockcontroller.node.real_brokers.ignored_settings import warn_of_ignored_options, warn_of_ignored_properties
+from mockcontroller.node.real_brokers.properties import OPTION, parse_property_option
 from mockcontroller.node.real_brokers.security import (
     INTER_BROKER,
     authorize_brokers,
@@ -26,20 +24,15 @@ from mockcontroller.node.real_brokers.security import (
     configure_client_security,
     configure_internal_security,
 )
+from mockcontroller.options.listener_config import LOCAL_HOSTS
 from mockcontroller.options.node import ids_of
 from mockcontroller.options.node_settings import Settings
-from mockcontroller.real_kafka.quorum_member import (
-    MANAGED_PROPERTIES,
-    choose_heartbeat_interval_ms,
-    size_internal_topics,
-)
+from mockcontroller.real_kafka.quorum_member import choose_heartbeat_interval_ms, size_internal_topics
 
 if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
     from mockcontroller.options.listener_config import ListenerConfig
     from mockcontroller.options.node import NodeConfig
-
-_log = logging.getLogger("mockcontroller.options")
 
 _FETCH_SESSION_SLOTS = "max.incremental.fetch.session.cache.slots"
 _REGISTRATION_TIMEOUT_MS = 60_000
@@ -56,14 +49,22 @@ class BrokerAddresses(NamedTuple):
     advertised: Address
 
 
-class RealBrokerConfig(NamedTuple):
-    """The configuration that all real brokers of a cluster share."""
+class BrokerSettings(NamedTuple):
+    """The settings in which one broker can differ from the others, and which a restart can change."""
 
     version: str
-    """The Kafka version that the brokers run."""
+    properties: Settings
+    """Its own server properties, which take precedence over the shared ones."""
+
+
+class RealBrokerConfig(NamedTuple):
+    """The configuration of the real brokers of a cluster."""
+
+    version: str
+    """The Kafka version on which the brokers first start."""
     node_ids: tuple[int, ...]
     properties: Settings
-    """The server properties, without the addresses of the listeners."""
+    """The shared server properties, without the addresses of the listeners."""
     scram_passwords: Mapping[int, Settings]
     """The SCRAM passwords, by mechanism and then by user."""
     client_properties: Mapping[str, str] = MappingProxyType({})
@@ -72,8 +73,24 @@ class RealBrokerConfig(NamedTuple):
     """The host that each listener binds, by listener name."""
     proxies: tuple[ListenerConfig, ...] = ()
     """The listeners of ``--proxy-brokers``, which clients use instead of the brokers' own."""
+    settings_by_id: Mapping[int, BrokerSettings] = MappingProxyType({})
+    """The settings with which each broker last started."""
 
-    def build_properties(self, fixed: Mapping[str, BrokerAddresses]) -> Settings:
+    @property
+    def fetch_session_ids(self) -> tuple[int, ...]:
+        """The ids of the brokers that create fetch sessions, as Kafka does by default."""
+        slots_by_id = {node_id: self.merge_properties(node_id).get(_FETCH_SESSION_SLOTS) for node_id in self.node_ids}
+        return tuple(node_id for node_id, slots in slots_by_id.items() if slots != "0")
+
+    def replace_settings(self, node_id: int, settings: BrokerSettings) -> RealBrokerConfig:
+        """Return the configuration with these settings for that broker."""
+        return self._replace(settings_by_id={**self.settings_by_id, node_id: settings})
+
+    def merge_properties(self, node_id: int) -> Settings:
+        """Return the shared properties together with that broker's own."""
+        return Settings(self.properties | self.settings_by_id[node_id].properties)
+
+    def build_properties(self, node_id: int, fixed: Mapping[str, BrokerAddresses]) -> Settings:
         """Build the properties of one broker, given the addresses of some of its listeners by name.
 
         Each other listener binds any free port, and registers that port.
@@ -86,7 +103,7 @@ class RealBrokerConfig(NamedTuple):
             bound_listeners.append(f"{name}://{addresses.bound}")
             advertised_listeners.append(f"{name}://{addresses.advertised}")
 
-        properties = Settings(self.properties)
+        properties = self.merge_properties(node_id)
         properties["listeners"] = ",".join(bound_listeners)
         properties["advertised.listeners"] = ",".join(advertised_listeners)
         return properties
@@ -110,6 +127,8 @@ def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str], *, p
     properties = configure_internal_security(plan)
     if proxied:
         plan = _free_addresses_for_proxies(plan)
+        # An incremental Fetch omits partitions, so a fault could not fail them. The user may turn sessions on.
+        properties[_FETCH_SESSION_SLOTS] = "0"
     for listener in client_listeners:
         properties |= configure_client_security(plan, listener)
     scram_passwords = collect_scram_passwords(plan, client_listeners)
@@ -122,30 +141,46 @@ def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str], *, p
         properties |= build_authorizer_properties(authorizer)
 
     properties |= _build_general_properties(node, [controller_listener, *listeners], broker_count=number)
-    properties |= _parse_properties(entries)
-    if proxied:
-        _disable_fetch_sessions(properties)
-    _warn_of_ignored_min_isr(node, properties)
+    racks = {member.values["broker_rack"] for member in plan.nodes}
+    if len(racks) == 1 and node.values["broker_rack"]:
+        properties["broker.rack"] = node.values["broker_rack"]
+    user_properties = parse_property_option(entries)
+    properties |= user_properties.shared
 
     # The user's node.id is the lowest id of the brokers, and not a property that they share.
     lowest_id_text = properties.pop("node.id", "") or "1"
-    lowest_id = ids_of(lowest_id_text, "--real-broker-property node.id")[0]
+    lowest_id = ids_of(lowest_id_text, f"{OPTION} node.id")[0]
+    node_ids = _choose_node_ids(plan, lowest_id, broker_count=number)
+    for node_id in user_properties.by_broker:
+        if node_id not in node_ids:
+            raise OptionError(f"{OPTION}: there is no broker {node_id}; the ids are {', '.join(map(str, node_ids))}")
+
+    # Brokers of the oldest release support every metadata.version that the controllers can finalize.
+    version = min((member.facts.full for member in plan.nodes), key=parse_version)
     config = RealBrokerConfig(
-        # Brokers of the oldest release support every metadata.version that the controllers can finalize.
-        version=min((member.facts.full for member in plan.nodes), key=parse_version),
-        node_ids=_choose_node_ids(plan, lowest_id, broker_count=number),
+        version=version,
+        node_ids=node_ids,
         properties=properties,
         scram_passwords=scram_passwords,
         client_properties=build_client_properties(controller_listener.protocol, properties),
         hosts={listener.name: _choose_host(listener) for listener in listeners},
         proxies=tuple(client_listeners) if proxied else (),
+        settings_by_id={
+            node_id: BrokerSettings(version, user_properties.by_broker.get(node_id, Settings())) for node_id in node_ids
+        },
     )
-    return plan._replace(real_brokers=config)
+    plan = plan._replace(real_brokers=config)
+
+    warn_of_ignored_options(plan, proxied=proxied)
+    warn_of_ignored_properties(node, user_properties.shared, prefix=f"{OPTION} ")
+    for node_id, own_properties in user_properties.by_broker.items():
+        warn_of_ignored_properties(node, own_properties, prefix=f"{OPTION} {node_id}:")
+    return plan
 
 
 def _check_is_local(controller_listener: ListenerConfig) -> None:
     """Raise `OptionError` if the controller listener may advertise another machine."""
-    if controller_listener.advertised.host not in (controller_listener.listen.host, "localhost", "127.0.0.1", "::1"):
+    if controller_listener.advertised.host not in (controller_listener.listen.host, *LOCAL_HOSTS):
         raise OptionError(
             f"--real-brokers: the brokers would connect to {controller_listener.advertised.host}, which may be another "
             "machine; add --advertise 127.0.0.1:0"
@@ -173,19 +208,6 @@ def _build_general_properties(
     }
 
 
-def _disable_fetch_sessions(properties: Settings) -> None:
-    """Turn fetch sessions off in ``properties``. Raises `OptionError` if the user has turned them on.
-
-    An incremental Fetch omits partitions, so a fault could not select them. Failing such a request would leave the
-    client and the broker with different fetch sessions.
-    """
-    properties.setdefault(_FETCH_SESSION_SLOTS, "0")
-    if properties[_FETCH_SESSION_SLOTS] != "0":
-        raise OptionError(
-            f"--real-broker-property {_FETCH_SESSION_SLOTS}: --proxy-brokers needs 0, for faults on Fetch"
-        )
-
-
 def _choose_node_ids(plan: Plan, lowest_id: int, *, broker_count: int) -> tuple[int, ...]:
     """Return the first ids from ``lowest_id`` on that no controller, voter or stale registration uses."""
     used_ids = {registration.node_id for registration in plan.nodes[0].registrations}
@@ -198,21 +220,6 @@ def _choose_node_ids(plan: Plan, lowest_id: int, *, broker_count: int) -> tuple[
 def _choose_host(listener: ListenerConfig) -> str:
     # The name localhost is kept, because the listener's certificate may not cover the IP address.
     return "localhost" if listener.advertised.host == "localhost" else "127.0.0.1"
-
-
-def _warn_of_ignored_min_isr(node: NodeConfig, properties: Mapping[str, str]) -> None:
-    """Warn if the brokers' own ``min.insync.replicas`` has no effect.
-
-    With eligible leader replicas, the controller writes its own value as the cluster default, as in Kafka.
-    """
-    cluster_default = node.configs.min_insync_replicas
-    has_elr = ELIGIBLE_LEADER_REPLICAS_VERSION in bootstrap_feature_levels(node.facts, node.metadata_version)
-    if has_elr and properties.get(MIN_INSYNC_REPLICAS, cluster_default) != cluster_default:
-        _log.warning(
-            "--real-broker-property %s has no effect, since the cluster default of %s takes precedence; use --override",
-            MIN_INSYNC_REPLICAS,
-            cluster_default,
-        )
 
 
 def _free_addresses_for_proxies(plan: Plan) -> Plan:
@@ -232,18 +239,3 @@ def _free_addresses_for_proxies(plan: Plan) -> Plan:
             listener = listener._replace(listen=Address("127.0.0.1", port=0), advertise=None)
         listeners.append(listener)
     return plan._replace(listeners=tuple(listeners))
-
-
-def _parse_properties(entries: str | Iterable[str]) -> dict[str, str]:
-    """Parse the values of ``--real-broker-property``. Raises `OptionError`."""
-    if isinstance(entries, str):
-        entries = [entries]
-    properties = {}
-    for entry in entries:
-        name, equals, value = (part.strip() for part in entry.partition("="))
-        if not name or not equals:
-            raise OptionError("--real-broker-property: expected NAME=VALUE")
-        if name != "node.id" and MANAGED_PROPERTIES.fullmatch(name):
-            raise OptionError(f"--real-broker-property {name}: the mock sets roles, listeners, quorum and directories")
-        properties[name] = value
-    return properties

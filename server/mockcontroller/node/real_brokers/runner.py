@@ -85,7 +85,9 @@ class BrokerRunner:
         self._launch = _Launch()
         self._held_ports = ExitStack()
         self._is_closed = False
-        self.broker = SupervisedBroker(config.version, quorum, node_id, config.build_properties(self._addresses))
+        self.broker = SupervisedBroker(
+            config.version, quorum, node_id, config.build_properties(node_id, self._addresses)
+        )
 
     def launch(self) -> None:
         """Format the storage, and launch the first process, which joins together with all other brokers."""
@@ -111,7 +113,7 @@ class BrokerRunner:
         # Kafka would find a taken port only after it is unfenced, and the port's owner would pass for the broker.
         self._hold_ports()
         try:
-            self.broker.relaunch(self._config.build_properties(self._addresses))
+            self.broker.relaunch(self._config.build_properties(self._node_id, self._addresses))
         except (KafkaUnavailable, OSError) as error:
             raise RealBrokerError(str(error)) from error
         self._follow_launch(joining_ids=[self._node_id])

@@ -20,6 +20,10 @@ from mockcontroller.node.plan import Plan
         pytest.param(
             {"real_broker_property": "log.dirs=data"}, "log.dirs: the mock sets", id="property that the mock sets"
         ),
+        pytest.param({"real_broker_property": "2:a=b"}, "there is no broker 2; the ids are 1$", id="unknown broker"),
+        pytest.param({"real_broker_property": "one:a=b"}, "one:a: expected a broker id", id="invalid broker id"),
+        pytest.param({"real_broker_property": "1:=b"}, "ID:NAME=VALUE", id="broker id without a name"),
+        pytest.param({"real_broker_property": "1:node.id=2"}, "1:node.id: the mock sets", id="id of one broker"),
         pytest.param({"data_dir": "data"}, "cannot be used with --data-dir", id="data directory"),
         pytest.param({"from_": "data"}, "cannot be used with --from", id="existing metadata"),
         pytest.param({"static_configs": True}, "cannot be used with --static-configs", id="static configs"),
@@ -52,11 +56,6 @@ from mockcontroller.node.plan import Plan
             {"proxy_brokers": True, "real_brokers": 2, "broker_advertise": "kafka:9092"},
             "each of --real-brokers",
             id="one advertised port for two proxies",
-        ),
-        pytest.param(
-            {"proxy_brokers": True, "real_broker_property": "max.incremental.fetch.session.cache.slots=9"},
-            "needs 0",
-            id="proxy with fetch sessions",
         ),
         pytest.param({"sasl_user": "real-broker=x"}, "is reserved", id="reserved user name"),
         pytest.param(
@@ -106,6 +105,13 @@ def test_broker_properties_set_the_first_id_and_other_configs():
     config = Plan.of({"real_brokers": 2, "real_broker_property": ["node.id=0", "num.partitions=7"]}).real_brokers
     assert config.node_ids == (0, 1)
     assert config.properties["num.partitions"] == "7"
+
+
+def test_own_property_takes_precedence_over_the_shared_one_and_the_rack_option():
+    properties = ["2:broker.rack=b", "2:url=http://own", "url=http://shared"]
+    config = Plan.of({"real_brokers": 2, "broker_rack": "east", "real_broker_property": properties}).real_brokers
+    merged = [config.merge_properties(node_id) for node_id in config.node_ids]
+    assert [(own["broker.rack"], own["url"]) for own in merged] == [("east", "http://shared"), ("b", "http://own")]
 
 
 def test_minimum_isr_that_the_cluster_default_overrides_gets_a_warning(caplog):

@@ -1,0 +1,61 @@
+"""Parses the server properties that a user gives real brokers. A value may be a secret, so no error contains one."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple
+
+from kafkaproto.kraft.controller_rules.options import OptionError
+from mockcontroller.options.node_settings import Settings
+from mockcontroller.real_kafka.quorum_member import MANAGED_PROPERTIES, format_property_value
+
+OPTION = "--real-broker-property"
+
+
+class UserProperties(NamedTuple):
+    """The values of ``--real-broker-property``."""
+
+    shared: Settings
+    by_broker: Mapping[int, Settings]
+
+
+def parse_property_option(entries: str | Iterable[str]) -> UserProperties:
+    """Parse entries of the form ``[ID:]NAME=VALUE``. Raises `OptionError`."""
+    if isinstance(entries, str):
+        entries = [entries]
+    shared = Settings()
+    by_broker: dict[int, Settings] = {}
+    for entry in entries:
+        key, equals, value = (part.strip() for part in entry.partition("="))
+        id_text, colon, name = (part.strip() for part in key.rpartition(":"))
+        if not name or not equals:
+            raise OptionError(f"{OPTION}: expected NAME=VALUE or ID:NAME=VALUE")
+        if colon and not re.fullmatch("[0-9]{1,10}", id_text):
+            raise OptionError(f"{OPTION} {key}: expected a broker id before the colon")
+        is_lowest_id = name == "node.id" and not colon
+        if not is_lowest_id:
+            _check_is_settable(name, subject=f"{OPTION} {key}")
+        properties = by_broker.setdefault(int(id_text), Settings()) if colon else shared
+        properties[name] = value
+    return UserProperties(shared, by_broker)
+
+
+def parse_property_changes(changes: object) -> dict[str, str | None]:
+    """Parse the ``properties`` of a restart, in which ``None`` removes a value. Raises `OptionError`."""
+    if not isinstance(changes, Mapping):
+        raise OptionError(f"properties: expected a mapping of names to values, not {type(changes).__name__}")
+    parsed: dict[str, str | None] = {}
+    for name, value in changes.items():
+        if not isinstance(name, str) or not re.fullmatch(r"[^\s=:]+", name):
+            raise OptionError("properties: expected names such as broker.rack")
+        _check_is_settable(name, subject=f"properties: {name}")
+        if not isinstance(value, str | int | float | None):
+            raise OptionError(f"properties: {name}: expected a string, number or boolean, not {type(value).__name__}")
+        parsed[name] = None if value is None else format_property_value(value).strip()
+    return parsed
+
+
+def _check_is_settable(name: str, *, subject: str) -> None:
+    if MANAGED_PROPERTIES.fullmatch(name):
+        raise OptionError(f"{subject}: the mock sets ids, roles, listeners, quorum and directories")
