@@ -70,8 +70,8 @@ def test_a_broker_returns_with_its_address_and_data(options, caplog):
             produce(settings, end.__name__)
             end(1)
             assert_refused(address)
-            with pytest.raises(ValueError, match="only a mock node can change its release"):
-                mock.start(1, release="4.4")
+            with pytest.raises(ValueError, match="unknown release"):
+                mock.start(1, release="2.8")
             mock.start(1, release="keep")
             socket.create_connection(Address.parse(address)).close()
 

@@ -2,7 +2,7 @@
 
 ``make generate`` derives ``openapi.json`` from each function's docstring, parameter types and return type:
 
-* ``number``, ``fault_id`` and ``node_id`` are in the path, where it has them;
+* those that the path names, such as ``number``, are in the path;
 * ``body`` is the JSON object that is sent;
 * all others are in the query, as ``?api=UnregisterController&wait=5``.
 """
@@ -188,12 +188,19 @@ async def stop_node(clusters: Clusters, number: int, node_id: int) -> ClusterSha
 
 
 class StartBody(TypedDict, total=False):
-    """What has changed while a mock node was down: its release, or the id or free space of its log directory."""
+    """What has changed while the node was down. The changes last, unless a real broker fails to start with them.
+
+    Any node can get another release. new_log_directory is an empty disk for a real broker, and a new directory id for a
+    mock broker, which also takes original_log_directory and free_bytes. Only a real broker can get a new_port, or other
+    server properties, where null removes its own value.
+    """
 
     release: str
     new_log_directory: bool
     original_log_directory: bool
     free_bytes: int
+    new_port: bool
+    properties: Mapping[str, str | int | float | bool | None]
 
 
 _NO_CHANGES: StartBody = {}
@@ -201,11 +208,94 @@ _NO_CHANGES: StartBody = {}
 
 @_route("POST", "/clusters/{number}/nodes/{node_id}/start")
 async def start_node(clusters: Clusters, number: int, node_id: int, body: StartBody = _NO_CHANGES) -> ClusterShape:
-    """Start a node or real broker that is down, at its address. A real broker is unfenced on return."""
+    """Start a node or real broker that is down. A real broker is unfenced on return."""
     mock = _require_mock(clusters, number)
     _validate_names(body, StartBody)
     await mock.start(node_id, **body)
     return cluster_shape(number, mock.cluster)
+
+
+@_route("POST", "/clusters/{number}/nodes/{node_id}/pause")
+async def pause_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
+    """Suspend a real broker's process. Its connections stay open, and it is fenced once its session expires."""
+    mock = _require_mock(clusters, number)
+    await mock.pause(node_id)
+    return cluster_shape(number, mock.cluster)
+
+
+@_route("POST", "/clusters/{number}/nodes/{node_id}/resume")
+async def resume_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
+    """Continue a paused broker, without waiting for its recovery."""
+    mock = _require_mock(clusters, number)
+    await mock.resume(node_id)
+    return cluster_shape(number, mock.cluster)
+
+
+@_route("POST", "/clusters/{number}/roll")
+async def roll_brokers(clusters: Clusters, number: int) -> ClusterShape:
+    """Restart the real brokers one at a time: stop each in order, start it, and wait until all replicas are in sync."""
+    mock = _require_mock(clusters, number)
+    await mock.roll()
+    return cluster_shape(number, mock.cluster)
+
+
+@_route("GET", "/clusters/{number}/in-sync")
+async def check_in_sync(clusters: Clusters, number: int, wait: float = 0) -> ClusterShape:
+    """Return once all replicas of the real brokers are in sync. After wait seconds, a 408 names those that are not."""
+    mock = _require_mock(clusters, number)
+    await mock.wait_until_in_sync(wait)
+    return cluster_shape(number, mock.cluster)
+
+
+class LeaderShape(TypedDict):
+    """The real broker that leads a partition or coordinates a key. node_id is -1 for a partition without a leader."""
+
+    node_id: int
+
+
+class MoveLeaderBody(TypedDict, total=False):
+    """The id of the new leader. By default it is another in-sync replica."""
+
+    to: int
+
+
+@_route("GET", "/clusters/{number}/topics/{topic}/partitions/{partition}/leader")
+async def find_leader(clusters: Clusters, number: int, topic: str, partition: int) -> LeaderShape:
+    """Get the real broker that leads a partition."""
+    return {"node_id": _require_mock(clusters, number).find_leader(topic, partition)}
+
+
+@_route("POST", "/clusters/{number}/topics/{topic}/partitions/{partition}/leader")
+async def move_leader(clusters: Clusters, number: int, topic: str, partition: int, body: MoveLeaderBody) -> LeaderShape:
+    """Move a partition's leader. On return the new one serves, and the old one responds with NOT_LEADER_OR_FOLLOWER."""
+    mock = _require_mock(clusters, number)
+    _validate_names(body, MoveLeaderBody)
+    return {"node_id": await mock.move_leader(topic, partition, **body)}
+
+
+class MoveCoordinatorBody(TypedDict, total=False):
+    """Either a group or a transactional_id, and the id of its new coordinator: by default another in-sync replica."""
+
+    group: str
+    transactional_id: str
+    to: int
+
+
+@_route("GET", "/clusters/{number}/coordinator")
+async def find_coordinator(
+    clusters: Clusters, number: int, group: str | None = None, transactional_id: str | None = None
+) -> LeaderShape:
+    """Get the coordinator of a group or transactional id, once it is ready. A missing internal topic is created."""
+    mock = _require_mock(clusters, number)
+    return {"node_id": await mock.find_coordinator(group=group, transactional_id=transactional_id)}
+
+
+@_route("POST", "/clusters/{number}/coordinator")
+async def move_coordinator(clusters: Clusters, number: int, body: MoveCoordinatorBody) -> LeaderShape:
+    """Move a coordinator. On return the new one has loaded its state, and the old one responds with NOT_COORDINATOR."""
+    mock = _require_mock(clusters, number)
+    _validate_names(body, MoveCoordinatorBody)
+    return {"node_id": await mock.move_coordinator(**body)}
 
 
 @_route("GET", "/clusters/{number}/faults")

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 
 import trio
 
+from mockcontroller.embedded.broker_control import _AsyncBrokerControl, _SyncBrokerControl
 from mockcontroller.embedded.handle import _Handle
 from mockcontroller.embedded.node import AsyncMockController, MockController, MockNode, bootstrap_server_of
-from mockcontroller.embedded.node_control import _AsyncNodeControl, _SyncNodeControl
 from mockcontroller.embedded.portal import call_directly, open_portal
 from mockcontroller.embedded.request_history import ReceivedRequests
 from mockcontroller.node.cluster import Cluster
@@ -148,7 +148,7 @@ class Nodes(_Handle, Generic[N]):
         self._cluster.changes.notify()
 
 
-class AsyncMockCluster(Nodes[AsyncMockController], _AsyncNodeControl):
+class AsyncMockCluster(Nodes[AsyncMockController], _AsyncBrokerControl):
     """A cluster in the trio run that uses it."""
 
     _node_type = AsyncMockController
@@ -190,7 +190,7 @@ class AsyncMockCluster(Nodes[AsyncMockController], _AsyncNodeControl):
         return forked
 
 
-class MockCluster(Nodes[MockController], _SyncNodeControl):
+class MockCluster(Nodes[MockController], _SyncBrokerControl):
     """A cluster in a thread of its own. Its methods may be called from any other thread."""
 
     _node_type = MockController

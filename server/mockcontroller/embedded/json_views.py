@@ -125,7 +125,7 @@ class NodeShape(TypedDict):
 
 
 class RealBrokerShape(TypedDict):
-    """A real broker. ``status`` is starting, running, stopping or down."""
+    """A real broker. ``status`` is starting, running, paused, stopping or down."""
 
     id: int
     address: str

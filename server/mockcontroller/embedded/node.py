@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
+from mockcontroller.embedded.broker_control import _AsyncBrokerControl, _SyncBrokerControl
 from mockcontroller.embedded.handle import _Handle
-from mockcontroller.embedded.node_control import _AsyncNodeControl, _SyncNodeControl
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -137,9 +137,9 @@ class MockNode(_Handle):
         return None if store is None else self._portal(store.snapshot)
 
 
-class MockController(MockNode, _SyncNodeControl):
+class MockController(MockNode, _SyncBrokerControl):
     """A mock controller in a thread of its own."""
 
 
-class AsyncMockController(MockNode, _AsyncNodeControl):
+class AsyncMockController(MockNode, _AsyncBrokerControl):
     """A mock controller in the trio run that uses it."""

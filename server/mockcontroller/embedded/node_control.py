@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from concurrent.futures import Future
 from typing import TypeVar
 
@@ -24,7 +24,7 @@ class _AsyncNodeControl(_AsyncHandle):
         Returns the id of the quorum's leader, or -1 if this node was the leader. The others still report it as the
         leader for ``controller_quorum_fetch_timeout_ms``, then elect another one.
 
-        A real broker's process has ended when this returns, even if it was starting or stopping.
+        A real broker's process has ended when this returns, even if it was starting, stopping or paused.
         """
         return await self._cluster.kill(node_id)
 
@@ -33,7 +33,8 @@ class _AsyncNodeControl(_AsyncHandle):
 
         If that takes a minute longer than a session, this kills the broker and raises TimeoutError.
 
-        Raises ValueError if the broker is not running, or crashes meanwhile. Windows has no controlled shutdown.
+        A paused broker is resumed first. Raises ValueError if the broker is not running, or crashes meanwhile. Windows
+        has no controlled shutdown.
         """
         await self._cluster.shut_down(node_id)
 
@@ -45,6 +46,8 @@ class _AsyncNodeControl(_AsyncHandle):
         original_log_directory: bool = False,
         free_bytes: int | None = None,
         release: str | None = None,
+        new_port: bool = False,
+        properties: Mapping[str, str | int | float | bool | None] | None = None,
     ) -> None:
         """Start a node or a real broker that is down, at its address. Raises OSError if that is taken.
 
@@ -52,15 +55,21 @@ class _AsyncNodeControl(_AsyncHandle):
         it is unfenced, or raises ``RealBrokerError`` and leaves it down.
 
         As in Kafka, a broker's old session must expire first; from 4.0 on, also after `stop`. Its replicas may still be
-        catching up when this returns. Raises ValueError if the broker is not down.
+        catching up when this returns, until `wait_until_in_sync` does. Raises ValueError if the broker is not down.
 
         A mock broker gets a new epoch. With ``new_log_directory``, its log directory has a new id, as on a formatted
         disk. ``free_bytes`` sets the free space of its volume of 1 TiB. Both last through later starts, until
         ``original_log_directory`` gives it back its first directory.
 
-        With ``release``, such as ``4.4`` or ``4.4.0``, a mock node runs that release from now on. ``keep`` changes
+        With ``release``, such as ``4.4`` or ``4.4.0``, the node runs that release from now on. ``keep`` changes
         nothing, so the ``{release}`` of ``kafka-upgrade apply`` can be passed as it is. As in Kafka, a node cannot
         start on a release that lacks a finalized feature level. That raises ValueError, and the node stays down.
+
+        A real broker can also come back as another machine. With ``new_port`` it has another address, which
+        ``bootstrap_server`` then lists, and with ``new_log_directory`` an empty disk. ``properties``, such as
+        ``{"broker.rack": "b"}``, change its own server properties; ``None`` removes its own value. These changes last
+        through later starts. If the start fails, they are undone, and the broker has its old data. A partition
+        whose only replica was on the lost disk may be left without a leader.
         """
         await self._cluster.start(
             node_id,
@@ -68,6 +77,8 @@ class _AsyncNodeControl(_AsyncHandle):
             original_log_directory=original_log_directory,
             free_bytes=free_bytes,
             release=release,
+            new_port=new_port,
+            properties=properties,
         )
 
 
@@ -90,6 +101,8 @@ class _SyncNodeControl(_SyncHandle):
         original_log_directory: bool = False,
         free_bytes: int | None = None,
         release: str | None = None,
+        new_port: bool = False,
+        properties: Mapping[str, str | int | float | bool | None] | None = None,
     ) -> None:
         """Start a node or a real broker that is down. See `AsyncMockCluster.start`."""
         self._run_task(
@@ -99,6 +112,8 @@ class _SyncNodeControl(_SyncHandle):
                 original_log_directory=original_log_directory,
                 free_bytes=free_bytes,
                 release=release,
+                new_port=new_port,
+                properties=properties,
             )
         )
 

@@ -47,7 +47,7 @@ class Cluster:
 
     def __init__(self, plan: Plan, *, on_request: Callable[[int, RequestContext], None] | None = None) -> None:
         self.plan = plan
-        """The plan, with the release that each node last started on."""
+        """The plan, with the release and properties that each node last started with."""
         self._initial_plan = plan
         self._notifier: Notifier | None = None
         self.raft = self._build_initial_quorum()
@@ -108,11 +108,7 @@ class Cluster:
     @property
     def leadership(self) -> BrokerLeadership:
         """The partition leaders and coordinators of the real brokers. Raises `ClusterStateError` without any."""
-        if self.plan.real_brokers is None:
-            raise ClusterStateError("the mock has no real brokers; start it with --real-brokers")
-        from mockcontroller.node.real_brokers.leadership import BrokerLeadership
-
-        return BrokerLeadership(self, self.plan.real_brokers)
+        return self._require_real_brokers().leadership
 
     @property
     def nursery(self) -> trio.Nursery:
@@ -233,14 +229,20 @@ class Cluster:
             await self._running.cancel(node_id)
         return self.active_id
 
-    async def shut_down(self, node_id: int) -> None:
-        """Take a real broker through a controlled shutdown. Raises `ClusterStateError` for any other node."""
+    def get_real_broker(self, node_id: int, *, advice: str = "") -> BrokerRunner:
+        """Return a real broker. For any other node, raises `ClusterStateError`, whose text ends with ``advice``."""
         if node_id not in self.real_brokers:
             broker_ids = ", ".join(map(str, self.real_brokers)) or "none"
-            raise ClusterStateError(
-                f"node {node_id!r} is not one of the real brokers ({broker_ids}); to end a mock node, use kill"
-            )
-        await self.real_brokers[node_id].stop()
+            raise ClusterStateError(f"node {node_id!r} is not one of the real brokers ({broker_ids}){advice}")
+        return self.real_brokers[node_id]
+
+    async def shut_down(self, node_id: int) -> None:
+        """Take a real broker through a controlled shutdown. Raises `ClusterStateError` for any other node."""
+        await self.get_real_broker(node_id, advice="; to end a mock node, use kill").stop()
+
+    async def roll(self) -> None:
+        """Restart the real brokers, one at a time. Raises `ClusterStateError` without any."""
+        await self._require_real_brokers().roll()
 
     async def start(
         self,
@@ -250,8 +252,10 @@ class Cluster:
         original_log_directory: bool = False,
         free_bytes: int | None = None,
         release: str | None = None,
+        new_port: bool = False,
+        properties: Mapping[str, object] | None = None,
     ) -> None:
-        """Restart a killed node, or a real broker that is down, at its address. It registers as a new incarnation.
+        """Restart a killed node, or a real broker that is down. It registers as a new incarnation.
 
         It leads if it restores the majority. Raises `ClusterStateError` for a running or unknown node.
         """
@@ -264,13 +268,19 @@ class Cluster:
         directory = change_directory(
             directory, is_new=new_log_directory, is_original=original_log_directory, free_bytes=free_bytes
         )
-        changes_directory = new_log_directory or original_log_directory or free_bytes is not None
-        if changes_directory and node_id not in self.addresses("broker"):
+        is_real_broker = node_id in self.real_brokers
+        simulates_directory = original_log_directory or free_bytes is not None
+        needs_mock_broker = simulates_directory or (new_log_directory and not is_real_broker)
+        if needs_mock_broker and node_id not in self.addresses("broker"):
             raise ClusterStateError(f"node {node_id!r} is not a mock broker, so it has no simulated log directory")
-        if node_id in self.real_brokers:
-            if release is not None:
-                raise ClusterStateError(f"node {node_id} is a real broker, and only a mock node can change its release")
-            await self.real_brokers[node_id].start()
+        if is_real_broker or new_port or properties is not None:
+            runner = self.get_real_broker(node_id, advice=", which new_port and properties are for")
+            from mockcontroller.node.real_brokers.restart import BrokerChanges
+
+            changes = BrokerChanges.parse(
+                new_port=new_port, new_log_directory=new_log_directory, properties=properties, release=release
+            )
+            await runner.start(changes)
             return
         async with self._restart_lock:
             config = next((node for node in self.plan.nodes if node.node_id == node_id), None)
@@ -462,6 +472,11 @@ class Cluster:
             with trio.CancelScope(shield=True):
                 await self._ended.wait()
             raise
+
+    def _require_real_brokers(self) -> RealBrokers:
+        if self._real_brokers is None:
+            raise ClusterStateError("the mock has no real brokers; start it with --real-brokers")
+        return self._real_brokers
 
     async def _stop_real_brokers(self) -> None:
         if self._real_brokers is not None:

@@ -1,4 +1,4 @@
-"""Installs another release on a mock node that is down."""
+"""Installs another release on a node that is down."""
 
 from __future__ import annotations
 
@@ -25,7 +25,12 @@ def parse_release(release: object) -> str | None:
 def change_release(config: NodeConfig, release: str, finalized_levels: Mapping[str, int]) -> NodeConfig:
     """Return the node's config on that release. Raises ``OptionError``, or `ClusterStateError` if it cannot start."""
     changed = config.with_release(release)
-    problem = describe_unsupported_feature(changed.release, finalized_levels)
-    if problem is not None:
-        raise ClusterStateError(f"node {config.node_id} cannot start: {problem}, which is finalized")
+    check_finalized_levels(config.node_id, changed.release, finalized_levels)
     return changed
+
+
+def check_finalized_levels(node_id: int, release: str, finalized_levels: Mapping[str, int]) -> None:
+    """Raise `ClusterStateError` if a node cannot start on the release, because that lacks a finalized level."""
+    problem = describe_unsupported_feature(release, finalized_levels)
+    if problem is not None:
+        raise ClusterStateError(f"node {node_id} cannot start: {problem}, which is finalized")

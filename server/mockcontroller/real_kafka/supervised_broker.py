@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import os
+import shutil
 import signal
 import subprocess
 import sys
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Any
 
 from mockcontroller.real_kafka import supervisor
@@ -53,6 +55,47 @@ class SupervisedBroker(JoiningNode):
         """Ask for a controlled shutdown through the supervisor, and return at once. Windows cannot do that."""
         if self._process is not None:
             self._process.send_signal(signal.SIGINT)
+
+    def set_paused(self, is_paused: bool) -> None:
+        """Suspend or continue the broker's process. Raises OSError if it has ended. Windows cannot do that.
+
+        The supervisor keeps running, so it can still kill the broker.
+        """
+        if sys.platform == "win32":
+            raise NotImplementedError
+        broker_pid = int((self.folder / supervisor.PID_FILE).read_text())
+        # The id of a process that has ended may belong to another one by now.
+        if os.getpgid(broker_pid) != self.pid:
+            raise ProcessLookupError(broker_pid)
+        os.kill(broker_pid, signal.SIGSTOP if is_paused else signal.SIGCONT)
+
+    def replace_disk(self) -> None:
+        """Give the broker empty directories. `restore_old_disk` or `discard_old_disk` must follow."""
+        self._old_disk.mkdir()
+        for directory in self._disk_directories:
+            directory.rename(self._old_disk / directory.name)
+        self._format_broker_directories()
+
+    def restore_old_disk(self) -> None:
+        """Undo `replace_disk`, if that was called."""
+        for directory in self._disk_directories:
+            old_directory = self._old_disk / directory.name
+            if old_directory.exists():
+                shutil.rmtree(directory, ignore_errors=True)
+                old_directory.rename(directory)
+        self.discard_old_disk()
+
+    def discard_old_disk(self) -> None:
+        """Delete the directories that `replace_disk` has put aside, if there are any."""
+        shutil.rmtree(self._old_disk, ignore_errors=True)
+
+    @property
+    def _disk_directories(self) -> tuple[Path, ...]:
+        return (*self._data_directories, self._metadata_directory)
+
+    @property
+    def _old_disk(self) -> Path:
+        return self.folder / "old-disk"
 
     def supervise_directory(self) -> None:
         """Have the directory removed if this process dies while the broker, and so its own supervisor, is down."""

@@ -56,6 +56,7 @@ const nodeButton = (id, text) => button(text, "POST", `/nodes/${id}/${text.toLow
 
 function renderRealBroker({ id, address, status }) {
   if (status === "running") return row(id, address, "broker", [nodeButton(id, "Kill"), " ", nodeButton(id, "Stop")]);
+  if (status === "paused") return row(id, address, span("warning", "broker, paused"), [nodeButton(id, "Kill"), " ", nodeButton(id, "Resume")]);
   if (status === "down") return row(id, address, span("bad", "broker, down"), nodeButton(id, "Start"));
   return row(id, address, span("warning", `broker, ${status}`), nodeButton(id, "Kill"));
 }

@@ -1,4 +1,4 @@
-"""Starts and ends all brokers of ``--real-brokers``. Imported only for that option."""
+"""Starts, rolls and ends all brokers of ``--real-brokers``. Imported only for that option."""
 
 from __future__ import annotations
 
@@ -10,12 +10,13 @@ from kafkaproto.kraft.binaries.errors import KafkaUnavailable
 from kafkaproto.messages import UserScramCredentialRecord
 from kafkaproto.protocol.scram import ScramKeys
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.node.errors import RealBrokerError
+from mockcontroller.node.errors import ClusterStateError, RealBrokerError
 from mockcontroller.node.real_brokers.internal_topics import InternalTopicRequester
-from mockcontroller.node.real_brokers.runner import BrokerRunner, check_broker_limit
+from mockcontroller.node.real_brokers.leadership import BrokerLeadership
+from mockcontroller.node.real_brokers.restart import BrokerChanges
+from mockcontroller.node.real_brokers.runner import BrokerRunner, BrokerStatus, check_broker_limit, fetch_tools
 from mockcontroller.real_kafka.quorum_member import Quorum
 from mockcontroller.real_kafka.supervised_broker import SupervisedBroker
-from mockcontroller.real_kafka.tools import KafkaTools
 
 if TYPE_CHECKING:
     from mockcontroller.node.real_brokers.config import RealBrokerConfig
@@ -31,7 +32,9 @@ class RealBrokers:
         self._config = config
         self._cancel_scope = trio.CancelScope()
         self._proxies: dict[int, ProxyRunner] = {}
+        self._roll_lock = trio.Lock()
         self.runners: dict[int, BrokerRunner] = {}
+        self.leadership = BrokerLeadership(cluster, config)
 
     @property
     def brokers(self) -> list[SupervisedBroker]:
@@ -47,9 +50,8 @@ class RealBrokers:
             from mockcontroller.node.real_brokers.proxies import open_proxies
 
             self._proxies = await open_proxies(self._cluster, self._config)
+        await fetch_tools(self._config.version)
         try:
-            # This may download Kafka, so it runs in a thread before the brokers need the tools.
-            await trio.to_thread.run_sync(KafkaTools, self._config.version, abandon_on_cancel=True)
             quorum = self._describe_quorum()
             await self._write_credentials()
             self._launch(quorum)
@@ -60,6 +62,21 @@ class RealBrokers:
         self._cluster.raft.broker_state.is_replaced = True
         self.brokers[0].tools.prepare_class_archive()
         nursery.start_soon(self._request_internal_topics)
+
+    async def roll(self) -> None:
+        """Restart one broker after another, each only while all replicas are in sync. Stops at the first failure."""
+        # Two rolls could take two brokers down together.
+        if self._roll_lock.locked():
+            raise ClusterStateError("the brokers are already being rolled")
+        for node_id, runner in self.runners.items():
+            if runner.status is not BrokerStatus.RUNNING:
+                raise ClusterStateError(f"broker {node_id} is {runner.status}, and a roll needs all brokers running")
+        async with self._roll_lock:
+            await self.leadership.wait_until_in_sync()
+            for runner in self.runners.values():
+                await runner.stop()
+                await runner.start(BrokerChanges())
+                await self.leadership.wait_until_in_sync()
 
     async def stop(self) -> None:
         """Kill the brokers and delete their data, even if the caller is cancelled."""

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import trio
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.faults.injector import FaultInjector
 from mockcontroller.node.ports import close_listeners, listen_for
@@ -24,22 +25,35 @@ if TYPE_CHECKING:
     from mockcontroller.listener.server import OpenListener
     from mockcontroller.node.real_brokers.config import RealBrokerConfig
     from mockcontroller.node.real_brokers.host import BrokerHost
+    from mockcontroller.options.listener_config import ListenerConfig
 
 
 async def open_proxies(cluster: BrokerHost, config: RealBrokerConfig) -> dict[int, ProxyRunner]:
     """Bind the listeners of all proxies, and return the proxies by broker id. Raises ``ListenError``."""
     listeners = await listen_for(config.node_ids, config.proxies)
-    return {node_id: ProxyRunner(cluster, node_id, listeners[node_id]) for node_id in config.node_ids}
+    return {
+        node_id: ProxyRunner(cluster, node_id, [listener.config for listener in own_listeners], own_listeners)
+        for node_id, own_listeners in listeners.items()
+    }
 
 
 class ProxyRunner:
-    """Runs the proxy of one real broker, which listens only while the broker does. `aclose` must be called."""
+    """Runs the proxy of one real broker, which listens only while the broker does. `aclose` must be called.
 
-    def __init__(self, cluster: BrokerHost, node_id: int, listeners: Sequence[OpenListener]) -> None:
+    ``listeners`` are those of ``configs``, if they are already open.
+    """
+
+    def __init__(
+        self,
+        cluster: BrokerHost,
+        node_id: int,
+        configs: Sequence[ListenerConfig],
+        listeners: Sequence[OpenListener] = (),
+    ) -> None:
         self._cluster = cluster
         self._node_id = node_id
         self._listeners = listeners
-        self._configs = [listener.config for listener in listeners]
+        self._configs = configs
         self._cancel_scope = trio.CancelScope()
         self._has_ended = trio.Event()
         self._has_ended.set()
@@ -55,6 +69,15 @@ class ProxyRunner:
             config.name: BrokerAddresses(Address("127.0.0.1", reserve_port()), config.advertised)
             for config in self._configs
         }
+
+    def copy_to_new_ports(self) -> ProxyRunner:
+        """Return a proxy for the same broker at other ports. Raises `OptionError` if clients could not reach them."""
+        configs = []
+        for config in self._configs:
+            if config.advertised.port != config.listen.port:
+                raise OptionError(f"new_port: the broker advertises {config.advertised}, which leads to its old port")
+            configs.append(config.anywhere()._replace(listen=config.listen._replace(port=reserve_port())))
+        return ProxyRunner(self._cluster, self._node_id, configs)
 
     async def start(self, broker_addresses: Mapping[str, Address], nursery: trio.Nursery) -> None:
         """Serve clients until `aclose`. After that, this binds the same ports again, or raises ``ListenError``."""

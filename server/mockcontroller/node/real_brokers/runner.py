@@ -1,4 +1,4 @@
-"""Starts, watches, stops and kills one broker of ``--real-brokers``, together with its proxy.
+"""Starts, watches, pauses, stops and kills one broker of ``--real-brokers``, together with its proxy.
 
 A task follows each process from its launch to its end. Callers only signal that task and wait for it, so a cancelled
 call leaves no operation half done, and no call waits for another broker.
@@ -8,25 +8,27 @@ from __future__ import annotations
 
 import logging
 import sys
-from collections.abc import Awaitable, Callable, Collection
+from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from enum import StrEnum
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import trio
 
 from kafkaproto.kraft.binaries.errors import KafkaUnavailable
-from kafkaproto.protocol.addresses import Address
 from mockcontroller.node.errors import ClusterStateError, RealBrokerError
-from mockcontroller.node.ports import ListenError, hold_ports
-from mockcontroller.node.real_brokers.config import BrokerAddresses, RealBrokerConfig
+from mockcontroller.node.ports import ListenError
+from mockcontroller.node.real_brokers.config import BrokerSettings, RealBrokerConfig
+from mockcontroller.node.real_brokers.endpoints import BrokerEndpoints
 from mockcontroller.node.real_brokers.probe import accepts_connections
 from mockcontroller.node.real_brokers.readiness import BrokerReadiness
+from mockcontroller.node.real_brokers.restart import BrokerChanges, change_settings
 from mockcontroller.options.table import MAX_REAL_BROKERS
 from mockcontroller.real_kafka.process import POLL_S, READY_TIMEOUT_S, running_nodes
 from mockcontroller.real_kafka.supervised_broker import SupervisedBroker
+from mockcontroller.real_kafka.tools import KafkaTools
 
 if TYPE_CHECKING:
     from mockcontroller.node.real_brokers.host import BrokerHost
@@ -46,8 +48,17 @@ class BrokerStatus(StrEnum):
 
     STARTING = "starting"
     RUNNING = "running"
+    PAUSED = "paused"
     STOPPING = "stopping"
     DOWN = "down"
+
+
+class _Machine(NamedTuple):
+    """All that a restart can replace, except the disk."""
+
+    settings: BrokerSettings
+    tools: KafkaTools
+    endpoints: BrokerEndpoints
 
 
 @dataclass
@@ -60,6 +71,8 @@ class _Launch:
     was_ready: bool = False
     error: Exception | None = None
     """Why it did not become ready, unless it was killed."""
+    previous: _Machine | None = None
+    """What a restart has replaced. An ``error`` restores it and the disk, so that invalid changes lose nothing."""
 
 
 def check_broker_limit(added_count: int) -> None:
@@ -67,6 +80,14 @@ def check_broker_limit(added_count: int) -> None:
     running_count = sum(isinstance(node, SupervisedBroker) for node in running_nodes())
     if running_count + added_count > MAX_REAL_BROKERS:
         raise RealBrokerError(f"this process already runs {running_count}, and the limit is {MAX_REAL_BROKERS}")
+
+
+async def fetch_tools(version: str) -> KafkaTools:
+    """Return the tools of a version. This may download Kafka, so it runs in a thread. Raises `RealBrokerError`."""
+    try:
+        return await trio.to_thread.run_sync(KafkaTools, version, abandon_on_cancel=True)
+    except (KafkaUnavailable, OSError) as error:
+        raise RealBrokerError(str(error)) from error
 
 
 class BrokerRunner:
@@ -77,17 +98,12 @@ class BrokerRunner:
     ) -> None:
         self.status = BrokerStatus.DOWN
         self._cluster = cluster
-        self._config = config
         self._node_id = node_id
-        self._proxy = proxy
-        self._addresses = {} if proxy is None else proxy.choose_broker_addresses()
-        """By listener name. A listener without a proxy is added once the first process has registered its port."""
+        self._endpoints = BrokerEndpoints(config.hosts, proxy)
         self._launch = _Launch()
         self._held_ports = ExitStack()
         self._is_closed = False
-        self.broker = SupervisedBroker(
-            config.version, quorum, node_id, config.build_properties(node_id, self._addresses)
-        )
+        self.broker = SupervisedBroker(config.version, quorum, node_id, self._build_properties())
 
     def launch(self) -> None:
         """Format the storage, and launch the first process, which joins together with all other brokers."""
@@ -104,30 +120,57 @@ class BrokerRunner:
         reason = "the mock has stopped" if self._is_closed else f"broker {self._node_id} was killed while it started"
         raise launch.error or RealBrokerError(reason)
 
-    async def start(self) -> None:
-        """Start the broker again with its addresses and data. Raises as `wait_until_ready` does."""
+    async def start(self, changes: BrokerChanges) -> None:
+        """Start the broker again, and keep the changes for later starts unless this one fails.
+
+        Raises as `wait_until_ready` does.
+        """
+        new_tools = None if changes.version is None else await fetch_tools(changes.version)
         if self.status is not BrokerStatus.DOWN and (self._launch.scope.cancel_called or not self.broker.alive):
             await self._launch.ended.wait()
         self._require(BrokerStatus.DOWN)
         check_broker_limit(added_count=1)
+        previous = _Machine(self._config.settings_by_id[self._node_id], self.broker.tools, self._endpoints)
+        machine = _Machine(
+            settings=change_settings(self._cluster, self._config, self._node_id, changes),
+            tools=new_tools or previous.tools,
+            endpoints=previous.endpoints.copy_to_new_ports() if changes.new_port else previous.endpoints,
+        )
         # Kafka would find a taken port only after it is unfenced, and the port's owner would pass for the broker.
-        self._hold_ports()
+        self._hold_ports(machine.endpoints)
+        self._install(machine)
         try:
-            self.broker.relaunch(self._config.build_properties(self._node_id, self._addresses))
+            if changes.new_log_directory:
+                self.broker.replace_disk()
+            self.broker.relaunch(self._build_properties())
         except (KafkaUnavailable, OSError) as error:
+            self._install(previous)
+            self.broker.restore_old_disk()
             raise RealBrokerError(str(error)) from error
-        self._follow_launch(joining_ids=[self._node_id])
+        self._follow_launch(joining_ids=[self._node_id], previous=previous)
         await self.wait_until_ready()
+
+    def pause(self) -> None:
+        """Suspend the process. Its connections stay open, and it is fenced once its session expires."""
+        self._require(BrokerStatus.RUNNING)
+        self._set_paused(True)
+
+    def resume(self) -> None:
+        """Continue the suspended process."""
+        self._require(BrokerStatus.PAUSED)
+        self._set_paused(False)
 
     async def stop(self) -> None:
         """Return after a controlled shutdown. If that takes too long, kill the broker and raise TimeoutError."""
-        self._require(BrokerStatus.RUNNING)
+        self._require(BrokerStatus.RUNNING, BrokerStatus.PAUSED)
         if sys.platform == "win32":
             raise ClusterStateError("Windows has no signal for a controlled shutdown; use kill")
         if self._node_id not in self._cluster.state.committed.brokers:
             raise ClusterStateError(
                 f"broker {self._node_id} is unregistered, so it cannot shut down in order; use kill"
             )
+        if self.status is BrokerStatus.PAUSED:
+            self.resume()
         launch = self._launch
         timeout_s = _SHUTDOWN_TIMEOUT_S + self._session_timeout_s
         launch.scope.deadline = trio.current_time() + timeout_s
@@ -145,8 +188,8 @@ class BrokerRunner:
         )
 
     async def kill(self) -> None:
-        """End the process at once, even while it starts or stops."""
-        self._require(BrokerStatus.STARTING, BrokerStatus.RUNNING, BrokerStatus.STOPPING)
+        """End the process at once, even while it starts, stops or is paused."""
+        self._require(BrokerStatus.STARTING, BrokerStatus.RUNNING, BrokerStatus.PAUSED, BrokerStatus.STOPPING)
         self._launch.scope.cancel()
         await self._launch.ended.wait()
 
@@ -160,6 +203,32 @@ class BrokerRunner:
         await trio.to_thread.run_sync(self.broker.end)
 
     @property
+    def _config(self) -> RealBrokerConfig:
+        config = self._cluster.plan.real_brokers
+        assert config is not None
+        return config
+
+    def _build_properties(self) -> Mapping[str, str]:
+        return self._config.build_properties(self._node_id, self._endpoints.by_listener)
+
+    def _install(self, machine: _Machine) -> None:
+        config = self._config.replace_settings(self._node_id, machine.settings)
+        self._cluster.plan = self._cluster.plan._replace(real_brokers=config)
+        self._endpoints = machine.endpoints
+        self.broker.tools = machine.tools
+        self.broker.version = machine.settings.version
+        self.broker.host, self.broker.port = machine.endpoints.client_address
+
+    def _set_paused(self, is_paused: bool) -> None:
+        if sys.platform == "win32":
+            raise ClusterStateError("Windows has no signal that pauses a process")
+        try:
+            self.broker.set_paused(is_paused)
+        except OSError:
+            raise ClusterStateError(f"broker {self._node_id} has exited") from None
+        self._set_status(BrokerStatus.PAUSED if is_paused else BrokerStatus.RUNNING)
+
+    @property
     def _session_timeout_s(self) -> float:
         """A start may have to wait this long for the broker's old session, and a stop for that of a dead broker."""
         return self._cluster.state.sessions.timeout_s
@@ -167,7 +236,7 @@ class BrokerRunner:
     def _verify_shutdown(self) -> None:
         """Raise `ClusterStateError` if the broker has exited before the controller let it, and so fenced it."""
         registration = self._cluster.state.committed.brokers.get(self._node_id)
-        is_enabled = self._config.properties.get("controlled.shutdown.enable", "").lower() != "false"
+        is_enabled = self._build_properties().get("controlled.shutdown.enable", "").lower() != "false"
         if is_enabled and registration is not None and not registration.fenced:
             raise ClusterStateError(
                 f"broker {self._node_id} exited before its controlled shutdown was complete; "
@@ -184,10 +253,10 @@ class BrokerRunner:
         self.status = status
         self._cluster.changes.notify()
 
-    def _follow_launch(self, joining_ids: Collection[int]) -> None:
+    def _follow_launch(self, joining_ids: Collection[int], previous: _Machine | None = None) -> None:
         broker = self.broker
         _log.info("starting real broker %d (Kafka %s); its log is %s", self._node_id, broker.version, broker.log_file)
-        self._launch = _Launch()
+        self._launch = _Launch(previous=previous)
         self._set_status(BrokerStatus.STARTING)
         readiness = BrokerReadiness(self._cluster, self._config, self._node_id, joining_ids)
         self._cluster.nursery.start_soon(self._follow_process, self._launch, readiness)
@@ -196,6 +265,7 @@ class BrokerRunner:
         try:
             with launch.scope:
                 await self._complete_start(readiness)
+                await trio.to_thread.run_sync(self.broker.discard_old_disk)
                 self._held_ports.close()
                 self._set_status(BrokerStatus.RUNNING)
                 launch.was_ready = True
@@ -215,10 +285,10 @@ class BrokerRunner:
             timeout_s += self._session_timeout_s
         with trio.move_on_after(timeout_s):
             await self._poll(partial(self._is_listening, readiness))
-            if self._proxy is not None:
-                await self._proxy.start(self._bound_addresses, self._cluster.nursery)
+            if self._endpoints.proxy is not None:
+                await self._endpoints.proxy.start(self._endpoints.bound_addresses, self._cluster.nursery)
             await self._poll(readiness.has_caught_up)
-            self.broker.host, self.broker.port = self._find_client_address()
+            self.broker.host, self.broker.port = self._endpoints.client_address
             return
         raise await self._build_error(f"is not ready after {timeout_s:.0f} s")
 
@@ -234,29 +304,18 @@ class BrokerRunner:
     async def _is_listening(self, readiness: BrokerReadiness) -> bool:
         """Return whether the process is unfenced and has bound its ports, and record those that it has chosen."""
         registration = readiness.find_registration()
-        if registration is None or not await accepts_connections(self._bound_addresses.values()):
+        if registration is None or not await accepts_connections(self._endpoints.bound_addresses.values()):
             return False
-        for endpoint in registration.endpoints:
-            address = Address(endpoint.host, endpoint.port)
-            self._addresses.setdefault(endpoint.name, BrokerAddresses(bound=address, advertised=address))
+        self._endpoints.record_ports(registration)
         return True
-
-    @property
-    def _bound_addresses(self) -> dict[str, Address]:
-        return {name: addresses.bound for name, addresses in self._addresses.items()}
-
-    def _find_client_address(self) -> Address:
-        if self._proxy is not None:
-            return self._proxy.addresses[0]
-        name = next(listener.name for listener in self._cluster.plan.listeners if listener.kind == "broker")
-        return self._addresses[name].bound
 
     async def _wait_for_exit(self) -> None:
         while self.broker.alive:
             # A broker that shuts down closes its listeners some time before it exits.
             is_stopping = self.status is BrokerStatus.STOPPING
-            if is_stopping and self._proxy and not await accepts_connections(self._bound_addresses.values()):
-                await self._proxy.aclose()
+            proxy = self._endpoints.proxy
+            if is_stopping and proxy and not await accepts_connections(self._endpoints.bound_addresses.values()):
+                await proxy.aclose()
             await trio.sleep(_WATCH_INTERVAL_S)
         if self.status is not BrokerStatus.STOPPING:
             _log.error("real broker %d exited; its log is %s", self._node_id, self.broker.log_file)
@@ -269,19 +328,22 @@ class BrokerRunner:
             with suppress(OSError):
                 self.broker.supervise_directory()
         self.broker.terminate()
-        if self._proxy is not None:
-            await self._proxy.aclose()
+        if self._endpoints.proxy is not None:
+            await self._endpoints.proxy.aclose()
         # If only its supervisor has died, the broker itself still runs.
         await trio.to_thread.run_sync(self.broker.kill)
+        launch = self._launch
+        if launch.error is not None and launch.previous is not None:
+            self._install(launch.previous)
+            await trio.to_thread.run_sync(self.broker.restore_old_disk)
+        else:
+            await trio.to_thread.run_sync(self.broker.discard_old_disk)
         # The next start reports a port that is still taken then.
         with suppress(ListenError):
-            self._hold_ports()
+            self._hold_ports(self._endpoints)
         self._set_status(BrokerStatus.DOWN)
 
-    def _hold_ports(self) -> None:
-        proxy_addresses = [] if self._proxy is None else self._proxy.addresses
-        ports = [address.port for address in self._bound_addresses.values()]
-        ports += [address.port for address in proxy_addresses if address.host in ("127.0.0.1", "localhost")]
-        held_ports = hold_ports(ports)
+    def _hold_ports(self, endpoints: BrokerEndpoints) -> None:
+        held_ports = endpoints.hold()
         self._held_ports.close()
         self._held_ports = held_ports
