@@ -5,7 +5,6 @@ Covers P2 and P3 of docs/dev/requirements.md.
 
 from __future__ import annotations
 
-import os
 import shutil
 import subprocess
 from pathlib import Path
@@ -13,16 +12,11 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.tools.inspect.kafkaproto_command import main
+from tests.interop.programs import require_program
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 
 pytestmark = pytest.mark.interop
-
-
-def require_program(program: str) -> None:
-    if shutil.which(program) is None:
-        assert "CI" not in os.environ, f"{program} is needed"
-        pytest.skip(f"{program} is not installed")
 
 
 @pytest.mark.parametrize(
