@@ -25,8 +25,8 @@ def add_all_options(parser: argparse.ArgumentParser) -> None:
         add_options(parser.add_argument_group(heading), options)
 
 
-def add_options(group: argparse._ActionsContainer, options: Iterable[Option], *, hidden: bool = False) -> None:
-    """Add the options to a parser or argument group. With ``hidden``, ``--help`` does not list them.
+def add_options(group: argparse._ActionsContainer, options: Iterable[Option]) -> None:
+    """Add the options to a parser or argument group.
 
     An option that the user omits stays out of the namespace, because the table supplies the defaults.
     """
@@ -37,9 +37,6 @@ def add_options(group: argparse._ActionsContainer, options: Iterable[Option], *,
         if option.choices:
             arguments["choices"] = option.choices
 
-        if hidden:
-            help_text = argparse.SUPPRESS
-        else:
-            # argparse applies %-formatting to help texts.
-            help_text = f"{option.help}; default: {option.default_text}".replace("%", "%%")
+        # argparse applies %-formatting to help texts.
+        help_text = f"{option.help}; default: {option.default_text}".replace("%", "%%")
         group.add_argument(option.flag, dest=option.name, default=argparse.SUPPRESS, help=help_text, **arguments)

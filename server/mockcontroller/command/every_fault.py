@@ -20,9 +20,9 @@ from mockcontroller.options.table import GROUPS, check
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from mockcontroller.failure_points.case_runs import Progress
     from mockcontroller.failure_points.client_under_test import Command
-    from mockcontroller.failure_points.report import Report, Result
-    from mockcontroller.failure_points.runner import Progress
+    from mockcontroller.failure_points.report import Report
 
 COMMAND = "every-fault"
 _NAME = f"{PROGRAM} {COMMAND}"
@@ -35,15 +35,12 @@ EXIT_USAGE = USAGE
 _EXIT_SIGNAL_BASE = 128
 """By shell convention, a process that a signal ends exits with this value plus the signal's number."""
 
-_INTERMITTENT_REPEAT = 10
-"""The ``--repeat`` value that the report suggests for reproducing an intermittent failure."""
-
-_OPTIONS_NOT_RERUN = ("--faults", "--pairs", "--repeat", "--format", "--junit-xml", "--html")
-"""The options that select cases or reports. The command line that reruns a single case omits them."""
-
 _DEFAULT_TEXTS = {
     "nodes": "3000, 3001 and 3002, with --release and --behaviour",
     "broker_listen": "any free port if the command has {bootstrap_server}",
+    "proxy_brokers": "on",
+    "num_partitions": "1, or 2 with --real-brokers",
+    "default_replication_factor": "1, or with --real-brokers their number, up to 3",
 }
 """How ``--help`` describes the defaults that differ from those of a plain mock."""
 
@@ -54,19 +51,29 @@ dropped before or after the change, and a follower's rejection; broker-errors in
 NOT_COORDINATOR. It reports where the command failed although the change was made, succeeded although it was not,
 stopped halfway, or hung.
 
+With --real-brokers it runs a producer, a consumer or an application that is both, and reports where records were
+lost, duplicated or unexpected, and where it failed or hung. The faults are a lost request, a lost response, a
+retriable error, a move of the leader or coordinator, and a crash of the application. The command must end by itself.
+
 placeholders in the command:
   {bootstrap_controller}  the addresses of all controllers
   {bootstrap_server}      the broker listeners, over the same state
   {client_properties}     a file for --command-config, with --tls auto
   {directory:ID}          the directory id of that voter
+  {input_topic}           with --real-brokers, a new topic with 20 numbered records, or those of --input
+  {output_topic}          with --real-brokers, a new topic to judge; without it, the printed lines are judged
+  {group}                 with --real-brokers, a new name for a group or a transactional id
 """
 
 _EPILOG = """\
-example:
+examples:
   mock-controller every-fault --register 9990=4.0 -- \\
       kafka-cluster unregister-controller --bootstrap-controller {bootstrap_controller} --id 9990
+  mock-controller every-fault --real-brokers 2 -- \\
+      python relay.py {bootstrap_server} {input_topic} {output_topic} {group}
 
 exit codes: 0 all cases passed, 1 a case failed, 2 invalid options, or the command fails without any fault.
+With --real-brokers, 2 also means that no fault triggered, or that the cluster failed.
 """
 
 
@@ -89,30 +96,32 @@ def main(argv: Sequence[str]) -> int:
 
     # Imported late, since --help does not need them.
     from kafkaproto.kraft.log_reading.errors import DirectoryError
+    from mockcontroller.failure_points.case_runs import BaselineFailedError
     from mockcontroller.failure_points.client_under_test import Command
-    from mockcontroller.failure_points.every_fault import SETTINGS, mock_options
+    from mockcontroller.failure_points.every_fault import SETTINGS, add_broker_listener, mock_options
     from mockcontroller.failure_points.redaction import Redactor
-    from mockcontroller.failure_points.runner import BaselineFailedError, Settings, run_every_fault
+    from mockcontroller.failure_points.runner import run_every_fault
+    from mockcontroller.failure_points.settings import Settings
+    from mockcontroller.node.errors import RealBrokerError
 
     settings = Settings(**{name: option_values.pop(name) for name in SETTINGS})
     try:
         client_under_test = Command(command, keeps_stdout=settings.compare_output)
         setup = _parse_setup(option_values.pop("setup"))
         clients = [client_under_test] if setup is None else [client_under_test, setup]
-        if any(client.wants_broker for client in clients):
-            option_values = {"broker_listen": "127.0.0.1:0", **option_values}
-        options = mock_options(option_values)
+        options = mock_options(add_broker_listener(option_values, clients))
         check(options)
         redactor = Redactor(options, _collect_arguments(clients))
     except ValueError as error:
         parser.error(str(error))
 
     try:
-        with _show_progress(settings.repeat, settings.pairs) as on_progress:
+        is_long = settings.repeat > 1 or settings.pairs > 0 or bool(options.get("real_brokers"))
+        with _show_progress(settings.repeat, announces=is_long) as on_progress:
             report = _run_until_signal(
                 lambda: run_every_fault(client_under_test, options, settings, on_progress, setup)
             )
-    except (BaselineFailedError, DirectoryError, TimeoutError) as error:
+    except (BaselineFailedError, DirectoryError, RealBrokerError, TimeoutError) as error:
         print_error(_NAME, redactor.text(str(error)))
         return EXIT_USAGE
     except (ValueError, OSError) as error:
@@ -124,7 +133,11 @@ def main(argv: Sequence[str]) -> int:
         command=[redactor.text(argument) for argument in command],
         **report_options,
     )
-    return EXIT_WRONG if report.wrong else EXIT_RIGHT
+    if report.error is not None:
+        print_error(_NAME, redactor.text(report.error))
+    if report.wrong:
+        return EXIT_WRONG
+    return EXIT_RIGHT if report.error is None else EXIT_USAGE
 
 
 def _split_at_dashes(argv: Sequence[str]) -> tuple[Sequence[str], Sequence[str]]:
@@ -161,28 +174,32 @@ def build_parser() -> argparse.ArgumentParser:
         allow_abbrev=False,
     )
     _add_case_options(parser)
+    _add_delivery_options(parser)
     _add_report_options(parser)
     _add_mock_options(parser)
     return parser
 
 
 def _add_case_options(parser: argparse.ArgumentParser) -> None:
-    from mockcontroller.failure_points.runner import Settings
+    from mockcontroller.failure_points.points import DEFAULT_DELIVERY_FAULTS, DEFAULT_FAULTS
+    from mockcontroller.failure_points.settings import Settings
 
     defaults = Settings._field_defaults
     group = parser.add_argument_group("cases")
     group.add_argument(
         "--faults",
         metavar="FAULT,...",
-        default=defaults["faults"],
         help="faults to inject, with the parameters of --fault; FAULT@REQUEST limits one to a request, "
-        "as in elect@UnregisterController#1, and + combines two; default: %(default)s",
+        "as in elect@UnregisterController#1, and + combines two; with --real-brokers there are also move, "
+        "crash[=before|after] and the slow broker-crash; "
+        f"default: {DEFAULT_FAULTS}, or with --real-brokers {','.join(DEFAULT_DELIVERY_FAULTS)}",
     )
     group.add_argument(
         "--setup",
         metavar="COMMAND",
         help="run this command once, without faults, and start every run with its changes; it takes "
-        "the same placeholders, and is split into arguments as by a shell; default: none",
+        "the same placeholders, and is split into arguments as by a shell; if it names a topic or the group of a "
+        "run, it runs before each; default: none",
     )
     group.add_argument(
         "--compare-output",
@@ -220,6 +237,44 @@ def _add_case_options(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def _add_delivery_options(parser: argparse.ArgumentParser) -> None:
+    from mockcontroller.failure_points.settings import RECORD_PARTS, Settings
+
+    defaults = Settings._field_defaults
+    group = parser.add_argument_group("records, with --real-brokers")
+    group.add_argument(
+        "--exactly-once",
+        action="store_true",
+        help="duplicates are wrong, unless they come from running a command again that reads no input",
+    )
+    group.add_argument(
+        "--input",
+        metavar="FILE",
+        help="fill {input_topic} with the lines of this file that are not blank, each with its line number as the key; "
+        "default: the numbers 1 to 20",
+    )
+    group.add_argument(
+        "--compare",
+        choices=RECORD_PARTS,
+        default=defaults["compare"],
+        help="the part of each output record to compare, where record is key and value; headers, timestamps, "
+        "partitions and order are never compared; default: %(default)s",
+    )
+    group.add_argument(
+        "--compare-pattern",
+        metavar="REGEX",
+        help="compare only the first match in each value or line, or its groups; with --compare key, in each key; "
+        "a line without a match is ignored, and such a record is compared whole; default: none",
+    )
+    group.add_argument(
+        "--restarts",
+        metavar="N",
+        type=int,
+        default=defaults["restarts"],
+        help="how often a command that exits with an error runs again, as under a supervisor; default: %(default)s",
+    )
+
+
 def _add_report_options(parser: argparse.ArgumentParser) -> None:
     group = parser.add_argument_group("reports")
     group.add_argument("--format", dest="form", choices=("text", "json"), default="text", help="default: %(default)s")
@@ -240,9 +295,7 @@ def _add_mock_options(parser: argparse.ArgumentParser) -> None:
             if option.name in USABLE
         ]
         if usable:
-            # Real brokers are parsed only so that the error can give the reason and the alternative.
-            is_rejected = any(option.name == "real_brokers" for option in usable)
-            add_options(parser.add_argument_group(heading), usable, hidden=is_rejected)
+            add_options(parser.add_argument_group(heading), usable)
 
 
 def _run_until_signal(run_cases: Callable[[], Awaitable[Report]]) -> Report:
@@ -277,15 +330,14 @@ def _run_until_signal(run_cases: Callable[[], Awaitable[Report]]) -> Report:
 
 
 @contextmanager
-def _show_progress(repeat: int, pairs: int) -> Iterator[Callable[[Progress], None]]:
+def _show_progress(repeat: int, *, announces: bool) -> Iterator[Callable[[Progress], None]]:
     """Yield a callback that shows the progress on stderr.
 
-    The callback announces the number of runs if ``repeat`` or ``pairs`` increases it. On a terminal it also draws a
-    progress bar.
+    With ``announces``, the callback first prints the number of runs. On a terminal it also draws a progress bar.
     """
 
     def announce(progress: Progress) -> None:
-        if not progress.done and (repeat > 1 or pairs):
+        if not progress.done and announces:
             print_error(_NAME, f"{progress.total:,} cases, at least {progress.total * repeat:,} runs of the command")
 
     if not sys.stderr.isatty():
@@ -318,8 +370,9 @@ def _write_reports(
     html: str | None,
 ) -> None:
     """Write the requested report files, and print the report to stdout as text or JSON."""
-    kept_arguments = _remove_options(own_arguments, _OPTIONS_NOT_RERUN)
-    rerun_commands = {result.name: _format_rerun_command(result, kept_arguments, command) for result in report.results}
+    from mockcontroller.failure_points.rerun_commands import format_rerun_commands
+
+    rerun_commands = format_rerun_commands(report, own_arguments, command)
 
     if junit_xml is not None:
         from mockcontroller.failure_points.junit import write_junit
@@ -339,27 +392,3 @@ def _write_reports(
 
     width = None if sys.stdout.isatty() else WIDE
     report.print_to(Console(width=width, highlight=False), rerun_commands)
-
-
-def _format_rerun_command(result: Result, own_arguments: Sequence[str], command: Sequence[str]) -> str:
-    """Return the shell command that reruns only the case of this result."""
-    arguments = [PROGRAM, COMMAND, "--faults", result.name]
-    if result.wrong != result.tries:
-        # An intermittent failure needs several runs to reproduce.
-        arguments += ["--repeat", str(_INTERMITTENT_REPEAT)]
-    return shlex.join([*arguments, *own_arguments, "--", *command])
-
-
-def _remove_options(arguments: Sequence[str], options: Sequence[str]) -> list[str]:
-    """Return the arguments without these options, written as either ``--name value`` or ``--name=value``."""
-    remaining: list[str] = []
-    skip_value = False
-    for argument in arguments:
-        name, _, _ = argument.partition("=")
-        if skip_value:
-            skip_value = False
-        elif argument in options:
-            skip_value = True
-        elif name not in options:
-            remaining.append(argument)
-    return remaining

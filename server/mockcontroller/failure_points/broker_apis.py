@@ -5,14 +5,30 @@ LEADER_APIS = frozenset(
 )
 """A client sends these to the leader of a partition."""
 
-COORDINATOR_APIS = frozenset({
+GROUP_APIS = frozenset({
     "OffsetCommit", "OffsetFetch", "OffsetDelete", "DescribeGroups", "DeleteGroups", "JoinGroup", "SyncGroup",
     "Heartbeat", "LeaveGroup", "ConsumerGroupHeartbeat", "ConsumerGroupDescribe", "ShareGroupHeartbeat",
     "ShareGroupDescribe", "DescribeShareGroupOffsets", "AlterShareGroupOffsets", "DeleteShareGroupOffsets",
-    "StreamsGroupHeartbeat", "StreamsGroupDescribe", "InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn",
-    "TxnOffsetCommit", "EndTxn", "DescribeTransactions",
+    "StreamsGroupHeartbeat", "StreamsGroupDescribe", "TxnOffsetCommit",
 })  # fmt: skip
-"""A client sends these to the coordinator of a group or transaction."""
+"""A client sends these to the coordinator of a group."""
+
+TRANSACTION_APIS = frozenset(
+    {"InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn", "EndTxn", "DescribeTransactions"}
+)
+"""A client sends these to the coordinator of a transaction."""
+
+COORDINATOR_APIS = GROUP_APIS | TRANSACTION_APIS
+ROUTED_APIS = LEADER_APIS | COORDINATOR_APIS
+
+READ_APIS = frozenset({"Fetch", "ShareFetch"})
+"""A consumer gets its records with these."""
+
+DELIVERY_APIS = (
+    "Produce", "Fetch", "ListOffsets", "OffsetFetch", "OffsetCommit", "InitProducerId", "AddPartitionsToTxn",
+    "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn", "ShareFetch", "ShareAcknowledge",
+)  # fmt: skip
+"""These carry records, a consumer's position, or the state of a producer or transaction."""
 
 TRANSIENT_ERRORS = {
     **dict.fromkeys(LEADER_APIS, "NOT_LEADER_OR_FOLLOWER"),

@@ -32,7 +32,7 @@ _PLACEHOLDER = re.compile(
     r"\{(?P<name>bootstrap_controller|bootstrap_server|client_properties|directory:(?P<voter_id>\d+))\}"
 )
 
-_OUTPUT_BYTES = 20_000
+OUTPUT_BYTES = 20_000
 """How much of the end of a command's output is kept."""
 _DISCONNECT_TIMEOUT_S = 1.0
 
@@ -106,31 +106,44 @@ class Command:
 
     async def run(self, cluster: AsyncMockCluster, seconds: float) -> ClientResult:
         """Run the command in its own process group, which ends with it. Raises `OptionError` if it cannot start."""
+        scope = trio.CancelScope(relative_deadline=seconds)
+        result = await run_process(self.resolve(cluster), scope, keeps_stdout=self._keeps_stdout)
+        await _wait_until_disconnected(cluster)
+        return result
+
+    def resolve(self, cluster: AsyncMockCluster) -> list[str]:
+        """Return the arguments with the values of that cluster in place of the placeholders."""
         resolve = partial(_resolve_placeholder, cluster)
-        arguments = [_PLACEHOLDER.sub(resolve, argument) for argument in self.words]
-        with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as separate_stdout:
-            # A shared file keeps both streams in order. --compare-output needs stdout alone, without retry warnings.
-            stdout = separate_stdout if self._keeps_stdout else output
-            try:
-                process = await trio.lowlevel.open_process(
-                    arguments, stdin=subprocess.DEVNULL, stdout=stdout, stderr=output, **IN_NEW_GROUP
-                )
-            except OSError as error:
-                raise OptionError(f"{arguments[0]}: {error.strerror}") from None
+        return [_PLACEHOLDER.sub(resolve, argument) for argument in self.words]
 
-            try:
-                with trio.move_on_after(seconds) as timeout_scope:
-                    await process.wait()
-            finally:
-                kill_group(process)
-                with trio.CancelScope(shield=True):
-                    await process.wait()
-            await _wait_until_disconnected(cluster)
 
-            exit_code = None if timeout_scope.cancelled_caught else process.returncode
-            separate_stdout.seek(0)
-            stdout_text = separate_stdout.read().decode("utf-8", "replace")
-            return ClientResult(exit_code, output=stdout_text[-_OUTPUT_BYTES:] + _read_tail(output), value=stdout_text)
+async def run_process(arguments: Sequence[str], scope: trio.CancelScope, *, keeps_stdout: bool) -> ClientResult:
+    """Run a process in its own group until it exits or ``scope`` is cancelled, and then kill the group.
+
+    Raises `OptionError` if it cannot start.
+    """
+    with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as separate_stdout:
+        # A shared file keeps both streams in order. A comparison needs stdout alone, without retry warnings.
+        stdout = separate_stdout if keeps_stdout else output
+        try:
+            process = await trio.lowlevel.open_process(
+                arguments, stdin=subprocess.DEVNULL, stdout=stdout, stderr=output, **IN_NEW_GROUP
+            )
+        except OSError as error:
+            raise OptionError(f"{arguments[0]}: {error.strerror}") from None
+
+        try:
+            with scope:
+                await process.wait()
+        finally:
+            kill_group(process)
+            with trio.CancelScope(shield=True):
+                await process.wait()
+
+        exit_code = None if scope.cancelled_caught else process.returncode
+        separate_stdout.seek(0)
+        stdout_text = separate_stdout.read().decode("utf-8", "replace")
+        return ClientResult(exit_code, output=stdout_text[-OUTPUT_BYTES:] + _read_tail(output), value=stdout_text)
 
 
 class Function:
@@ -199,7 +212,7 @@ class Function:
 
 def _describe_failure(error: BaseException) -> ClientResult:
     stack_trace = "".join(traceback.format_exception(error))
-    return ClientResult(exit=1, output=stack_trace[-_OUTPUT_BYTES:])
+    return ClientResult(exit=1, output=stack_trace[-OUTPUT_BYTES:])
 
 
 def _resolve_placeholder(cluster: AsyncMockCluster, match: re.Match[str]) -> str:
@@ -233,5 +246,5 @@ async def _wait_until_disconnected(cluster: AsyncMockCluster) -> None:
 
 def _read_tail(output: IO[bytes]) -> str:
     size = output.seek(0, os.SEEK_END)
-    output.seek(max(0, size - _OUTPUT_BYTES))
+    output.seek(max(0, size - OUTPUT_BYTES))
     return output.read().decode("utf-8", "replace")

@@ -10,16 +10,20 @@ assert not report.wrong, report
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
+from os import PathLike, fspath
 from typing import TYPE_CHECKING, Any, Unpack
 
 import trio
 
 from kafkaproto.event_loops import require_trio
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.client_under_test import Function
+from mockcontroller.failure_points.case_runs import BaselineFailedError
+from mockcontroller.failure_points.client_under_test import ClientUnderTest, Command, Function
 from mockcontroller.failure_points.redaction import Redactor
-from mockcontroller.failure_points.runner import Settings, run_every_fault
+from mockcontroller.failure_points.rerun_commands import format_arguments, format_rerun_commands
+from mockcontroller.failure_points.runner import run_every_fault
+from mockcontroller.failure_points.settings import Settings
 from mockcontroller.options.scenario import with_scenario
 from mockcontroller.options.table import CLIENT_OPTIONS, OPTIONS, Option, Scope, default_of
 
@@ -38,7 +42,12 @@ if TYPE_CHECKING:
         repeat: int
         pairs: int
         compare_output: bool
-        setup: Callable[[Any], object]
+        setup: Callable[[Any], object] | Sequence[str]
+        exactly_once: bool
+        input: str | PathLike[str]
+        compare: str
+        compare_pattern: str
+        restarts: int
 
 
 TYPICAL_IDS = (3000, 3001, 3002)
@@ -61,7 +70,7 @@ USABLE = {name: option for name, option in OPTIONS.items() if _is_usable(name, o
 """The mock's options that ``every-fault`` accepts."""
 
 
-def every_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultOptions]) -> Report:
+def every_fault(function: Callable[[Any], object] | Sequence[str], **options: Unpack[EveryFaultOptions]) -> Report:
     """Call the function once for each fault at each of its requests, and report the failures.
 
     It gets a `MockCluster`, and fails by raising an error. A trio function gets an `AsyncMockCluster`. An asyncio
@@ -72,8 +81,12 @@ def every_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultO
     that release and behaviour. ``setup`` is a function of the same kind; it runs once, and every run starts with its
     changes. ``compare_output`` also judges the function's return value.
 
+    In place of ``function`` or ``setup``, a list of arguments is a command, with the placeholders of the command line.
+    ``real_brokers`` needs a command, and makes this judge its records. ``exactly_once``, ``input``, ``compare``,
+    ``compare_pattern`` and ``restarts`` then apply.
+
     Raises `OptionError`, a ValueError, for a bad option, and `BaselineFailedError` if the function fails without any
-    fault.
+    fault. With real brokers it raises that too if no case is wrong, but no fault triggered or the cluster failed.
 
     Raises TimeoutError if the cluster is still changing 10 s after an election was due.
 
@@ -88,7 +101,9 @@ def every_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultO
     return trio.run(run)
 
 
-async def aevery_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultOptions]) -> Report:
+async def aevery_fault(
+    function: Callable[[Any], object] | Sequence[str], **options: Unpack[EveryFaultOptions]
+) -> Report:
     """Like `every_fault`, in the trio run that calls it."""
     require_trio("aevery_fault()", "`await asyncio.to_thread(every_fault, ...)`")
     remaining_options: dict[str, Any] = {**options}
@@ -98,12 +113,36 @@ async def aevery_fault(function: Callable[[Any], object], **options: Unpack[Ever
             runner_options[name] = remaining_options.pop(name)
     settings = Settings(**runner_options)
     setup = remaining_options.pop("setup", None)
-    if setup is not None and not callable(setup):
-        raise OptionError("setup: expected a function that takes the mock")
-    cluster_options = mock_options(remaining_options)
-    setup_client = None if setup is None else Function(setup)
-    report = await run_every_fault(Function(function), cluster_options, settings, setup=setup_client)
-    return Redactor(cluster_options).report(report)
+    client = _build_client("function", function, keeps_stdout=settings.compare_output)
+    setup_client = None if setup is None else _build_client("setup", setup)
+    commands = [command for command in (client, setup_client) if isinstance(command, Command)]
+    cluster_options = mock_options(add_broker_listener(remaining_options, commands))
+    report = await run_every_fault(client, cluster_options, settings, setup=setup_client)
+
+    redactor = Redactor(cluster_options, [word for command in commands for word in command.words])
+    report = redactor.report(report)
+    if isinstance(client, Command) and not callable(setup):
+        own_arguments = [redactor.text(argument) for argument in format_arguments(options)]
+        command = [redactor.text(word) for word in client.words]
+        report = report._replace(commands=format_rerun_commands(report, own_arguments, command))
+    if report.error is not None and not report.wrong:
+        raise BaselineFailedError(f"{redactor.text(report.error)}\n{report}")
+    return report
+
+
+def _build_client(name: str, value: object, *, keeps_stdout: bool = False) -> ClientUnderTest:
+    if callable(value):
+        return Function(value)
+    if isinstance(value, list | tuple) and all(isinstance(word, str | PathLike) for word in value):
+        return Command([fspath(word) for word in value], keeps_stdout=keeps_stdout)
+    raise OptionError(f"{name}: expected a function that takes the mock, or a command as a list of strings")
+
+
+def add_broker_listener(options: Mapping[str, Any], commands: Sequence[Command]) -> dict[str, Any]:
+    """Return the options with a broker listener on any port, if a command needs one and they have none."""
+    if any(command.wants_broker for command in commands):
+        return {"broker_listen": "127.0.0.1:0", **options}
+    return dict(options)
 
 
 def mock_options(said: Mapping[str, Any]) -> dict[str, Any]:

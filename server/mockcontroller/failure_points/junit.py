@@ -29,7 +29,13 @@ def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None
             failure = ElementTree.SubElement(
                 test_case, "failure", type=result.outcome.value, message=describe_result(result)
             )
-            failure.text = _replace_unprintable("\n".join((*result.difference, strip_control_codes(result.output))))
+            lines = (*result.difference, *result.explanation, strip_control_codes(result.output))
+            failure.text = _replace_unprintable("\n".join(lines))
+    if report.error is not None:
+        # Without this, a CI server would show a run that proves nothing as passed.
+        test_case = ElementTree.SubElement(suite, "testcase", classname=name, name="run")
+        ElementTree.SubElement(test_case, "error", message=report.error)
+        suite.attrib.update(tests=str(len(report.results) + 1), errors="1")
     for element in suite.iter():
         element.attrib = {key: _replace_unprintable(value) for key, value in element.attrib.items()}
     ElementTree.ElementTree(suite).write(path, "utf-8", xml_declaration=True)

@@ -15,9 +15,11 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.client_output import last_lines, strip_control_codes
 from mockcontroller.failure_points.report import (
+    DELIVERY_OUTCOMES,
     MEANINGS,
     OFFLINE,
     OFFLINE_MEANING,
+    SHARED_OUTCOMES,
     Outcome,
     describe_result,
 )
@@ -52,6 +54,10 @@ _SEVERITIES = {
     Outcome.HALF_DONE: "critical",
     Outcome.FALSE_SUCCESS: "critical",
     Outcome.WRONG_OUTPUT: "critical",
+    Outcome.FAILED: "major",
+    Outcome.DUPLICATED: "major",
+    Outcome.UNEXPECTED: "critical",
+    Outcome.LOST: "critical",
     Outcome.NOT_MET: "untested",
 }
 
@@ -67,7 +73,7 @@ def write_page(report: Report, path: str | PathLike[str], title: str, commands: 
     counts = Counter(map(_get_severity, report.results))
     severities = dict.fromkeys(_SEVERITIES.values())
     totals = ", ".join(f"{counts[severity]} {severity}" for severity in severities if counts[severity])
-    notes = "".join(f'<p class="warning">{escape(note)}</p>' for note in report.notes)
+    notes = "".join(f'<p class="warning">{escape(note)}</p>' for note in (report.error, *report.notes) if note)
     selection_style = "".join(
         f"main:has(> #case-{case_index}:target) #cell-{case_index} "
         "{ outline: 3px solid CanvasText; outline-offset: 1px; }\n"
@@ -91,7 +97,7 @@ def write_page(report: Report, path: str | PathLike[str], title: str, commands: 
   <p>{len(report.results)} cases in {report.seconds:.1f} s: {totals}. Select a result for its details.</p>
   {notes}
   {"".join(_render_tables(report))}
-  {_render_legend()}
+  {_render_legend(report)}
   {cases}
 </main>
 </body>
@@ -119,16 +125,27 @@ def _render_tables(report: Report) -> Iterator[str]:
         yield f'<section><table id="pairs"><tr><th>two faults</th><th>result</th></tr>{rows}</table></section>'
 
 
-def _render_legend() -> str:
-    entries = [_LegendEntry(outcome.shown, severity, MEANINGS[outcome]) for outcome, severity in _SEVERITIES.items()]
-    # Under a permanent fault a clean failure passes, so that outcome has a second entry, after "ok".
+def _list_legend_entries(report: Report) -> list[_LegendEntry]:
+    """Return the results that can occur. An outcome that may pass has a second entry, after "ok"."""
+    entries = {
+        outcome: _LegendEntry(outcome.shown, severity, MEANINGS[outcome]) for outcome, severity in _SEVERITIES.items()
+    }
+    ok = entries.pop(Outcome.SAME)
+    if report.record_count is not None:
+        allowed = _LegendEntry(Outcome.DUPLICATED.shown, "passed", "its output has duplicates, which are allowed")
+        outcomes = (*SHARED_OUTCOMES, *DELIVERY_OUTCOMES)
+        return [ok, allowed, *(entry for outcome, entry in entries.items() if outcome in outcomes)]
     passing_failure = _LegendEntry(
         Outcome.CLEAN_FAILURE.shown,
         severity="passed",
         meaning="it failed and changed nothing, and a retry could not help",
     )
-    entries.insert(1, passing_failure)
-    entries.append(_LegendEntry(OFFLINE, severity="untested", meaning=OFFLINE_MEANING))
+    others = [entry for outcome, entry in entries.items() if outcome not in DELIVERY_OUTCOMES]
+    return [ok, passing_failure, *others, _LegendEntry(OFFLINE, severity="untested", meaning=OFFLINE_MEANING)]
+
+
+def _render_legend(report: Report) -> str:
+    entries = _list_legend_entries(report)
     rows = "".join(
         f'<tr><td><span class="badge {severity}">{label}</span></td><td>{severity}</td><td>{meaning}</td></tr>'
         for label, severity, meaning in entries
@@ -156,7 +173,7 @@ def _render_case(case_index: int, result: Result, command: str) -> str:
     requests = "".join(_render_request(request, start_time) for request in result.requests) or "<li>none</li>"
     output = escape(strip_control_codes(result.output).strip())
     full_output = f"<details><summary>Full output</summary><pre>{output}</pre></details>" if output else ""
-    evidence = "\n".join((*result.difference, *last_lines(result.output)))
+    evidence = "\n".join((*result.difference, *last_lines(result.output), *result.explanation))
     severity = _get_severity(result)
     return f"""
   <section class="case" id="case-{case_index}">

@@ -8,7 +8,7 @@ This module is loaded by every run of pytest in an environment that has the pack
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -24,8 +24,8 @@ EveryFault = Callable[..., Any]
 def every_fault(request: pytest.FixtureRequest) -> EveryFault:
     """Call a function once for each fault at each of its requests: ``every_fault(function, register=["9990=4.0"])``.
 
-    It has the arguments and the report of `mockcontroller.every_fault`. From pytest 9 on, each case is a subtest.
-    Before that, the test fails as a whole.
+    It has the arguments and the report of `mockcontroller.every_fault`, so it also takes a command. From pytest 9 on,
+    each case is a subtest. Before that, the test fails as a whole.
     """
     try:
         subtests = request.getfixturevalue("subtests")
@@ -36,17 +36,17 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
         if subtests is not None:
             for result in report.results:
                 with subtests.test(result.name):
-                    _check_result(result)
+                    _check_result(result, report)
         elif report.wrong:
             pytest.fail(str(report), pytrace=False)
         return report
 
-    def run(function: Callable[[Any], object], **options: Any) -> Report:
+    def run(function: Callable[[Any], object] | Sequence[str], **options: Any) -> Report:
         from mockcontroller.failure_points.every_fault import every_fault
 
         return check_report(every_fault(function, **options))
 
-    async def run_in_trio(function: Callable[[Any], object], **options: Any) -> Report:
+    async def run_in_trio(function: Callable[[Any], object] | Sequence[str], **options: Any) -> Report:
         from mockcontroller.failure_points.every_fault import aevery_fault
 
         return check_report(await aevery_fault(function, **options))
@@ -54,11 +54,13 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
     return run if request.node.get_closest_marker("trio") is None else run_in_trio
 
 
-def _check_result(result: Result) -> None:
+def _check_result(result: Result, report: Report) -> None:
     """Skip or fail the subtest of one case."""
     from mockcontroller.failure_points.report import describe_result
 
     if not result.is_counted:
         pytest.skip(describe_result(result))
     if not result.right:
-        pytest.fail("\n".join((describe_result(result), *result.difference, result.output)), pytrace=False)
+        command = [] if report.commands is None else [report.commands[result.name]]
+        lines = (describe_result(result), *result.difference, *result.explanation, *command, result.output)
+        pytest.fail("\n".join(lines), pytrace=False)

@@ -7,22 +7,43 @@ from __future__ import annotations
 
 import random
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, NamedTuple
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.failure_points.broker_apis import TRANSIENT_ERRORS
+from mockcontroller.failure_points.broker_apis import ROUTED_APIS, TRANSIENT_ERRORS
 from mockcontroller.options.api_names import api_keys
 from mockcontroller.options.fault_syntax import parse_fault, split_parameters
 from mockcontroller.options.faults import ACTIONS
 from mockcontroller.options.table import suggest_name
+
+if TYPE_CHECKING:
+    from mockcontroller.exchange.received import ReceivedRequest
 
 BROKER_ERRORS = "broker-errors"
 """Stands for the error in `TRANSIENT_ERRORS` that fits each request to a broker."""
 DEFAULT_FAULTS = "elect,kill,drop=before,drop=after,error=NOT_CONTROLLER"
 """The default of ``--faults``. It omits `BROKER_ERRORS`, which would fail runs that pass with a released version."""
 _BROKER_FAULTS = {api: f"error={error}" for api, error in TRANSIENT_ERRORS.items()}
+_UNROUTED_FAULT = "error=COORDINATOR_LOAD_IN_PROGRESS"
+"""A broker returns this for InitProducerId without a transactional id, while it has no producer ids left."""
+
+MOVE = "move"
+"""Before a request is handled, its broker ceases to be the leader or coordinator."""
+CRASH_BEFORE = "crash=before"
+"""The application is killed, and the broker does not get the request."""
+CRASH_AFTER = "crash=after"
+"""The application is killed once the broker has handled the request."""
+CRASH = "crash"
+"""Stands for `CRASH_BEFORE` and `CRASH_AFTER`."""
+BROKER_CRASH = "broker-crash"
+"""Before a request is handled, its broker is killed. It then starts again."""
+DELIVERY_FAULTS = (MOVE, CRASH, CRASH_BEFORE, CRASH_AFTER, BROKER_CRASH)
+"""The faults that need real brokers. The runner carries them out, since the mock has no such actions."""
+DEFAULT_DELIVERY_FAULTS = ("drop=before", "drop=after", BROKER_ERRORS, MOVE, CRASH)
+"""The default of ``--faults`` with real brokers. It omits `BROKER_CRASH`, which is slow."""
 
 _POINT = re.compile(r"(?P<api>\w+)(?:#(?P<nth>[1-9]\d{0,5}))?")
 
@@ -35,6 +56,14 @@ class Point(NamedTuple):
 
     def __str__(self) -> str:
         return f"{self.api}#{self.nth}"
+
+
+def number_requests(requests: Iterable[ReceivedRequest]) -> Iterator[Point]:
+    """Yield the point of each request."""
+    counts: Counter[str] = Counter()
+    for request in requests:
+        counts[request.api] += 1
+        yield Point(request.api, nth=counts[request.api])
 
 
 class Injection(NamedTuple):
@@ -52,9 +81,14 @@ class Injection(NamedTuple):
         """Whether the fault is permanent, so that failing without a change is correct."""
         error = self.words.get("error")
         is_fatal_error = error is not None and not ErrorCode[error].retriable
+        return is_fatal_error or self.never_ends
+
+    @property
+    def never_ends(self) -> bool:
+        """Whether the fault lasts as long as the run."""
         repeats_forever = self.words.get("times", 1) is None
         holds_forever = self.words.get("hold", False) or self.words.get("commit") == "hold"
-        return is_fatal_error or repeats_forever or holds_forever
+        return repeats_forever or holds_forever
 
     @property
     def is_follower_error(self) -> bool:
@@ -88,9 +122,11 @@ class BaselineRequest(NamedTuple):
     refusal: str | None
     at_broker: bool = False
     """Whether the request arrived at a broker's listener."""
+    is_routed: bool = True
+    """False for InitProducerId without a transactional id, which needs no coordinator."""
 
 
-class _FaultSpec(NamedTuple):
+class FaultSpec(NamedTuple):
     """A fault as a user named it, with the requests that it is for: any, those of an API, or a single one."""
 
     fault: str
@@ -98,10 +134,10 @@ class _FaultSpec(NamedTuple):
     nth: int | None
 
     @classmethod
-    def parse(cls, text: str) -> _FaultSpec:
+    def parse(cls, text: str) -> FaultSpec:
         """Parse ``FAULT``, ``FAULT@API`` or ``FAULT@API#N``."""
         fault, separator, point_text = text.strip().partition("@")
-        if fault != BROKER_ERRORS:
+        if fault not in (BROKER_ERRORS, *DELIVERY_FAULTS):
             _check_action(fault, text)
         if not separator:
             return cls(fault, api=None, nth=None)
@@ -118,18 +154,29 @@ class _FaultSpec(NamedTuple):
             point = request.point
             if self.api not in (None, point.api) or self.nth not in (None, point.nth):
                 continue
-            fault = self.fault
-            if fault == BROKER_ERRORS:
-                if not request.at_broker or point.api not in _BROKER_FAULTS:
-                    continue
-                fault = _BROKER_FAULTS[point.api]
-            parameters = {"api": point.api, "skip": point.nth - 1, **parse_fault(fault)}
-            if parameters.get("error") == "NOT_CONTROLLER":
-                # Only a follower returns this error, and for some APIs it returns another one, or none.
-                if request.refusal is None:
-                    continue
-                parameters["error"] = request.refusal
-            yield Injection(fault, point, parameters)
+            for fault in self._expand(request):
+                parameters: dict[str, Any] = {"api": point.api, "skip": point.nth - 1}
+                if fault not in DELIVERY_FAULTS:
+                    parameters |= parse_fault(fault)
+                if parameters.get("error") == "NOT_CONTROLLER":
+                    # Only a follower returns this error, and for some APIs it returns another one, or none.
+                    if request.refusal is None:
+                        continue
+                    parameters["error"] = request.refusal
+                yield Injection(fault, point, parameters)
+
+    def _expand(self, request: BaselineRequest) -> list[str]:
+        """Return the faults that the name stands for at this request."""
+        api = request.point.api
+        if self.fault == BROKER_ERRORS:
+            if not request.at_broker or api not in _BROKER_FAULTS:
+                return []
+            return [_BROKER_FAULTS[api] if request.is_routed else _UNROUTED_FAULT]
+        if self.fault == MOVE:
+            return [MOVE] if api in ROUTED_APIS and request.is_routed else []
+        if self.fault == CRASH:
+            return [CRASH_BEFORE, CRASH_AFTER]
+        return [self.fault]
 
     def find_first_injection(self, requests: Sequence[BaselineRequest]) -> Injection | None:
         """Return the injection at the first matching request."""
@@ -147,37 +194,53 @@ def _check_action(fault: str, text: str) -> None:
     """Raise `OptionError` unless ``fault`` has only actions and ``times``. The message quotes the entry ``text``."""
     # The fault syntax takes a bare word that is not an action for an API name. Here, an API belongs after the @.
     parameters = split_parameters(fault)
-    if parameters.get("api") == BROKER_ERRORS:
-        raise OptionError(f"--faults {text}: {BROKER_ERRORS} takes no parameters")
+    for name in (BROKER_ERRORS, MOVE, BROKER_CRASH):
+        if name == parameters.get("api") or name in parameters:
+            raise OptionError(f"--faults {text}: {name} takes no parameters")
+    if parameters.get("api") == CRASH or CRASH in parameters:
+        raise OptionError(f"--faults {text}: expected {CRASH}, {CRASH_BEFORE} or {CRASH_AFTER}, without parameters")
     if "api" in parameters:
-        suggestion = suggest_name(parameters["api"], {*ACTIONS, BROKER_ERRORS})
+        suggestion = suggest_name(parameters["api"], {*ACTIONS, BROKER_ERRORS, *DELIVERY_FAULTS})
         raise OptionError(f"--faults {text}: unknown fault {parameters['api']}{suggestion}")
     request_selectors = parse_fault(parameters).keys() - ACTIONS - {"times"}
     if request_selectors:
         raise OptionError(f"--faults {text}: expected a request after @, as in elect@UnregisterController#1")
 
 
-def check_faults(text: str) -> None:
+def check_faults(text: str, *, has_real_brokers: bool = False) -> None:
     """Raise `OptionError` if ``--faults`` is invalid."""
-    _parse_faults(text)
+    for name in list_fault_names(text):
+        if name in DELIVERY_FAULTS and not has_real_brokers:
+            raise OptionError(f"--faults {name}: requires --real-brokers")
 
 
-def _parse_faults(text: str) -> list[list[_FaultSpec]]:
+def list_fault_names(text: str) -> list[str]:
+    """Return the faults of ``--faults`` without their requests. Raises `OptionError` if it is invalid."""
+    return [spec.fault for specs in _parse_faults(text) for spec in specs]
+
+
+def _parse_faults(text: str) -> list[list[FaultSpec]]:
     """Parse ``--faults``, in which commas separate the cases, and a plus joins the faults of one case."""
     combinations = []
     for case_text in text.split(","):
-        combinations.append([_FaultSpec.parse(part) for part in case_text.split("+")])
+        combinations.append([FaultSpec.parse(part) for part in case_text.split("+")])
     return combinations
 
 
-def build_cases(text: str, seen: Sequence[BaselineRequest]) -> list[Case]:
-    """Return the cases of ``--faults`` in the order of the requests ``seen``. Raises `OptionError` if none matches."""
+def build_cases(
+    text: str, seen: Sequence[BaselineRequest], select: Callable[[FaultSpec], Sequence[BaselineRequest]] | None = None
+) -> list[Case]:
+    """Return the cases of ``--faults`` in the order of the requests ``seen``. Raises `OptionError` if none matches.
+
+    ``select`` returns the requests at which a fault is injected, if that is not each of them.
+    """
+    select = select or (lambda _: seen)
     cases: list[Case] = []
     for specs in _parse_faults(text):
         if len(specs) == 1:
-            cases += [(injection,) for injection in specs[0].iter_injections(seen)]
+            cases += [(injection,) for injection in specs[0].iter_injections(select(specs[0]))]
             continue
-        first_injections = [spec.find_first_injection(seen) for spec in specs]
+        first_injections = [spec.find_first_injection(select(spec)) for spec in specs]
         injections = tuple(injection for injection in first_injections if injection is not None)
         if len(injections) == len(specs):
             cases.append(injections)
@@ -205,7 +268,7 @@ def sample_pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[
 
 def _fits_retry(first: Injection, other: Injection) -> bool:
     """Whether ``other`` can hit the retry of ``first``. An error fits only the APIs that return it."""
-    if other.is_follower_error:
+    if other.is_follower_error or other.fault == _UNROUTED_FAULT:
         return other.point.api == first.point.api
     return other.fault not in _BROKER_FAULTS.values() or other.fault == _BROKER_FAULTS.get(first.point.api)
 

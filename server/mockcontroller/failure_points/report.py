@@ -38,6 +38,10 @@ class Outcome(enum.Enum):
     HUNG = "hung"
     WRONG_OUTPUT = "wrong-output"
     NOT_MET = "not-met"
+    LOST = "lost"
+    DUPLICATED = "duplicated"
+    UNEXPECTED = "unexpected"
+    FAILED = "failed"
 
     @property
     def shown(self) -> str:
@@ -54,7 +58,32 @@ MEANINGS = {
     Outcome.HUNG: "it timed out",
     Outcome.WRONG_OUTPUT: "it succeeded, but its output differs from that without the fault",
     Outcome.NOT_MET: "the request was not sent",
+    Outcome.LOST: "its output lacks records",
+    Outcome.DUPLICATED: "its output has duplicates",
+    Outcome.UNEXPECTED: "its output has records that it does not have without the fault",
+    Outcome.FAILED: "it failed, and no restart was left",
 }
+
+DELIVERY_OUTCOMES = (Outcome.LOST, Outcome.DUPLICATED, Outcome.UNEXPECTED, Outcome.FAILED)
+"""The outcomes that occur only with real brokers."""
+SHARED_OUTCOMES = (Outcome.SAME, Outcome.HUNG, Outcome.NOT_MET)
+"""The outcomes that occur with and without real brokers."""
+
+
+class Delivery(NamedTuple):
+    """The details of a run with real brokers. The first three fields are numbers of records."""
+
+    lost: int
+    duplicated: int
+    unexpected: int
+    restarts: int
+    """How often the application ran again, after a crash or an error."""
+    seconds: float
+    """The time of the run, including its preparation and its verdict."""
+    timeline: Sequence[str]
+    """Lines that describe the requests around the fault."""
+    cause: str
+    """The usual cause of the outcome and its remedy, or nothing for a correct run."""
 
 
 class Result(NamedTuple):
@@ -63,7 +92,8 @@ class Result(NamedTuple):
     The fields about one run describe the first incorrect run. Without one, a run that `is_counted` is preferred.
 
     In JSON, an offline case keeps its outcome, is ``right``, and lists the partitions under ``offline``. A difference
-    names each field, but omits string values, which may be secret.
+    names each field, but omits string values, which may be secret. With real brokers, JSON has the fields of
+    `Delivery` under ``delivery``, and the difference as its ``examples``.
     """
 
     case: Case
@@ -83,6 +113,8 @@ class Result(NamedTuple):
     rerun_exit: int | None = None
     offline: Sequence[str] = ()
     """The partitions, such as ``orders-0``, that the fault left without a replica. The client is then not blamed."""
+    delivery: Delivery | None = None
+    """The details of a run with real brokers."""
 
     @property
     def is_counted(self) -> bool:
@@ -108,6 +140,16 @@ class Result(NamedTuple):
         """The case in ``--faults`` syntax."""
         return format_case(self.case)
 
+    @property
+    def explanation(self) -> list[str]:
+        """With real brokers, lines with the requests around the fault and the usual cause."""
+        if self.delivery is None:
+            return []
+        lines = ["requests around the fault:", *(f"  {line}" for line in self.delivery.timeline)]
+        if self.delivery.cause:
+            lines.append(f"usual cause: {self.delivery.cause}")
+        return lines
+
     def as_json(self) -> dict[str, Any]:
         """Return the JSON form. A second fault of the same run is under ``and``."""
         faults = [
@@ -130,6 +172,8 @@ class Result(NamedTuple):
         )
         if self.offline:
             form["offline"] = list(self.offline)
+        if self.delivery is not None:
+            form["delivery"] = {**self.delivery._asdict(), "examples": list(self.difference)}
         return form
 
 
@@ -147,11 +191,21 @@ class Report(NamedTuple):
     compares_output: bool = False
     has_output: bool = True
     """Whether the client prints or returns anything that can be compared."""
+    record_count: int | None = None
+    """With real brokers, the number of records or lines of a run without faults."""
+    warnings: Sequence[str] = ()
+    """With real brokers, sentences about what the cases do not show."""
+    error: str | None = None
+    """With real brokers, why the run is no proof: no fault triggered, or the cluster failed before the last case."""
+    commands: Mapping[str, str] | None = None
+    """The command that reproduces each case, by its name. There is none if the client is a function."""
 
     @property
     def judged(self) -> list[str]:
         """The criteria that distinguish a correct run from an incorrect one."""
         criteria = ["exit-code"]
+        if self.record_count is not None:
+            return [*criteria, "records"]
         if self.changes_state:
             criteria.append("state")
         if self.compares_output and self.has_output:
@@ -166,7 +220,7 @@ class Report(NamedTuple):
     @property
     def notes(self) -> list[str]:
         """Sentences about what was not judged."""
-        notes = []
+        notes = list(self.warnings)
         if not self.changes_state and not self.compares_output:
             notes.append("the client changes no state, so only the exit code was judged; see --compare-output")
         if not self.changes_state and self.compares_output and not self.has_output:
@@ -179,12 +233,16 @@ class Report(NamedTuple):
 
     def as_json(self) -> dict[str, Any]:
         """Return the JSON form."""
-        return {
+        form: dict[str, Any] = {
             "undisturbed": {"exit": 0, "requests": [point.api for point in self.points]},
             "cases": [result.as_json() for result in self.results],
             "wrong": len(self.wrong),
             "judged": self.judged,
         }
+        if self.record_count is not None:
+            form["undisturbed"]["records"] = self.record_count
+            form.update(warnings=list(self.warnings), error=self.error)
+        return form
 
     def __str__(self) -> str:
         """Format the report as the command prints it, without colours."""
@@ -198,17 +256,20 @@ class Report(NamedTuple):
         """Print the table of all cases, and details of the failed ones. ``commands`` reproduce each, by its name."""
         from rich.text import Text
 
+        commands = commands or self.commands
         self._print_table(console)
         for result in self.wrong:
             console.print()
             console.print(Text(f"{result.name}: {describe_result(result)}", "red"), soft_wrap=True)
             for line in (*result.difference[:_MAX_SHOWN_ITEMS], *last_lines(result.output)):
                 console.print(Text(f"  {line}", "dim"), soft_wrap=True)
+            for line in result.explanation:
+                console.print(Text(f"  {line}"), soft_wrap=True)
             if commands:
                 console.print(Text(f"  {commands[result.name]}"), soft_wrap=True)
         for note in self.notes:
             console.print(Text(f"\n{note}", "yellow"), soft_wrap=True)
-        style = "bold red" if self.wrong else "bold green"
+        style = "bold red" if self.wrong or self.error else "bold green"
         console.print(Text(f"\n{self._format_totals()}", style), soft_wrap=True)
 
     def _print_table(self, console: Console) -> None:
@@ -223,6 +284,8 @@ class Report(NamedTuple):
                 results_by_cell[injection.point, injection.fault] = result
         if not results_by_cell:
             return
+        if self.record_count is not None:
+            results_by_cell = _merge_error_columns(results_by_cell)
         points = dict.fromkeys(point for point, _ in results_by_cell)
         faults = dict.fromkeys(fault for _, fault in results_by_cell)
         table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0))
@@ -274,10 +337,21 @@ def _describe_rerun(result: Result) -> str:
     return f"a rerun {verb} and does not reach the expected state"
 
 
+def _merge_error_columns(results_by_cell: dict[tuple[Point, str], Result]) -> dict[tuple[Point, str], Result]:
+    """Put all errors into one column, unless a request has several. A column for each would not fit a terminal."""
+    merged = {
+        (point, "error" if fault.startswith("error=") else fault): result
+        for (point, fault), result in results_by_cell.items()
+    }
+    return merged if len(merged) == len(results_by_cell) else results_by_cell
+
+
 def _format_cell(result: Result | None) -> tuple[str, str]:
     """Return the text and the style of a table cell."""
     if result is None:
         return "", ""
     if not result.is_counted:
         return result.shown, "dim"
+    if result.right and result.outcome is Outcome.DUPLICATED:
+        return result.shown, "yellow"
     return result.shown, "green" if result.right else "red"

@@ -7,16 +7,14 @@ test. The *baseline* is the two runs without faults.
 from __future__ import annotations
 
 import logging
-from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import trio
 
 from kafkaproto.event_loops import unwrap_exception_group
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages import RequestHeader
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
@@ -24,6 +22,13 @@ from kafkaproto.protocol.frames import Request
 from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
+from mockcontroller.failure_points.case_runs import (
+    BaselineFailedError,
+    Progress,
+    check_success,
+    count_progress,
+    run_case,
+)
 from mockcontroller.failure_points.client_runs import ClientRun, ClientRunner
 from mockcontroller.failure_points.client_under_test import AsyncLibraryError
 from mockcontroller.failure_points.cluster_state import wait_until_idle
@@ -33,62 +38,24 @@ from mockcontroller.failure_points.points import (
     DEFAULT_FAULTS,
     BaselineRequest,
     Case,
-    Point,
     build_cases,
-    check_faults,
+    number_requests,
     sample_pairs,
 )
-from mockcontroller.failure_points.report import Outcome, Report, Result
+from mockcontroller.failure_points.report import Report, Result
+from mockcontroller.failure_points.settings import Settings
 from mockcontroller.failure_points.slots import Slots
 from mockcontroller.faults.fault import Fault
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
-    from mockcontroller.failure_points.client_under_test import AnyCluster, ClientResult, ClientUnderTest
+    from mockcontroller.failure_points.client_under_test import AnyCluster, ClientUnderTest
     from mockcontroller.node.cluster import Cluster
     from mockcontroller.node.plan import Plan
 
 T = TypeVar("T")
 
-_RUNS_OF_FAILING_CASE = 3
-"""Runs of a case that fails or does not trigger. Some clients pick a node at random, and fail only sometimes."""
 _FOLLOWER_ERRORS = frozenset({ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER})
-
-
-class BaselineFailedError(Exception):
-    """The client fails or is not deterministic without faults, so the effect of a fault cannot be judged."""
-
-
-class Settings(NamedTuple):
-    """The options of the runner."""
-
-    faults: str = DEFAULT_FAULTS
-    """The faults to inject, in the syntax of ``--faults``."""
-    timeout: float = 90.0
-    """The time in seconds after which a run counts as hung."""
-    jobs: int = 0
-    """The number of runs that may be busy at once, or 0 for the client's default."""
-    repeat: int = 1
-    """The minimum number of runs of each case."""
-    pairs: int = 0
-    """The number of additional, randomly chosen cases with two faults."""
-    compare_output: bool = False
-    """Whether the client's output is judged too."""
-
-    def check(self) -> None:
-        """Raise `OptionError` if a setting is invalid."""
-        check_faults(self.faults)
-        for name, lowest in (("timeout", 0.001), ("jobs", 0), ("repeat", 1), ("pairs", 0)):
-            if getattr(self, name) < lowest:
-                raise OptionError(f"--{name}: must not be below {lowest:g}")
-
-
-class Progress(NamedTuple):
-    """The numbers of finished, of all and of failed cases."""
-
-    done: int
-    total: int
-    wrong: int
 
 
 async def run_every_fault(
@@ -101,14 +68,20 @@ async def run_every_fault(
     """Run the client ``subject`` with each fault that the settings select, and return the results.
 
     Each cluster has the mock ``options``, and starts in the state that ``setup`` leaves. ``report`` gets the progress.
+    With real brokers, the package ``delivery`` runs the cases instead, and judges the client's records.
 
     Raises `OptionError` if an option is invalid, and `BaselineFailedError` if the client fails without faults.
     Raises `TimeoutError` if a cluster does not settle.
     """
-    settings.check()
+    has_real_brokers = bool(options.get("real_brokers"))
+    settings.check(has_real_brokers=has_real_brokers)
     # Warnings about injected faults are expected, so they are dropped unless the program configures logging.
     logging.getLogger("mockcontroller").addHandler(logging.NullHandler())
     with unwrap_exception_group():
+        if has_real_brokers:
+            from mockcontroller.failure_points.delivery.trial import run_delivery_trial
+
+            return await run_delivery_trial(subject, options, settings, report, setup)
         plan = await _build_plan(options)
         if setup is not None:
             plan = await _retry_in_other_library(partial(_run_setup, setup, plan, settings.timeout))
@@ -131,8 +104,6 @@ async def _build_plan(options: Mapping[str, Any]) -> Plan:
         from mockcontroller.embedded.cluster import AsyncMockCluster
 
         plan = await plan_of_any(options)
-        if plan.real_brokers is not None:
-            raise OptionError("--real-brokers: every-fault forks its cluster, so use --broker-listen instead")
         cluster = AsyncMockCluster(plan)
         await cluster.start_in(nursery)
         await wait_until_idle(cluster.cluster)
@@ -154,17 +125,11 @@ async def _run_setup(setup: ClientUnderTest, plan: Plan, seconds: float) -> Plan
         cluster = setup.cluster(plan, nursery)
         await cluster.start_in(nursery)
         await wait_until_idle(cluster.cluster)
-        _check_success(await setup.run(cluster, seconds), "the setup")
+        check_success(await setup.run(cluster, seconds), "the setup")
         await wait_until_idle(cluster.cluster)
         plan = cluster.cluster.fork()
         nursery.cancel_scope.cancel()
     return plan
-
-
-def _check_success(result: ClientResult, description: str) -> None:
-    if result.exit != 0:
-        failure = "times out" if result.exit is None else f"exits with {result.exit}"
-        raise BaselineFailedError(f"{description} {failure}:\n{result.output}".rstrip(":\n"))
 
 
 class _Trial:
@@ -184,15 +149,14 @@ class _Trial:
         """Run the baseline, and then all cases concurrently."""
         start_time = trio.current_time()
         requests, judge = await _retry_in_other_library(self._run_baseline)
-        cases = build_cases(self._settings.faults, requests)
+        cases = build_cases(self._settings.faults or DEFAULT_FAULTS, requests)
         if self._settings.pairs:
             cases += sample_pairs(cases, self._settings.pairs, self._plan.seed)
         results: dict[int, Result] = {}
 
         async def run_and_report(case_index: int, case: Case) -> None:
-            results[case_index] = await self._run_case(case, judge)
-            failed_count = sum(not result.right for result in results.values())
-            self._report_progress(Progress(done=len(results), total=len(cases), wrong=failed_count))
+            results[case_index] = await run_case(partial(self._run_case_once, case, judge), self._settings.repeat)
+            self._report_progress(count_progress(results.values(), len(cases)))
 
         self._report_progress(Progress(done=0, total=len(cases), wrong=0))
         async with trio.open_nursery() as nursery:
@@ -215,7 +179,7 @@ class _Trial:
         for _ in range(2):
             async with self._start_cluster() as cluster:
                 run = await self._runner.run(cluster)
-                _check_success(run.result, "without any fault it")
+                check_success(run.result, "without any fault it")
                 requests = await _describe_baseline(cluster.cluster, run.requests)
             runs.append(run)
         first, second = runs
@@ -228,23 +192,6 @@ class _Trial:
         if not requests:
             raise BaselineFailedError("it sent no request to the cluster")
         return requests, judge
-
-    async def _run_case(self, case: Case, judge: Judge) -> Result:
-        """Run a case as often as needed, and return its most informative result, with the totals of all runs."""
-        results: list[Result] = []
-        while self._needs_another_run(results):
-            results.append(await self._run_case_once(case, judge))
-        triggered = [result for result in results if result.outcome is not Outcome.NOT_MET]
-        failed = [result for result in triggered if not result.right]
-        judged = [result for result in triggered if not result.offline]
-        most_informative = failed or judged or triggered or results
-        return most_informative[0]._replace(wrong=len(failed), tries=len(triggered or results))
-
-    def _needs_another_run(self, results: Sequence[Result]) -> bool:
-        if len(results) < self._settings.repeat:
-            return True
-        all_passed = all(result.right and result.outcome is not Outcome.NOT_MET for result in results)
-        return not all_passed and len(results) < _RUNS_OF_FAILING_CASE
 
     async def _run_case_once(self, case: Case, judge: Judge) -> Result:
         """Run and judge a case. A failure that offline partitions may excuse is tested again with them online."""
@@ -304,11 +251,8 @@ class _Trial:
 
 async def _describe_baseline(cluster: Cluster, requests: Sequence[ReceivedRequest]) -> list[BaselineRequest]:
     """Number the requests of each API, and find out how a follower would reject each."""
-    counts: Counter[str] = Counter()
     baseline = []
-    for request in requests:
-        counts[request.api] += 1
-        point = Point(request.api, nth=counts[request.api])
+    for point, request in zip(number_requests(requests), requests, strict=True):
         follower_error = await _find_follower_error(cluster, request)
         baseline.append(BaselineRequest(point, follower_error, at_broker=request.listener == "broker"))
     return baseline

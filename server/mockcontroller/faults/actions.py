@@ -93,6 +93,7 @@ class FaultActions:
             reply = await self._interfere_with_commit(fault, context)
         else:
             reply = await self._respond(context)
+        fault.on_response()
         return self._alter_response(fault, context, reply)
 
     def _alter_response(self, fault: Fault, context: RequestContext, reply: Reply) -> Reply:

@@ -50,6 +50,8 @@ class Fault:
         self._release_callbacks: list[Callable[[], None]] = []
         self.on_hit: Callable[[], None] = lambda: None
         """Called when it triggers."""
+        self.on_response: Callable[[], None] = lambda: None
+        """Called when a request that triggered it has been handled, before the response is sent."""
         self.on_end: Callable[[], None] = lambda: None
         """Called when it is removed."""
         self.on_failure: Callable[[], None] = lambda: None

@@ -63,7 +63,7 @@ async def has_applied(settings: Mapping[str, str], broker: BrokerRegistration, o
     ``settings`` are the client settings for its inter-broker listener. A broker that does not respond counts as not
     having the metadata.
     """
-    address = _find_address(broker)
+    address = find_address(broker)
     if not await _has_cached(settings, address, offset, _TIMEOUT_S):
         return False
     # The broker updates that cache before it becomes the leader of its partitions, so those are checked too.
@@ -86,7 +86,7 @@ async def probe_leader(
 
     It is REQUEST_TIMED_OUT if the broker does not respond, or lacks the metadata up to ``metadata_offset``.
     """
-    address = _find_address(broker)
+    address = find_address(broker)
     if not await _has_cached(settings, address, metadata_offset, _ROLE_TIMEOUT_S):
         return ErrorCode.REQUEST_TIMED_OUT
     partitions = [ListOffsetsPartition(partition_index=partition, timestamp=_EARLIEST_TIMESTAMP)]
@@ -98,7 +98,7 @@ async def probe_leader(
 
 async def probe_coordinator(settings: Mapping[str, str], broker: BrokerRegistration, *, key: CoordinatorKey) -> int:
     """Return the error code that a client with this key gets from the broker, or REQUEST_TIMED_OUT."""
-    ask = partial(send_request, settings, *_find_address(broker), _ROLE_TIMEOUT_S)
+    ask = partial(send_request, settings, *find_address(broker), _ROLE_TIMEOUT_S)
     code: int = ErrorCode.REQUEST_TIMED_OUT
     if key.key_type == GROUP:
         if groups := await ask(DescribeGroupsRequest(groups=[key.name]), DescribeGroupsResponse):
@@ -110,7 +110,8 @@ async def probe_coordinator(settings: Mapping[str, str], broker: BrokerRegistrat
     return ErrorCode.NONE if is_unused else code
 
 
-def _find_address(broker: BrokerRegistration) -> Address:
+def find_address(broker: BrokerRegistration) -> Address:
+    """Return the address of the broker's inter-broker listener."""
     endpoint = next(endpoint for endpoint in broker.endpoints if endpoint.name == INTER_BROKER)
     return Address(endpoint.host, endpoint.port)
 

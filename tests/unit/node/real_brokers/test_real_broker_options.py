@@ -70,8 +70,8 @@ def test_invalid_options_are_rejected(options, message):
         Plan.of({"real_brokers": 1, **options})
 
 
-def test_every_fault_rejects_real_brokers():
-    with pytest.raises(OptionError, match="every-fault forks"):
+def test_every_fault_rejects_a_function_with_real_brokers():
+    with pytest.raises(OptionError, match="expected a command"):
         every_fault(lambda _: None, real_brokers=1)
 
 

@@ -1,0 +1,109 @@
+"""Chooses the requests of an application at which faults are injected.
+
+An application may send thousands of requests, and their number varies between runs. So a fault goes to the first
+request of an API, which a client often treats specially, and to a later one, when records are under way.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from kafkaproto.kraft.controller_rules.options import OptionError
+from mockcontroller.failure_points.broker_apis import DELIVERY_APIS
+from mockcontroller.failure_points.points import (
+    DEFAULT_DELIVERY_FAULTS,
+    DELIVERY_FAULTS,
+    MOVE,
+    BaselineRequest,
+    Case,
+    FaultSpec,
+    Point,
+    build_cases,
+    list_fault_names,
+    number_requests,
+)
+from mockcontroller.options.fault_syntax import split_parameters
+
+if TYPE_CHECKING:
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.node.plan import Plan
+
+
+class CaseSelection(NamedTuple):
+    """The cases to run, and sentences about the default ones that cannot run."""
+
+    cases: list[Case]
+    warnings: list[str]
+
+
+def check_fault_names(text: str, replica_count: int) -> None:
+    """Raise `OptionError` if ``--faults`` has a fault that a shared cluster with that many replicas cannot have."""
+    for name in list_fault_names(text):
+        if name == MOVE and replica_count < 2:
+            raise OptionError(f"--faults {MOVE}: needs a second replica, and so --real-brokers 2 or more")
+        if "kill" in split_parameters(name):
+            raise OptionError(
+                f"--faults {name}: the controller would be missing in all later cases; crash kills the application, "
+                "and broker-crash a broker"
+            )
+
+
+def select_cases(
+    text: str | None, baseline: Sequence[Sequence[ReceivedRequest]], plan: Plan, replica_count: int
+) -> CaseSelection:
+    """Return the cases of ``--faults``, given the requests of each run without faults. Raises `OptionError`."""
+    samples = sample_requests(baseline)
+
+    def select(spec: FaultSpec) -> list[BaselineRequest]:
+        if spec.api is None:
+            return [sample for sample in samples if sample.point.api in DELIVERY_APIS]
+        of_api = [sample for sample in samples if sample.point.api == spec.api]
+        if spec.nth is None:
+            return of_api
+        # The command that repeats a case must work even if this baseline has fewer requests.
+        return [sample._replace(point=Point(spec.api, spec.nth)) for sample in of_api[:1]]
+
+    if text is not None:
+        cases = build_cases(text, samples, select)
+        for case in cases:
+            _check_against_cluster(case, plan)
+        return CaseSelection(cases, warnings=[])
+
+    faults = list(DEFAULT_DELIVERY_FAULTS)
+    warnings = []
+    if replica_count < 2:
+        faults.remove(MOVE)
+        warnings.append("no leader or coordinator was moved, since that needs a second replica; use --real-brokers 2")
+    cases = []
+    for case in build_cases(",".join(faults), samples, select):
+        try:
+            _check_against_cluster(case, plan)
+        except OptionError as error:
+            warnings.append(f"{case[0]} was not run: {error}")
+        else:
+            cases.append(case)
+    return CaseSelection(cases, warnings)
+
+
+def sample_requests(baseline: Sequence[Sequence[ReceivedRequest]]) -> list[BaselineRequest]:
+    """Return the first and the middle request of each API, in the order of the first run.
+
+    The middle is that of the run with fewer requests of the API, so that a run with a fault will likely reach it.
+    """
+    counts = [Counter(request.api for request in requests) for requests in baseline]
+    requests = baseline[0]
+    samples = []
+    for point, request in zip(number_requests(requests), requests, strict=True):
+        middle = min(count[point.api] for count in counts) // 2 + 1
+        if point.nth in (1, middle):
+            is_routed = point.api != "InitProducerId" or bool(getattr(request.body, "transactional_id", None))
+            samples.append(BaselineRequest(point, refusal=None, at_broker=True, is_routed=is_routed))
+    return samples
+
+
+def _check_against_cluster(case: Case, plan: Plan) -> None:
+    for injection in case:
+        if injection.fault not in DELIVERY_FAULTS:
+            plan.check_fault(injection.words)

@@ -1,0 +1,78 @@
+"""Sends the runner's own requests to the real brokers, past their proxies."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from typing import TYPE_CHECKING, TypeVar
+
+import trio
+
+from kafkaproto.messages.base import Message
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.error_fields import errors_of
+from mockcontroller.exchange.error_summary import summarize_errors
+from mockcontroller.node.errors import ClusterStateError
+from mockcontroller.node.peer_client import send_request
+from mockcontroller.node.real_brokers.probe import find_address, has_applied
+
+if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.image import Image
+    from mockcontroller.node.cluster import Cluster
+
+M = TypeVar("M", bound=Message)
+
+TIMEOUT_S = 60.0
+POLL_S = 0.02
+_RETRIABLE_CODES = frozenset(code for code in ErrorCode if code.retriable)
+
+
+class DirectClient:
+    """A client of the inter-broker listeners. A call that takes over `TIMEOUT_S` raises TimeoutError."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        assert cluster.plan.real_brokers is not None
+        self.cluster = cluster
+        self._settings = cluster.plan.real_brokers.client_properties
+
+    @property
+    def image(self) -> Image:
+        """The controller's committed metadata."""
+        return self.cluster.state.committed
+
+    async def request(
+        self, find_broker: Callable[[], int], request: Message, response_class: type[M], accept: Collection[int] = ()
+    ) -> M:
+        """Send a request until its response has no errors other than those to ``accept``.
+
+        ``find_broker`` is asked before each try. Raises `ClusterStateError` for an error that is not retriable.
+        """
+        api = request.NAME.removesuffix("Request")
+        outcome = "no response"
+        with trio.move_on_after(TIMEOUT_S):
+            while True:
+                response = await self._send(find_broker(), request, response_class)
+                if response is not None:
+                    codes = set(errors_of(response)) - {ErrorCode.NONE, *accept}
+                    if not codes:
+                        return response
+                    outcome = summarize_errors(response)
+                    if not codes <= _RETRIABLE_CODES:
+                        raise ClusterStateError(f"a broker rejected the runner's own {api} request with {outcome}")
+                await trio.sleep(POLL_S)
+        raise TimeoutError(f"the runner's own {api} request still gets {outcome} after {TIMEOUT_S:g} s")
+
+    async def wait_for_metadata(self) -> None:
+        """Return once every broker has applied the committed metadata, and serves the partitions that it leads."""
+        offset = self.image.end_offset - 1
+        for broker_id in self.cluster.real_brokers:
+            deadline = trio.current_time() + TIMEOUT_S
+            while not await has_applied(self._settings, self.image.brokers[broker_id], offset, self.image.topics):
+                if trio.current_time() > deadline:
+                    raise TimeoutError(f"broker {broker_id} has not applied the metadata after {TIMEOUT_S:g} s")
+                await trio.sleep(POLL_S)
+
+    async def _send(self, broker_id: int, request: Message, response_class: type[M]) -> M | None:
+        registration = self.image.brokers.get(broker_id)
+        if registration is None:
+            return None
+        return await send_request(self._settings, *find_address(registration), TIMEOUT_S, request, response_class)

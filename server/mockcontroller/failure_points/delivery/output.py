@@ -1,0 +1,97 @@
+"""Turns an application's output into texts that can be compared, and compares them without regard to order."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from kafkaproto.records import Record
+    from mockcontroller.failure_points.client_under_test import ClientResult
+    from mockcontroller.failure_points.settings import Settings
+
+_MAX_EXAMPLES = 3
+_MAX_EXAMPLE_LENGTH = 120
+
+
+class OutputReader:
+    """Selects the compared part of each record or line, and quotes it so that it can be printed safely.
+
+    ``names`` has the value of each placeholder. They differ between runs, so the placeholders take their place.
+    """
+
+    def __init__(self, settings: Settings, names: Mapping[str, str]) -> None:
+        self._names = names
+        self._pattern = None if settings.compare_pattern is None else re.compile(settings.compare_pattern)
+        self._parts = [settings.compare]
+        if settings.compare == "record":
+            self._parts = ["key", "value"] if self._pattern is None else ["value"]
+
+    def read_records(self, records: Iterable[Record]) -> list[str]:
+        """Return a text for each record. One that the pattern does not match counts whole, so garbage is noticed."""
+        return [
+            " ".join(f"{part}={self._read_part(getattr(record, part))}" for part in self._parts) for record in records
+        ]
+
+    def read_lines(self, result: ClientResult) -> list[str]:
+        """Return a text for each printed line, unless it is blank or the pattern does not match it."""
+        lines = str(result.value).split("\n")
+        if result.exit is None:
+            # The process was killed, perhaps in the middle of its last line.
+            lines.pop()
+        texts = [self._select(self._restore_placeholders(line.removesuffix("\r"))) for line in lines if line.strip()]
+        return [text for text in texts if text is not None]
+
+    def _read_part(self, data: bytes | None) -> str:
+        if data is None:
+            return "null"
+        text = self._restore_placeholders(data.decode("utf-8", "surrogateescape"))
+        return self._select(text) or repr(text)
+
+    def _restore_placeholders(self, text: str) -> str:
+        for placeholder, name in self._names.items():
+            text = text.replace(name, placeholder)
+        return text
+
+    def _select(self, text: str) -> str | None:
+        if self._pattern is None:
+            return repr(text)
+        match = self._pattern.search(text)
+        if match is None:
+            return None
+        return " ".join(map(repr, match.groups() or [match[0]]))
+
+
+class OutputDifference(NamedTuple):
+    """The records that an output lacks, those that it has too often, and those that it should not have at all."""
+
+    lost: Counter[str]
+    duplicated: Counter[str]
+    unexpected: Counter[str]
+
+    @classmethod
+    def of(cls, actual: Sequence[str], expected: Sequence[str], *, copies: int = 1) -> OutputDifference:
+        """Compare two outputs. A record is a duplicate once it occurs over ``copies`` times as often as expected."""
+        actual_counts = Counter(actual)
+        expected_counts = Counter(expected)
+        surplus = actual_counts - Counter([*expected] * copies)
+        return cls(
+            lost=expected_counts - actual_counts,
+            duplicated=Counter({text: number for text, number in surplus.items() if text in expected_counts}),
+            unexpected=Counter({text: number for text, number in surplus.items() if text not in expected_counts}),
+        )
+
+    def describe(self) -> list[str]:
+        """Return a line for each kind of difference, with its number and examples."""
+        kinds = {"lost": self.lost, "unexpected": self.unexpected, "duplicated": self.duplicated}
+        return [f"{texts.total():,} {kind}: {format_examples(texts)}" for kind, texts in kinds.items() if texts]
+
+
+def format_examples(texts: Counter[str]) -> str:
+    """Format the first few records."""
+    examples = [text if len(text) <= _MAX_EXAMPLE_LENGTH else f"{text[:_MAX_EXAMPLE_LENGTH]}…" for text in texts]
+    if len(examples) > _MAX_EXAMPLES:
+        examples[_MAX_EXAMPLES:] = ["…"]
+    return ", ".join(examples)

@@ -1,0 +1,68 @@
+"""The requests of an application at which faults are injected."""
+
+import pytest
+
+from kafkaproto.kraft.controller_rules.options import OptionError
+from mockcontroller.failure_points.delivery.cases import select_cases
+from mockcontroller.failure_points.points import format_case, sample_pairs
+from mockcontroller.node.plan import Plan
+
+from .runs import build_attempt, build_request
+
+PLAN = Plan.of({"real_brokers": 2, "proxy_brokers": True})
+
+
+def select(faults, first, second=None, *, replica_count=2, plan=PLAN):
+    baseline = [build_attempt(*requests).requests for requests in (first, second or first)]
+    cases, warnings = select_cases(faults, baseline, plan, replica_count)
+    return [format_case(case) for case in cases], warnings
+
+
+def test_default_faults_go_only_to_apis_that_matter_for_delivery():
+    names, warnings = select(None, ["ApiVersions", "Metadata", "JoinGroup", "Produce"])
+
+    faults = ["drop=before", "drop=after", "error=NOT_LEADER_OR_FOLLOWER", "move", "crash=before", "crash=after"]
+    assert names == [f"{fault}@Produce#1" for fault in faults]
+    assert warnings == []
+
+
+@pytest.mark.parametrize(("counts", "ordinals"), [((1, 1), [1]), ((2, 2), [1, 2]), ((40, 8), [1, 5]), ((3, 9), [1, 2])])
+def test_later_request_is_the_middle_of_the_shorter_run(counts, ordinals):
+    names, _ = select("move", *(["Fetch"] * count for count in counts))
+
+    assert names == [f"move@Fetch#{nth}" for nth in ordinals]
+
+
+def test_fault_may_name_another_api_or_a_request_that_the_baseline_lacks():
+    names, _ = select("move@JoinGroup,crash=after@Fetch#7", ["JoinGroup", "Fetch"])
+
+    assert names == ["move@JoinGroup#1", "crash=after@Fetch#7"]
+
+
+def test_fault_at_an_api_that_was_never_sent_is_rejected():
+    with pytest.raises(OptionError, match="matches no request"):
+        select("crash@EndTxn#1", ["Produce"])
+
+
+@pytest.mark.parametrize(
+    ("transactional_id", "faults"),
+    [(None, ["error=COORDINATOR_LOAD_IN_PROGRESS"]), ("t", ["error=NOT_COORDINATOR", "move"])],
+)
+def test_only_a_transactional_producer_has_a_coordinator(transactional_id, faults):
+    names, _ = select("broker-errors,move", [build_request("InitProducerId", transactional_id=transactional_id)])
+
+    assert names == [f"{fault}@InitProducerId#1" for fault in faults]
+
+
+def test_single_replica_omits_moves_with_a_warning():
+    names, (warning,) = select(None, ["Produce"], replica_count=1)
+
+    assert len(names) == 5
+    assert "move@Produce#1" not in names
+    assert "--real-brokers 2" in warning
+
+
+def test_pair_may_crash_the_application_at_a_retry():
+    cases, _ = select_cases("drop=after,crash=before", [build_attempt("Produce").requests], PLAN, replica_count=2)
+
+    assert "drop=after@Produce#1+crash=before@Produce#2" in map(format_case, sample_pairs(cases, 10, seed=1))

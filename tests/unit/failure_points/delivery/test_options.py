@@ -1,0 +1,77 @@
+"""Options that cannot work are rejected before a broker starts, and a report's commands repeat the valid ones."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from kafkaproto.kraft.controller_rules.options import OptionError
+from mockcontroller import every_fault
+from mockcontroller.command.every_fault import build_parser
+from mockcontroller.failure_points.rerun_commands import format_arguments
+
+CONSUMER = ["consume", "{bootstrap_server}", "{input_topic}"]
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ({"jobs": 2}, "--jobs: with --real-brokers"),
+        ({"compare_output": True}, "--compare-output: with --real-brokers"),
+        ({"compare": "header"}, "--compare: must be"),
+        ({"compare": "key"}, "--compare: requires {output_topic}"),
+        ({"compare_pattern": "("}, "--compare-pattern: invalid regular expression"),
+        ({"restarts": -1}, "--restarts: must not be below 0"),
+        ({"input": "missing.txt"}, "--input missing.txt: No such file"),
+        ({"faults": "move"}, "--faults move: needs a second replica"),
+        ({"faults": "kill@Produce"}, "broker-crash a broker"),
+        ({"faults": "crash=later"}, "expected crash, crash=before or crash=after"),
+        ({"faults": "move times=2"}, "move takes no parameters"),
+        ({"faults": "broker_crash"}, "did you mean broker-crash"),
+        ({"default_replication_factor": 2}, "must not be above --real-brokers"),
+        ({"proxy_brokers": False}, "needs the proxies"),
+        ({"tls": "auto"}, "the proxy cannot read TLS"),
+        ({"setup": print}, "expected a command"),
+    ],
+)
+def test_invalid_option_is_rejected(options, message):
+    with pytest.raises(OptionError, match=re.escape(message)):
+        every_fault(CONSUMER, real_brokers=1, **options)
+
+
+@pytest.mark.parametrize(
+    ("command", "options", "message"),
+    [
+        (["produce", "{bootstrap_controller}"], {}, "must contain {bootstrap_server}"),
+        (["produce", "{bootstrap_server}"], {"input": __file__}, "--input: the command must contain {input_topic}"),
+        ("produce {bootstrap_server}", {}, "a command as a list of strings"),
+    ],
+)
+def test_unusable_command_is_rejected(command, options, message):
+    with pytest.raises(OptionError, match=re.escape(message)):
+        every_fault(command, real_brokers=1, **options)
+
+
+@pytest.mark.parametrize(
+    "options", [{"exactly_once": True}, {"input": "a"}, {"compare": "key"}, {"restarts": 0}, {"faults": "elect,crash"}]
+)
+def test_options_for_records_require_real_brokers(options):
+    with pytest.raises(OptionError, match="requires --real-brokers"):
+        every_fault(CONSUMER, **options)
+
+
+def test_command_line_of_the_keywords_gives_the_same_options():
+    keywords = {
+        "real_brokers": 2,
+        "exactly_once": True,
+        "auto_leader_rebalance_enable": False,
+        "real_broker_property": ["a=1,2", "b=3"],
+        "input": Path("orders.txt"),
+        "setup": ["feed", "two words"],
+        "voters": [3000, 3001],
+    }
+
+    parsed = vars(build_parser().parse_args(list(format_arguments(keywords))))
+
+    as_text = {"input": "orders.txt", "setup": "feed 'two words'", "voters": "3000,3001"}
+    assert {name: parsed[name] for name in keywords} == keywords | as_text

@@ -1,0 +1,59 @@
+"""The reports of a run with real brokers."""
+
+from xml.etree import ElementTree
+
+from mockcontroller.failure_points.delivery.judge import DeliveryJudge
+from mockcontroller.failure_points.junit import write_junit
+from mockcontroller.failure_points.page import write_page
+from mockcontroller.failure_points.report import Report
+
+from .runs import build_attempt, build_case, build_run
+
+RELAY = build_attempt("Produce", "OffsetCommit")
+MARKUP = "<script>[red]"
+
+
+def build_report(*case_names, error=None):
+    baseline = build_run(["a", MARKUP], RELAY)
+    judge = DeliveryJudge(baseline, baseline, exactly_once=False, has_output_topic=True)
+    results = [judge.judge(build_case(name), build_run("a", RELAY)) for name in case_names]
+    commands = {result.name: f"repeat {result.name}" for result in results}
+    return Report([], results, seconds=1.0, record_count=2, warnings=["a warning"], error=error, commands=commands)
+
+
+def test_text_has_the_examples_the_requests_the_cause_and_the_command():
+    text = str(build_report("drop=before@Produce#1"))
+
+    for part in (f"1 lost: {MARKUP}", "<- drop=before", "usual cause: a send", "repeat drop=before@", "a warning"):
+        assert part in text
+
+
+def test_errors_share_a_column_unless_a_request_has_several():
+    def read_headings(*case_names):
+        return str(build_report(*case_names)).splitlines()[0].split()[1:]
+
+    first = "error=NOT_LEADER_OR_FOLLOWER@Produce#1"
+    assert read_headings(first, "error=NOT_COORDINATOR@OffsetCommit#1") == ["error"]
+    assert len(read_headings(first, "error=NOT_ENOUGH_REPLICAS@Produce#1")) == 2
+
+
+def test_page_shows_records_as_text_and_only_the_outcomes_that_can_occur(tmp_path):
+    report = build_report("drop=before@Produce#1")
+
+    write_page(report, tmp_path / "page.html", "relay", report.commands)
+
+    page = (tmp_path / "page.html").read_text("utf-8")
+    assert "<script>" not in page
+    assert "1 lost: &lt;script&gt;" in page
+    assert "usual cause" in page
+    assert "half-done" not in page
+
+
+def test_run_that_proves_nothing_is_an_error_in_junit_and_json(tmp_path):
+    report = build_report(error="the cluster failed")
+
+    write_junit(report, tmp_path / "junit.xml", "relay")
+
+    assert ElementTree.parse(tmp_path / "junit.xml").find("testcase/error").get("message") == "the cluster failed"
+    assert report.as_json()["error"] == "the cluster failed"
+    assert report.as_json()["judged"] == ["exit-code", "records"]
