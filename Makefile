@@ -53,7 +53,8 @@ unexport PYTHONDONTWRITEBYTECODE
 DAILY_WORK := setup serve check test lint fmt generate docs clean help
 LONG_TESTS := test-core test-debian test-nightly test-extended sanitize lowest-test fuzz differential histories plan-test \
 	replan-test gate-test resume-test batch-test upgrade-test hosts-test kubernetes-test tools-test live-test nodes-test \
-	follow-test clients-test suites-test failure-points wireshark-test capture-test handshake-test kill-test power-test disk-test bench
+	follow-test clients-test suites-test failure-points delivery-test wireshark-test \
+	capture-test handshake-test kill-test power-test disk-test bench
 RELEASING  := wheel dist workflows pictures schemas lock
 .PHONY: force kerberos $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
 
@@ -246,6 +247,9 @@ suites-test: setup ## the integration suites of kafka-python and franz-go, with 
 
 failure-points: setup ## how clients handle every fault, into docs/reference/client-fault-results.md (needs Go, Node and Rust)
 	$(BIN)/python -m tests.clients.failure_points
+
+delivery-test: setup ## the verdicts on 16 producers and relays, into docs/reference/delivery.md (needs Go; about an hour)
+	$(BIN)/python -m tests.clients.delivery
 
 wireshark-test: setup ## more than 10,000 random messages in tshark, compared with the codec (ROUNDS=20, KAFKAPROTO_SEED=n)
 	$(LONG) $(BIN)/pytest -q -rA tests/interop/test_wireshark.py

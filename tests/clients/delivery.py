@@ -1,0 +1,114 @@
+"""Runs ``every-fault --real-brokers`` with each application, and writes the table of ``docs/reference/delivery.md``.
+
+Each application runs in full once, and its wrong cases five more times. This fails unless each gets the verdict that
+its design implies.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import re
+import subprocess
+import sys
+import time
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+from tests.clients.applications import APPLICATIONS, Application, install_applications
+from tests.clients.delivery_page import Trial, format_case, update_page
+
+MOCK_CONTROLLER = Path(sys.executable).with_name("mock-controller")
+REPEATS = 5
+TIMEOUT_S = 20
+"""Several times the longest run without faults. A hang at the default timeout would take much longer to repeat."""
+SETUP_ERROR_EXIT_CODE = 2
+
+EXPECTED_OUTCOMES = {
+    "kafka-python-2-unchecked": {"lost"},
+    "confluent-kafka-default": {"duplicated"},
+    "sarama-default": {"duplicated"},
+    "confluent-kafka-commit-first": {"lost"},
+    # docs/dev/client-tests.md has the defect of librdkafka behind this.
+    "confluent-kafka-transactional": {"hung"},
+}
+"""The outcomes of each application's wrong cases. All other applications are correct."""
+BROKER_COUNT = 2
+OTHER_BROKER_COUNTS = {"confluent-kafka-transactional": 1}
+"""That hang needs a moment without any connection, and a fault closes only one."""
+
+
+def run_every_fault(application: Application, directory: Path, *options: str) -> dict[str, Any]:
+    """Return the JSON report."""
+    broker_count = OTHER_BROKER_COUNTS.get(application.name, BROKER_COUNT)
+    command = [
+        MOCK_CONTROLLER,
+        "every-fault",
+        f"--real-brokers={broker_count}",
+        f"--timeout={TIMEOUT_S}",
+        "--format=json",
+    ]
+    # For a producer, the table tells duplicates from a retry apart from those of a rerun.
+    if application.exactly_once or application.kind == "producer":
+        command.append("--exactly-once")
+    command += [*options, "--", *application.build_command(directory)]
+    result = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
+    if result.returncode == SETUP_ERROR_EXIT_CODE:
+        raise SystemExit(f"{application.name}: every-fault could not judge it")
+    return json.loads(result.stdout)
+
+
+def run_trial(application: Application, directory: Path) -> Trial:
+    """Run all cases of an application, and then the wrong ones again."""
+    start_time = time.monotonic()
+    report = run_every_fault(application, directory)
+    seconds = time.monotonic() - start_time
+    wrong_names = [format_case(case) for case in report["cases"] if not case["right"]]
+    repeated_cases = []
+    if wrong_names:
+        options = ("--faults", ",".join(wrong_names), "--repeat", str(REPEATS))
+        repeated_cases = run_every_fault(application, directory, *options)["cases"]
+    return Trial(application.name, report["cases"], repeated_cases, report["warnings"], seconds)
+
+
+def list_surprises(trial: Trial) -> Iterator[str]:
+    """Yield a line if the full run or the repetition lacks an expected outcome, or has another one."""
+    expected = EXPECTED_OUTCOMES.get(trial.name, set())
+    for label, cases in (("the full run", trial.cases), ("the repetition", trial.repeated_cases)):
+        actual = {case["outcome"] for case in cases if not case["right"]}
+        if actual != expected:
+            yield f"{trial.name}: the wrong cases of {label} are {sorted(actual)} instead of {sorted(expected)}"
+
+
+def _load_trials(directory: Path) -> Sequence[Trial]:
+    paths = [directory / f"{application.name}.json" for application in APPLICATIONS]
+    return [Trial(**json.loads(path.read_text("utf-8"))) for path in paths if path.exists()]
+
+
+def main() -> None:
+    """Run the selected applications. The page is updated once the directory has a result for each of them."""
+    parser = argparse.ArgumentParser(prog="python -m tests.clients.delivery", description=__doc__)
+    parser.add_argument("--directory", type=Path, default=Path("build/delivery"), help="for programs and results")
+    parser.add_argument("--only", metavar="REGEX", default="", help="run only the applications whose names match")
+    options = parser.parse_args()
+    applications = [application for application in APPLICATIONS if re.search(options.only, application.name)]
+    install_applications(options.directory, applications)
+
+    surprises = []
+    for application in applications:
+        trial = run_trial(application, options.directory)
+        (options.directory / f"{application.name}.json").write_text(json.dumps(trial._asdict()), "utf-8")
+        wrong_count = sum(not case["right"] for case in trial.cases)
+        print(f"{application.name}: {wrong_count} of {len(trial.cases)} wrong, in {trial.seconds:.0f} s", flush=True)
+        surprises += list_surprises(trial)
+
+    trials = _load_trials(options.directory)
+    if len(trials) == len(APPLICATIONS):
+        update_page(trials)
+    if surprises:
+        raise SystemExit("\n".join(surprises))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,139 @@
+"""``every-fault --real-brokers`` on real applications. `make delivery-test` runs more of them, with all their cases."""
+
+import json
+import re
+import shlex
+import sys
+from pathlib import Path
+
+import pytest
+
+from mockcontroller import every_fault
+from mockcontroller.failure_points.runner import BaselineFailedError
+from tests.clients.installation import DRIVERS_DIRECTORY
+from tests.releases import NEWEST
+from tests.unit.command.every_fault_runs import run_every_fault
+from tests.unit.docs.console import ROOT, Session
+from tests.unit.docs.pages import Reader
+
+pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("kafka")]
+
+PROGRAMS = DRIVERS_DIRECTORY / "delivery"
+PRODUCER = [sys.executable, str(PROGRAMS / "confluent_producer.py"), "{bootstrap_server}", "{output_topic}"]
+CONSUMER = [
+    *(sys.executable, str(Path(__file__).with_name("delivery_consumer.py"))),
+    *("{bootstrap_server}", "{input_topic}", "{group}"),
+]
+TRANSACTIONAL_RELAY = [
+    *(sys.executable, str(PROGRAMS / "confluent_transactional_relay.py")),
+    *("{bootstrap_server}", "{input_topic}", "{output_topic}", "{group}"),
+]
+WITHOUT_TIME = " .*"
+BELOW_SESSION_TIMEOUT_S = 30
+"""A rerun hangs at this timeout if it must wait for the session or the transaction of the killed process."""
+
+
+@pytest.fixture
+def kafka(kafka_tools):
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
+
+
+def list_verdicts(report):
+    return {result.name: result.shown for result in report.results}
+
+
+@pytest.mark.timeout(1200)
+def test_guide_takes_a_faulty_relay_to_a_right_one(tmp_path):
+    page = (ROOT / "docs/guides/testing/delivery.md").read_text("utf-8")
+    before, first_line, second_line, after = re.split(r"```text\n(.*\n)(.*\n)```", page)
+    relay = tmp_path / "relay.py"
+    with Session(tmp_path) as session:
+        Reader(tmp_path, session).read(before)
+        relay.write_text(relay.read_text().replace(second_line + first_line, first_line + second_line))
+        Reader(tmp_path, session).read(after)
+
+
+def test_duplicate_of_a_retry_is_wrong_and_that_of_a_rerun_is_not():
+    faults = "drop=before@Produce#1,drop=after@Produce#1,crash=after@Produce#1"
+    options = ["--real-brokers", "1", "--exactly-once", "--faults", faults, "--format", "json"]
+
+    process = run_every_fault(*options, "--", *PRODUCER, "default")
+
+    cases = json.loads(process.stdout)["cases"]
+    assert [(case["outcome"], case["wrong"]) for case in cases] == [("same", 0), ("duplicated", 3), ("duplicated", 0)]
+    assert process.returncode == 1
+
+
+def test_transactional_relay_survives_moves_and_crashes():
+    faults = "move@Produce#1,move@TxnOffsetCommit#1,move@EndTxn#1,crash@EndTxn#2"
+
+    report = every_fault(
+        TRANSACTIONAL_RELAY, real_brokers=2, exactly_once=True, faults=faults, timeout=BELOW_SESSION_TIMEOUT_S
+    )
+
+    assert list(list_verdicts(report).values()) == ["ok"] * 5, report
+    at_faults = [line for result in report.results for line in result.delivery.timeline if line.endswith("<- move")]
+    assert {line.split()[0]: line.split()[-3] for line in at_faults} == {
+        "Produce#1": "NOT_LEADER_OR_FOLLOWER",
+        "TxnOffsetCommit#1": "NOT_COORDINATOR",
+        "EndTxn#1": "NOT_COORDINATOR",
+    }
+
+
+@pytest.mark.parametrize("setting", ["group.protocol=consumer", "group.instance.id=static"])
+def test_lines_of_a_crashed_consumer_are_judged_together(tmp_path, setting):
+    (tmp_path / "orders.txt").write_text("pear\nfig\nplum\n")
+
+    report = every_fault(
+        [*CONSUMER, setting],
+        real_brokers=1,
+        input=tmp_path / "orders.txt",
+        compare_pattern=WITHOUT_TIME,
+        faults="crash@OffsetCommit#3",
+        timeout=BELOW_SESSION_TIMEOUT_S,
+    )
+
+    assert report.record_count == 3
+    assert list(list_verdicts(report).values()) == ["duplicated", "ok"], report
+
+
+def test_output_that_varies_is_rejected_with_a_remedy():
+    with pytest.raises(BaselineFailedError, match=r"two runs had different output.*--compare-pattern"):
+        every_fault(CONSUMER, real_brokers=1)
+
+
+def test_restarts_are_bounded_and_a_hang_runs_once():
+    faults = "error=INVALID_RECORD times=2@Produce#1,error=INVALID_RECORD times=99@Produce#1,hold@Produce#1"
+
+    report = every_fault([*PRODUCER, "default"], real_brokers=1, faults=faults, restarts=2, timeout=8)
+
+    recovered, failed, hung = report.results
+    assert (recovered.right, recovered.exit) == (True, 0)
+    assert (failed.shown, failed.delivery.restarts) == ("failed 3/3", 2)
+    assert hung.shown == "hung 1/1"
+    assert shlex.split(report.commands[hung.name])[2:6] == ["--faults", "hold@Produce#1", "--real-brokers", "1"]
+
+
+def test_run_in_which_no_fault_triggers_exits_with_2():
+    process = run_every_fault("--real-brokers", "1", "--faults", "crash=after@Produce#99", "--", *PRODUCER, "safe")
+
+    assert "not-met" in process.stdout
+    assert "no fault triggered" in process.stderr
+    assert process.returncode == 2
+
+
+def test_crashed_broker_is_back_for_the_next_case_and_a_setup_fills_each_input():
+    feed = [*PRODUCER[:-1], "{input_topic}", "safe"]
+
+    report = every_fault(
+        CONSUMER,
+        real_brokers=2,
+        setup=feed,
+        input="/dev/null",
+        compare_pattern=WITHOUT_TIME,
+        faults="broker-crash@Fetch#1,move@OffsetCommit#2",
+        broker_session_timeout_ms=3000,
+    )
+
+    assert report.record_count == 20
+    assert [(result.right, result.is_counted) for result in report.results] == [(True, True)] * 2, report
