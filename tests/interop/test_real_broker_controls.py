@@ -181,6 +181,12 @@ class TestBehindTheProxy:
             mock.start(2, **changes, properties={"log.dirs": "data"})
         with pytest.raises(RealBrokerError, match=r"num\.io\.threads"):
             mock.start(2, **changes, release=NEWEST, properties={"num.io.threads": "many", "broker.rack": "west"})
+        with ThreadPoolExecutor() as pool:
+            start = pool.submit(mock.start, 2, **changes, properties={"broker.rack": "west"})
+            mock.wait_for(lambda: mock.cluster.real_brokers[2].status == "starting")
+            mock.kill(2)
+            with pytest.raises(RealBrokerError, match="killed while it started"):
+                start.result()
 
         mock.start(2)
         mock.wait_until_in_sync(TIMEOUT_S)
@@ -301,6 +307,26 @@ class TestControlPort:
         assert cluster.request("GET", "/in-sync").status == HTTPStatus.OK
         changes = cluster.request("GET", f"/records?type=PartitionChangeRecord&offset={first_offset}").body
         assert {change["data"].get("leader") for change in changes} - {None, -2} == {1, 2}
+
+
+def test_a_move_elects_the_only_replica_after_it_has_lost_its_disk():
+    with running(real_brokers=1, topic="orders:1:1", broker_session_timeout_ms=3000) as mock:
+        for group in ("x" * 2**15, "\ud800"):
+            with pytest.raises(ValueError, match="group: "):
+                mock.find_coordinator(group=group)
+        mock.kill(1)
+        # The broker is then unfenced before the controller knows the replica's new directory.
+        late_assignment = mock.fault("AssignReplicasToDirs hold")
+        mock.start(1, new_log_directory=True)
+        late_assignment.wait()
+        partition = mock.cluster.state.committed.topics.find("orders").partitions[0]
+        late_assignment.release()
+        mock.wait_for(lambda: mock.cluster.state.committed.topics.find("orders").partitions[0] != partition)
+        with pytest.raises(TimeoutError, match="orders-0 has no leader"):
+            mock.wait_until_in_sync(0)
+
+        assert mock.move_leader("orders") == 1
+        assert list_offset(mock, 1).error_code == ErrorCode.NONE
 
 
 def test_a_paused_broker_does_not_outlive_a_killed_mock():

@@ -20,7 +20,7 @@ class _BrokerControl(_Handle):
 
 
 class _AsyncBrokerControl(_BrokerControl, _AsyncNodeControl):
-    """Each method raises ValueError without ``real_brokers``, and TimeoutError if they take more than a minute."""
+    """Each method raises ValueError without ``real_brokers``, and TimeoutError if the brokers take too long."""
 
     async def find_coordinator(self, *, group: str | None = None, transactional_id: str | None = None) -> int:
         """Return the id of the real broker that coordinates a group or a transactional id, once it is ready.

@@ -68,8 +68,8 @@ class _AsyncNodeControl(_AsyncHandle):
         A real broker can also come back as another machine. With ``new_port`` it has another address, which
         ``bootstrap_server`` then lists, and with ``new_log_directory`` an empty disk. ``properties``, such as
         ``{"broker.rack": "b"}``, change its own server properties; ``None`` removes its own value. These changes last
-        through later starts. If the start fails, they are undone, and the broker has its old data. A partition
-        whose only replica was on the lost disk may be left without a leader.
+        through later starts. If the start fails, they are undone, and the broker has its old data. As in Kafka, a
+        partition whose only replica was on the lost disk may need an election, which `move_leader` holds.
         """
         await self._cluster.start(
             node_id,

@@ -156,7 +156,14 @@ class NodeSettings:
             if name in _OPTIONS_BY_PROPERTY:
                 advice = f"; use {flag(_OPTIONS_BY_PROPERTY[name])}"
             elif self._options.get("real_brokers"):
-                advice = "; for real brokers, use --real-broker-property"
+                # Imported late, since a mock without real brokers does not need it to start.
+                from mockcontroller.options.controller_properties import CONTROLLER_PROPERTIES, describe_remedy
+
+                is_ignored_by_brokers = name in CONTROLLER_PROPERTIES
+                remedy = (
+                    describe_remedy(name) if is_ignored_by_brokers else "for real brokers, use --real-broker-property"
+                )
+                advice = f"; {remedy}"
             else:
                 advice = ""
             _log.warning("ignoring --override %s: it has no effect on this mock%s", name, advice)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterator, Mapping
+from difflib import get_close_matches
 from typing import TYPE_CHECKING
 
 from kafkaproto.constants import MIN_INSYNC_REPLICAS
@@ -14,9 +15,9 @@ from kafkaproto.protocol.bootstrap_features import bootstrap_feature_levels
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
 from kafkaproto.schema.config_facts import config_facts
 from mockcontroller.broker_role.forwarding import FORWARDED
-from mockcontroller.decisions.partitions.events import UNCLEAN_LEADER_ELECTION
 from mockcontroller.node.real_brokers.properties import OPTION
 from mockcontroller.options.api_versions import list_api_versions
+from mockcontroller.options.controller_properties import CONTROLLER_PROPERTIES, describe_remedy
 from mockcontroller.options.listener_config import LOCAL_HOSTS
 from mockcontroller.options.table import default_of, flag
 from mockcontroller.real_kafka.quorum_member import format_property_value
@@ -37,24 +38,8 @@ _CONTROLLER_PROPERTIES_WITH_OPTIONS = (
 
 A broker does read num.partitions and default.replication.factor, for the topics that it creates automatically.
 """
-_OTHER_CONTROLLER_PROPERTIES = (
-    "alter.config.policy.class.name",
-    "controller.performance.always.log.threshold.ms",
-    "controller.performance.sample.period.ms",
-    "controller.quorum.append.linger.ms",
-    "controller.quorum.auto.join.enable",
-    "controller.quorum.election.backoff.max.ms",
-    "controller.quota.window.num",
-    "controller.quota.window.size.seconds",
-    "create.topic.policy.class.name",
-    "delegation.token.expiry.check.interval.ms",
-    "delegation.token.expiry.time.ms",
-    "delegation.token.max.lifetime.ms",
-    "delete.topic.enable",
-    "metadata.max.idle.interval.ms",
-    UNCLEAN_LEADER_ELECTION,
-)
-"""The properties that only a controller acts on, and that the mock has no option for."""
+_MISSPELLING_SIMILARITY = 0.92
+"""About one letter of a name. Any other unknown name may be that of a plugin."""
 
 
 def warn_of_ignored_properties(node: NodeConfig, properties: Mapping[str, str], *, prefix: str) -> None:
@@ -71,11 +56,9 @@ def _explain_ignored_property(node: NodeConfig, name: str, value: str) -> str | 
         option = name.replace(".", "_")
         if value != format_property_value(node.values[option]):
             return f"only the controller reads it; use {flag(f'no_{option}' if value == 'false' else option)}"
-    elif name in _OTHER_CONTROLLER_PROPERTIES:
+    elif name in CONTROLLER_PROPERTIES:
         if value != (config_facts("broker")[name]["default"] or ""):
-            is_dynamic = name == UNCLEAN_LEADER_ELECTION
-            remedy = "set it on the topic, or as a dynamic cluster default" if is_dynamic else "the mock cannot set it"
-            return f"only the controller reads it; {remedy}"
+            return f"only the controller reads it; {describe_remedy(name)}"
     elif name == MIN_INSYNC_REPLICAS:
         # With eligible leader replicas, the controller writes its own value as the cluster default, as in Kafka.
         cluster_default = node.configs.min_insync_replicas
@@ -84,6 +67,9 @@ def _explain_ignored_property(node: NodeConfig, name: str, value: str) -> str | 
             return f"the cluster default of {cluster_default} takes precedence; use --override"
     elif name in config_facts("topic") and name not in config_facts("broker"):
         return "it is a topic config; set it on the topic, or use the broker's name for it"
+    elif name not in config_facts("broker"):
+        for known_name in get_close_matches(name, config_facts("broker"), n=1, cutoff=_MISSPELLING_SIMILARITY):
+            return f"Kafka has no such property; did you mean {known_name}?"
     return None
 
 
@@ -109,9 +95,11 @@ def _list_listener_options(plan: Plan) -> Iterator[tuple[str, str]]:
         ("max_connections", plan.limits.max_connections, "max.connections"),
         ("idle_timeout_ms", round(plan.limits.idle_timeout * 1000), "connections.max.idle.ms"),
     )
-    assert plan.real_brokers is not None
+    brokers = plan.real_brokers
+    assert brokers is not None
+    property_names = {name for node_id in brokers.node_ids for name in brokers.merge_properties(node_id)}
     for option, value, property_name in limits:
-        if value != default_of(option) and property_name not in plan.real_brokers.properties:
+        if value != default_of(option) and property_name not in property_names:
             yield flag(option), f"use {OPTION} {property_name}, or --proxy-brokers"
 
     limited_apis = sorted({api for node in plan.nodes for api in _list_limited_broker_apis(node)})

@@ -41,6 +41,8 @@ if TYPE_CHECKING:
 TIMEOUT_S = 60.0
 _POLL_S = 0.05
 _MAX_NAMED_PARTITIONS = 10
+_MAX_KEY_BYTES = 2**15 - 1
+"""The limit of a string in the protocol."""
 
 
 class BrokerLeadership:
@@ -132,7 +134,9 @@ class BrokerLeadership:
             for index, partition in topic.partitions.items():
                 in_sync_ids = self._list_in_sync(partition)
                 lagging_ids = [replica for replica in partition.replicas if replica not in in_sync_ids]
-                if lagging_ids:
+                if partition.leader == NO_LEADER:
+                    yield f"{topic.name}-{index} has no leader"
+                elif lagging_ids:
                     yield f"{topic.name}-{index} on broker {', '.join(map(str, lagging_ids))}"
 
     def _list_in_sync(self, partition: PartitionRecord) -> list[int]:
@@ -171,7 +175,12 @@ class BrokerLeadership:
     def _choose_leader(self, topic: str, index: int, to: int | None) -> int:
         _check_target(to)
         partition = self._get_partition(topic, index)
-        candidate_ids = [replica for replica in self._list_in_sync(partition) if self._is_running(replica)]
+        electable_ids = self._list_in_sync(partition)
+        if partition.leader == NO_LEADER:
+            # A replica that returns with an empty disk can lead, but may wait minutes for a periodic election.
+            known_ids = {*partition.isr, *(partition.eligible_leader_replicas or ()), *(partition.last_known_elr or ())}
+            electable_ids = [replica for replica in partition.replicas if replica in known_ids]
+        candidate_ids = [replica for replica in electable_ids if self._is_running(replica)]
         placement = f"its replicas are {partition.replicas}, of which {candidate_ids} are in sync and running"
         if to is not None:
             if to not in candidate_ids:
@@ -223,7 +232,9 @@ class BrokerLeadership:
             # A broker that is down or paused cannot apply the change, and serves no client either.
             while broker_id == new_id or self._is_running(broker_id):
                 if self.find_leader(topic, index) != new_id:
-                    raise ClusterStateError(f"broker {new_id} lost {topic}-{index} during the move")
+                    raise ClusterStateError(
+                        f"broker {new_id} was not elected for {topic}-{index}, or has lost it again"
+                    )
                 code = await self._probe(broker_id, probe)
                 if code == expected_code:
                     break
@@ -251,6 +262,12 @@ def _parse_coordinator_key(group: str | None, transactional_id: str | None) -> C
         parameter, key_type, name = "transactional_id", TRANSACTION, transactional_id
     if type(name) is not str or not name:
         raise OptionError(f"{parameter}: expected a string that is not empty, not {name!r}")
+    try:
+        size = len(name.encode())
+    except UnicodeEncodeError:
+        raise OptionError(f"{parameter}: is not valid Unicode") from None
+    if size > _MAX_KEY_BYTES:
+        raise OptionError(f"{parameter}: expected at most {_MAX_KEY_BYTES} bytes, got {size}")
     return CoordinatorKey(key_type, name)
 
 

@@ -11,6 +11,7 @@ from mockcontroller.options.node_settings import Settings
 from mockcontroller.real_kafka.quorum_member import MANAGED_PROPERTIES, format_property_value
 
 OPTION = "--real-broker-property"
+_BROKER_ID_PREFIX = re.compile(r"([0-9]{1,10})\s*:\s*")
 
 
 class UserProperties(NamedTuple):
@@ -28,15 +29,15 @@ def parse_property_option(entries: str | Iterable[str]) -> UserProperties:
     by_broker: dict[int, Settings] = {}
     for entry in entries:
         key, equals, value = (part.strip() for part in entry.partition("="))
-        id_text, colon, name = (part.strip() for part in key.rpartition(":"))
+        # Only a number is an id, since the name of a plugin's property may have a colon too.
+        prefix = _BROKER_ID_PREFIX.match(key)
+        name = key if prefix is None else key[prefix.end() :]
         if not name or not equals:
             raise OptionError(f"{OPTION}: expected NAME=VALUE or ID:NAME=VALUE")
-        if colon and not re.fullmatch("[0-9]{1,10}", id_text):
-            raise OptionError(f"{OPTION} {key}: expected a broker id before the colon")
-        is_lowest_id = name == "node.id" and not colon
+        is_lowest_id = name == "node.id" and prefix is None
         if not is_lowest_id:
             _check_is_settable(name, subject=f"{OPTION} {key}")
-        properties = by_broker.setdefault(int(id_text), Settings()) if colon else shared
+        properties = shared if prefix is None else by_broker.setdefault(int(prefix[1]), Settings())
         properties[name] = value
     return UserProperties(shared, by_broker)
 

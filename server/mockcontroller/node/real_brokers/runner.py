@@ -72,7 +72,7 @@ class _Launch:
     error: Exception | None = None
     """Why it did not become ready, unless it was killed."""
     previous: _Machine | None = None
-    """What a restart has replaced. An ``error`` restores it and the disk, so that invalid changes lose nothing."""
+    """What a restart has replaced. Unless it becomes ready, that and the disk are restored, so nothing is lost."""
 
 
 def check_broker_limit(added_count: int) -> None:
@@ -333,7 +333,7 @@ class BrokerRunner:
         # If only its supervisor has died, the broker itself still runs.
         await trio.to_thread.run_sync(self.broker.kill)
         launch = self._launch
-        if launch.error is not None and launch.previous is not None:
+        if launch.previous is not None and not launch.was_ready:
             self._install(launch.previous)
             await trio.to_thread.run_sync(self.broker.restore_old_disk)
         else:

@@ -18,6 +18,7 @@ from mockcontroller.real_kafka.quorum_member import MANAGED_PROPERTIES
         ("create.topic.policy.class.name=example.Policy", "the mock cannot set it"),
         ("1:min.insync.replicas=2", "use --override"),
         ("retention.ms=1000", "it is a topic config"),
+        ("broker.rak=a", "did you mean broker.rack?"),
     ],
 )
 def test_an_ignored_property_gets_a_warning_with_its_remedy(entry, remedy, caplog):
@@ -54,6 +55,8 @@ def test_an_option_that_real_brokers_do_not_take_over_gets_a_warning(options, su
         {"api_versions": "CreateTopics=2,BrokerHeartbeat=0"},
         {"proxy_brokers": True, "broker_advertise": "kafka:9092", "idle_timeout_ms": 1000},
         {"idle_timeout_ms": 1000, "real_broker_property": "connections.max.idle.ms=1000"},
+        {"idle_timeout_ms": 1000, "real_broker_property": "1:connections.max.idle.ms=1000"},
+        {"real_broker_property": "my:plugin=1"},
         {"broker_session_timeout_ms": 3000, "real_broker_property": "broker.session.timeout.ms=3000"},
         {"real_broker_property": ["num.partitions=3", "compression.type=lz4", "my.plugin.setting=1"]},
     ],
@@ -69,3 +72,9 @@ def test_kafkas_defaults_get_no_warning(caplog):
     entries = [f"{name}={value}" for name, value in defaults.items() if not MANAGED_PROPERTIES.fullmatch(name)]
     Plan.of({"real_brokers": 1, "real_broker_property": entries})
     assert caplog.messages == []
+
+
+def test_override_does_not_point_to_a_broker_property_that_is_ignored_too(caplog):
+    Plan.of({"real_brokers": 1, "override": "unclean.leader.election.enable=true"})
+    (message,) = caplog.messages
+    assert message.endswith("set it on the topic, or as a dynamic cluster default")

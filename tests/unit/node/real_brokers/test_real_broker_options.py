@@ -21,7 +21,6 @@ from mockcontroller.node.plan import Plan
             {"real_broker_property": "log.dirs=data"}, "log.dirs: the mock sets", id="property that the mock sets"
         ),
         pytest.param({"real_broker_property": "2:a=b"}, "there is no broker 2; the ids are 1$", id="unknown broker"),
-        pytest.param({"real_broker_property": "one:a=b"}, "one:a: expected a broker id", id="invalid broker id"),
         pytest.param({"real_broker_property": "1:=b"}, "ID:NAME=VALUE", id="broker id without a name"),
         pytest.param({"real_broker_property": "1:node.id=2"}, "1:node.id: the mock sets", id="id of one broker"),
         pytest.param({"data_dir": "data"}, "cannot be used with --data-dir", id="data directory"),
