@@ -17,12 +17,9 @@ from pathlib import Path
 from typing import Any
 
 from tests.clients.applications import APPLICATIONS, Application, install_applications
-from tests.clients.delivery_page import Trial, format_case, update_page
+from tests.clients.delivery_page import REPEATS, TIMEOUT_S, Trial, format_case, update_page
 
 MOCK_CONTROLLER = Path(sys.executable).with_name("mock-controller")
-REPEATS = 5
-TIMEOUT_S = 20
-"""Several times the longest run without faults. A hang at the default timeout would take much longer to repeat."""
 SETUP_ERROR_EXIT_CODE = 2
 
 EXPECTED_OUTCOMES = {

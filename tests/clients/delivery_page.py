@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import statistics
 from collections import defaultdict
@@ -15,6 +16,20 @@ from tests.clients.tables import replace_generated_text
 
 PAGE_PATH = Path(__file__).parents[2] / "docs/reference/delivery.md"
 
+REPEATS = 5
+TIMEOUT_S = 20
+"""Several times the longest run without faults. A hang at the default timeout would take much longer to repeat."""
+
+_METHOD = f"""\
+`make delivery-test` runs [these applications](../../tests/clients/applications.py) on two brokers with
+`--timeout {TIMEOUT_S}`, and then their wrong cases {REPEATS} more times.
+The producers and the transactional relays run with `--exactly-once`.
+The times are from {os.cpu_count()} cores: the median run of a case, and the full run with the brokers' start.
+
+The transactional relay on confluent-kafka runs on one broker, where it hits
+[a defect of librdkafka 2.16](../dev/client-tests.md#a-hang-in-confluent-kafka-216).
+`metadata.recovery.strategy=none` avoids that.
+"""
 _SUMMARY_TITLES = ("Client", "Application", "Settings", "Verdict", "Wrong cases", "Per case", "In full")
 _FAILURE_TITLES = ("Client", "Application", "Outcome", "Cases, with the wrong runs of the repetition")
 
@@ -42,7 +57,7 @@ def update_page(trials: Sequence[Trial]) -> None:
     failure_rows = [row for trial in trials for row in _format_failures(applications[trial.name], trial)]
     summary = render_table(_SUMMARY_TITLES, summary_rows)
     failures = render_table(_FAILURE_TITLES, failure_rows)
-    replace_generated_text(PAGE_PATH, "delivery-test", f"{summary}\n### What goes wrong\n\n{failures}")
+    replace_generated_text(PAGE_PATH, "delivery-test", f"{_METHOD}\n{summary}\n### What goes wrong\n\n{failures}")
 
 
 def _name(application: Application) -> tuple[str, str]:

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+import mockcontroller
 from mockcontroller import every_fault
 from mockcontroller.failure_points.runner import BaselineFailedError
 from tests.clients.installation import DRIVERS_DIRECTORY
@@ -137,3 +138,31 @@ def test_crashed_broker_is_back_for_the_next_case_and_a_setup_fills_each_input()
 
     assert report.record_count == 20
     assert [(result.right, result.is_counted) for result in report.results] == [(True, True)] * 2, report
+
+
+def test_loss_by_auto_commit_is_found_although_the_input_is_short(every_fault):
+    relay = [sys.executable, str(Path(__file__).with_name("auto_commit_relay.py")), *TRANSACTIONAL_RELAY[2:]]
+
+    with pytest.warns(UserWarning, match="committed only at the end"):
+        every_fault(relay, real_brokers=1, faults="drop=before@Produce#1")
+    report = mockcontroller.every_fault(relay, real_brokers=1, faults="crash=before@Produce#1")
+
+    assert list_verdicts(report) == {"crash=before@Produce#1": "lost 3/3"}
+
+
+def test_crash_kills_a_child_in_another_process_group():
+    relay = [sys.executable, str(PROGRAMS / "confluent_relay.py"), *TRANSACTIONAL_RELAY[2:], "commit-first"]
+
+    report = every_fault(
+        ["sh", "-c", 'timeout 60 "$@"; exit $?', "sh", *relay], real_brokers=1, faults="crash=before@Produce#1"
+    )
+
+    assert list_verdicts(report) == {"crash=before@Produce#1": "lost 3/3"}
+
+
+def test_application_that_survives_its_crash_gets_no_verdict():
+    # The timeout ends the survivor.
+    detached = ["sh", "-c", 'setsid -w timeout 10 "$@"; exit $?', "sh", *PRODUCER, "safe"]
+
+    with pytest.raises(BaselineFailedError, match="still sends requests after a crash"):
+        every_fault(detached, real_brokers=1, faults="crash=before@Produce#1")

@@ -337,7 +337,7 @@ def _show_progress(repeat: int, *, announces: bool) -> Iterator[Callable[[Progre
     """
 
     def announce(progress: Progress) -> None:
-        if not progress.done and announces:
+        if not progress.done and announces and progress.total * repeat > 1:
             print_error(_NAME, f"{progress.total:,} cases, at least {progress.total * repeat:,} runs of the command")
 
     if not sys.stderr.isatty():

@@ -19,7 +19,7 @@ from kafkaproto.event_loops import is_asyncio_running
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
-from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, kill_group
+from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, kill_session
 
 if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
@@ -32,7 +32,13 @@ _PLACEHOLDER = re.compile(
     r"\{(?P<name>bootstrap_controller|bootstrap_server|client_properties|directory:(?P<voter_id>\d+))\}"
 )
 
-OUTPUT_BYTES = 20_000
+INPUT_TOPIC = "{input_topic}"
+OUTPUT_TOPIC = "{output_topic}"
+GROUP = "{group}"
+RUN_PLACEHOLDER = re.compile("|".join(map(re.escape, (INPUT_TOPIC, OUTPUT_TOPIC, GROUP))))
+"""Matches the placeholders whose values are new in each run. Only a run with real brokers replaces them."""
+
+_OUTPUT_BYTES = 20_000
 """How much of the end of a command's output is kept."""
 _DISCONNECT_TIMEOUT_S = 1.0
 
@@ -99,6 +105,7 @@ class Command:
                 "repeatedly against some other cluster"
             )
         self.wants_broker = "bootstrap_server" in placeholders
+        self.run_placeholders = {placeholder for word in words for placeholder in RUN_PLACEHOLDER.findall(word)}
 
     def cluster(self, plan: Plan, _: trio.Nursery) -> AsyncMockCluster:
         """Create a cluster in this trio run, without starting it."""
@@ -118,7 +125,7 @@ class Command:
 
 
 async def run_process(arguments: Sequence[str], scope: trio.CancelScope, *, keeps_stdout: bool) -> ClientResult:
-    """Run a process in its own group until it exits or ``scope`` is cancelled, and then kill the group.
+    """Run a process in its own session until it exits or ``scope`` is cancelled, and then kill what is left.
 
     Raises `OptionError` if it cannot start.
     """
@@ -136,14 +143,14 @@ async def run_process(arguments: Sequence[str], scope: trio.CancelScope, *, keep
             with scope:
                 await process.wait()
         finally:
-            kill_group(process)
+            kill_session(process)
             with trio.CancelScope(shield=True):
                 await process.wait()
 
         exit_code = None if scope.cancelled_caught else process.returncode
         separate_stdout.seek(0)
         stdout_text = separate_stdout.read().decode("utf-8", "replace")
-        return ClientResult(exit_code, output=stdout_text[-OUTPUT_BYTES:] + _read_tail(output), value=stdout_text)
+        return ClientResult(exit_code, output=stdout_text[-_OUTPUT_BYTES:] + _read_tail(output), value=stdout_text)
 
 
 class Function:
@@ -212,7 +219,7 @@ class Function:
 
 def _describe_failure(error: BaseException) -> ClientResult:
     stack_trace = "".join(traceback.format_exception(error))
-    return ClientResult(exit=1, output=stack_trace[-OUTPUT_BYTES:])
+    return ClientResult(exit=1, output=stack_trace[-_OUTPUT_BYTES:])
 
 
 def _resolve_placeholder(cluster: AsyncMockCluster, match: re.Match[str]) -> str:
@@ -246,5 +253,5 @@ async def _wait_until_disconnected(cluster: AsyncMockCluster) -> None:
 
 def _read_tail(output: IO[bytes]) -> str:
     size = output.seek(0, os.SEEK_END)
-    output.seek(max(0, size - OUTPUT_BYTES))
+    output.seek(max(0, size - _OUTPUT_BYTES))
     return output.read().decode("utf-8", "replace")

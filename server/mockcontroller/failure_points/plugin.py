@@ -8,6 +8,7 @@ This module is loaded by every run of pytest in an environment that has the pack
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -33,12 +34,16 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
         subtests = None
 
     def check_report(report: Report) -> Report:
+        for warning in report.warnings:
+            warnings.warn(warning, stacklevel=3)
         if subtests is not None:
             for result in report.results:
                 with subtests.test(result.name):
                     _check_result(result, report)
         elif report.wrong:
-            pytest.fail(str(report), pytrace=False)
+            pytest.fail(f"{report}{report.error or ''}", pytrace=False)
+        if report.error is not None:
+            pytest.fail(report.error, pytrace=False)
         return report
 
     def run(function: Callable[[Any], object] | Sequence[str], **options: Any) -> Report:

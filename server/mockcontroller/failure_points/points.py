@@ -268,7 +268,8 @@ def sample_pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[
 
 def _fits_retry(first: Injection, other: Injection) -> bool:
     """Whether ``other`` can hit the retry of ``first``. An error fits only the APIs that return it."""
-    if other.is_follower_error or other.fault == _UNROUTED_FAULT:
+    is_unrouted_error = (other.fault, other.point.api) == (_UNROUTED_FAULT, "InitProducerId")
+    if other.is_follower_error or is_unrouted_error:
         return other.point.api == first.point.api
     return other.fault not in _BROKER_FAULTS.values() or other.fault == _BROKER_FAULTS.get(first.point.api)
 

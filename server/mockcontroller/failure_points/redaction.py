@@ -27,6 +27,8 @@ _ASSIGNMENT = re.compile(rf"(?:{_PROPERTY_PREFIX}|{_FLAG_PREFIX}){_VALUE}", re.I
 _SECRET_NAME = re.compile(rf"[\w.-]*{_NAME}", re.IGNORECASE)
 # The password in `scheme://user:password@host`
 _URL_PASSWORD = re.compile(r"://[^\s/:@]*:([^\s/@]+)@")
+# `2:` in `2:ssl.key.password=secret`
+_BROKER_ID_PREFIX = re.compile(r"^\s*\d+\s*:\s*")
 _NEVER_MATCHES = "(?!)"
 _MIN_DISTINCTIVE_LENGTH = 8
 """A shorter password is hidden only where it stands alone, because it may be part of ordinary words."""
@@ -68,6 +70,10 @@ def _find_secrets_in_options(options: Mapping[str, Any]) -> Iterator[str]:
     for user in users:
         _, _, password = user.partition("=")
         yield password
+    broker_properties = options.get("real_broker_property", ())
+    if isinstance(broker_properties, str):
+        broker_properties = [broker_properties]
+    yield from _find_secrets_in_arguments(_BROKER_ID_PREFIX.sub("", entry) for entry in broker_properties)
     settings = ResolvedProperties(read(options.get("config"), options.get("override", ())))
     for name in settings:
         if _SECRET_NAME.fullmatch(name) or name.endswith("jaas.config"):

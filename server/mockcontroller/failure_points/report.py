@@ -194,7 +194,7 @@ class Report(NamedTuple):
     record_count: int | None = None
     """With real brokers, the number of records or lines of a run without faults."""
     warnings: Sequence[str] = ()
-    """With real brokers, sentences about what the cases do not show."""
+    """Sentences about what the cases do not show."""
     error: str | None = None
     """With real brokers, why the run is no proof: no fault triggered, or the cluster failed before the last case."""
     commands: Mapping[str, str] | None = None
@@ -225,6 +225,11 @@ class Report(NamedTuple):
             notes.append("the client changes no state, so only the exit code was judged; see --compare-output")
         if not self.changes_state and self.compares_output and not self.has_output:
             notes.append("the client changes no state, and prints or returns nothing, so only the exit code was judged")
+        if any(result.right and result.outcome is Outcome.DUPLICATED for result in self.results):
+            notes.append(
+                "duplicated without a count is allowed; --exactly-once makes it wrong, unless it comes from "
+                "restarting a command that reads no input"
+            )
         if any(result.offline for result in self.results):
             notes.append(
                 f"{OFFLINE}: not counted, since {OFFLINE_MEANING}; --topic NAME:PARTITIONS:REPLICAS adds replicas"
@@ -305,6 +310,8 @@ class Report(NamedTuple):
         if offline_count:
             totals.append(f"{offline_count} {OFFLINE}")
         noun = "case" if len(self.results) == 1 else "cases"
+        if self.record_count is not None:
+            noun += f" with {self.record_count:,} output record{'' if self.record_count == 1 else 's'}"
         return f"{len(self.results)} {noun} in {self.seconds:.1f} s: {', '.join(totals)}"
 
 

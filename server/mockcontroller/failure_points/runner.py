@@ -30,7 +30,7 @@ from mockcontroller.failure_points.case_runs import (
     run_case,
 )
 from mockcontroller.failure_points.client_runs import ClientRun, ClientRunner
-from mockcontroller.failure_points.client_under_test import AsyncLibraryError
+from mockcontroller.failure_points.client_under_test import AsyncLibraryError, Command
 from mockcontroller.failure_points.cluster_state import wait_until_idle
 from mockcontroller.failure_points.judge import Judge
 from mockcontroller.failure_points.offline_partitions import list_offline_partitions, move_partitions
@@ -169,7 +169,13 @@ class _Trial:
             changes_state=judge.changes_state,
             compares_output=self._settings.compare_output,
             has_output=judge.has_output,
+            warnings=self._list_warnings(),
         )
+
+    def _list_warnings(self) -> list[str]:
+        client = self._client_under_test
+        unreplaced = sorted(client.run_placeholders) if isinstance(client, Command) else []
+        return [f"{placeholder} was passed as it is, since it needs --real-brokers" for placeholder in unreplaced]
 
     async def _run_baseline(self) -> tuple[list[BaselineRequest], Judge]:
         """Run the client twice without faults. Returns its requests, and the judge that compares with these runs."""

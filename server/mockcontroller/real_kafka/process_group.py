@@ -5,7 +5,9 @@ from __future__ import annotations
 import os
 import signal
 import sys
+from collections.abc import Iterator
 from contextlib import suppress
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -25,3 +27,24 @@ def kill_group(leader: subprocess.Popen[bytes] | trio.Process) -> None:
             os.killpg(leader.pid, signal.SIGKILL)
         else:
             leader.kill()
+
+
+def kill_session(leader: subprocess.Popen[bytes] | trio.Process) -> None:
+    """Kill the group, and on Linux also descendants in groups of their own, such as those of ``timeout``."""
+    kill_group(leader)
+    if sys.platform != "linux":
+        return
+    killed_pids: set[int] = set()
+    # A process may start another one before it dies.
+    while pids := set(_list_session(leader.pid)) - killed_pids:
+        for pid in pids:
+            with suppress(ProcessLookupError, PermissionError):
+                os.kill(pid, signal.SIGKILL)
+        killed_pids |= pids
+
+
+def _list_session(session_id: int) -> Iterator[int]:
+    for entry in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):
+            if sys.platform == "linux" and os.getsid(int(entry.name)) == session_id:
+                yield int(entry.name)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping, Sequence
 from itertools import count
 from typing import TYPE_CHECKING, NamedTuple
@@ -11,8 +10,16 @@ import trio
 
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.broker_apis import READ_APIS
-from mockcontroller.failure_points.case_runs import check_success
-from mockcontroller.failure_points.client_under_test import ClientResult, Command, run_process
+from mockcontroller.failure_points.case_runs import BaselineFailedError, check_success
+from mockcontroller.failure_points.client_under_test import (
+    GROUP,
+    INPUT_TOPIC,
+    OUTPUT_TOPIC,
+    RUN_PLACEHOLDER,
+    ClientResult,
+    Command,
+    run_process,
+)
 from mockcontroller.failure_points.delivery.coordinators import end_sessions, prepare_coordinators
 from mockcontroller.failure_points.delivery.direct_client import DirectClient
 from mockcontroller.failure_points.delivery.input_records import load_input_records
@@ -26,16 +33,13 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.points import Case
     from mockcontroller.failure_points.settings import Settings
 
-INPUT_TOPIC = "{input_topic}"
-OUTPUT_TOPIC = "{output_topic}"
-GROUP = "{group}"
-_PLACEHOLDER = re.compile("|".join(map(re.escape, (INPUT_TOPIC, OUTPUT_TOPIC, GROUP))))
-
 _WAITING_APIS = READ_APIS | {"JoinGroup", "SyncGroup"}
 """A broker may hold these for seconds. They store no record or offset, so nothing needs to wait for them."""
 _QUIET_S = 0.05
 _DRAIN_TIMEOUT_S = 5.0
 """Limits the wait for a request that a fault holds or delays."""
+_SURVIVAL_WATCH_S = 2.0
+"""Longer than the first reconnect backoff of the common clients."""
 _UNACKNOWLEDGED_QUIET_S = 0.5
 """How long the output topic must not grow after acks=0, for which no response tells that a record is stored."""
 
@@ -81,20 +85,16 @@ class Application:
         self.command = command
         self.setup = setup
         self.settings = settings
-        self.placeholders = list_placeholders(command)
-        self.has_output_topic = OUTPUT_TOPIC in self.placeholders
+        self.has_output_topic = OUTPUT_TOPIC in command.run_placeholders
         self.input_records = load_input_records(settings.input)
         if not command.wants_broker:
             raise OptionError("--real-brokers: the command must contain {bootstrap_server}")
-        if settings.input is not None and INPUT_TOPIC not in self.placeholders:
+        if settings.input is not None and INPUT_TOPIC not in command.run_placeholders:
             raise OptionError(f"--input: the command must contain {INPUT_TOPIC}")
+        if not self.input_records and (setup is None or INPUT_TOPIC not in setup.run_placeholders):
+            raise OptionError(f"--input {settings.input}: has no records, and no --setup fills {INPUT_TOPIC}")
         if settings.compare != "record" and not self.has_output_topic:
             raise OptionError(f"--compare: requires {OUTPUT_TOPIC}; to compare a part of a line, use --compare-pattern")
-
-
-def list_placeholders(command: Command) -> set[str]:
-    """Return the command's placeholders whose values are new in each run."""
-    return {placeholder for word in command.words for placeholder in _PLACEHOLDER.findall(word)}
 
 
 class ApplicationRunner:
@@ -107,13 +107,14 @@ class ApplicationRunner:
         self._client = DirectClient(mock.cluster)
         self._topics = TopicAccess(self._client)
         self._run_numbers = count(1)
+        self._is_known_to_die = False
         mock.received.with_completions = True
 
     async def prepare(self) -> None:
         """Run the setup, unless it belongs to each run."""
         await prepare_coordinators(self._client)
         setup = self._application.setup
-        if setup is not None and not list_placeholders(setup):
+        if setup is not None and not setup.run_placeholders:
             await self._run_setup(setup, names={})
 
     async def run(self, case: Case = ()) -> ApplicationRun:
@@ -144,11 +145,12 @@ class ApplicationRunner:
         # The names are distinctive and of equal length, so that they can be found and replaced in any output.
         prefix = f"every-fault-{next(self._run_numbers):05}"
         names = {INPUT_TOPIC: f"{prefix}-input", OUTPUT_TOPIC: f"{prefix}-output", GROUP: f"{prefix}-group"}
+        self._client.check_brokers()
         await self._mock.cluster.leadership.wait_until_in_sync()
         await self._topics.create([names[INPUT_TOPIC], names[OUTPUT_TOPIC]])
         await self._topics.fill(names[INPUT_TOPIC], self._application.input_records)
         setup = self._application.setup
-        if setup is not None and list_placeholders(setup):
+        if setup is not None and setup.run_placeholders:
             await self._run_setup(setup, names)
         return names
 
@@ -159,7 +161,7 @@ class ApplicationRunner:
         await self._client.wait_for_metadata()
 
     def _resolve(self, command: Command, names: Mapping[str, str]) -> list[str]:
-        return [_PLACEHOLDER.sub(lambda match: names[match[0]], word) for word in command.resolve(self._mock)]
+        return [RUN_PLACEHOLDER.sub(lambda match: names[match[0]], word) for word in command.resolve(self._mock)]
 
     async def _supervise(self, arguments: Sequence[str], faults: CaseFaults, restarts: int) -> list[Attempt]:
         """Run the application until it succeeds, hangs or has no restart left. A crash uses up none."""
@@ -180,12 +182,32 @@ class ApplicationRunner:
         result = await run_process(arguments, faults.begin_attempt(), keeps_stdout=keeps_stdout)
         # A process may exit by itself before a crash at its last request reaches it.
         has_crashed = faults.has_crashed and result.exit is None
+        if has_crashed and not self._is_known_to_die:
+            await self._verify_death()
         await self._drain()
         # Otherwise an application that fails fast would use up its restarts while a broker is down.
         await faults.wait_for_recovery()
+        self._client.check_brokers()
         requests = self._list_requests()
         await end_sessions(self._client, requests)
         return Attempt(result, has_crashed, requests)
+
+    async def _verify_death(self) -> None:
+        """Raise `BaselineFailedError` if the application has survived its crash, which would hide any loss.
+
+        A dead client may have left requests in transit. But it cannot send one after a new connection's ApiVersions,
+        since it would first need the response.
+        """
+        earlier_peers = {request.peer for request in self._list_requests()}
+        await trio.sleep(_SURVIVAL_WATCH_S)
+        new_requests = [request for request in self._list_requests() if request.peer not in earlier_peers]
+        greeted_peers = {request.peer for request in new_requests if request.api == "ApiVersions"}
+        if any(request.peer in greeted_peers and request.api != "ApiVersions" for request in new_requests):
+            raise BaselineFailedError(
+                "the application still sends requests after a crash has killed the command, as it does in a container; "
+                "end it, and run it directly or leave crash out of --faults"
+            )
+        self._is_known_to_die = True
 
     def _list_requests(self) -> list[ReceivedRequest]:
         """Return the application's requests. The history also has those of the brokers to the controller."""

@@ -13,12 +13,14 @@ from typing import TYPE_CHECKING, NamedTuple
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.broker_apis import DELIVERY_APIS
 from mockcontroller.failure_points.points import (
+    CRASH_BEFORE,
     DEFAULT_DELIVERY_FAULTS,
     DELIVERY_FAULTS,
     MOVE,
     BaselineRequest,
     Case,
     FaultSpec,
+    Injection,
     Point,
     build_cases,
     list_fault_names,
@@ -29,6 +31,10 @@ from mockcontroller.options.fault_syntax import split_parameters
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.node.plan import Plan
+
+
+_AUTO_COMMIT_WAIT_S = 6.0
+"""A little longer than the default of auto.commit.interval.ms."""
 
 
 class CaseSelection(NamedTuple):
@@ -69,7 +75,7 @@ def select_cases(
         cases = build_cases(text, samples, select)
         for case in cases:
             _check_against_cluster(case, plan)
-        return CaseSelection(cases, warnings=[])
+        return CaseSelection(_wait_for_auto_commit(cases, baseline[0]), warnings=[])
 
     faults = list(DEFAULT_DELIVERY_FAULTS)
     warnings = []
@@ -84,7 +90,7 @@ def select_cases(
             warnings.append(f"{case[0]} was not run: {error}")
         else:
             cases.append(case)
-    return CaseSelection(cases, warnings)
+    return CaseSelection(_wait_for_auto_commit(cases, baseline[0]), warnings)
 
 
 def sample_requests(baseline: Sequence[Sequence[ReceivedRequest]]) -> list[BaselineRequest]:
@@ -101,6 +107,32 @@ def sample_requests(baseline: Sequence[Sequence[ReceivedRequest]]) -> list[Basel
             is_routed = point.api != "InitProducerId" or bool(getattr(request.body, "transactional_id", None))
             samples.append(BaselineRequest(point, refusal=None, at_broker=True, is_routed=is_routed))
     return samples
+
+
+def commits_only_at_end(requests: Sequence[ReceivedRequest]) -> bool:
+    """Whether offsets are committed only after all output, as by an auto-commit whose interval outlasts the input."""
+    apis = [request.api for request in requests]
+    if "OffsetCommit" not in apis:
+        return False
+    if "Produce" not in apis:
+        return apis.count("OffsetCommit") == 1
+    return "Produce" not in apis[apis.index("OffsetCommit") :]
+
+
+def _wait_for_auto_commit(cases: list[Case], requests: Sequence[ReceivedRequest]) -> list[Case]:
+    """Delay a crash before a Produce request until an auto-commit has had the time to overtake its records.
+
+    In a long-running application that happens all the time, but a short input would never show the loss.
+    """
+    if not commits_only_at_end(requests):
+        return cases
+
+    def delay(injection: Injection) -> Injection:
+        if injection.fault != CRASH_BEFORE or injection.point.api != "Produce":
+            return injection
+        return injection._replace(words={**injection.words, "delay": _AUTO_COMMIT_WAIT_S})
+
+    return [tuple(map(delay, case)) for case in cases]
 
 
 def _check_against_cluster(case: Case, plan: Plan) -> None:

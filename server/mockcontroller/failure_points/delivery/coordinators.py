@@ -51,7 +51,7 @@ async def prepare_coordinators(client: DirectClient) -> None:
     await leadership.find_coordinator(transactional_id=_ANY_KEY)
     request = InitProducerIdRequest(transactional_id=None)
     for broker_id in client.cluster.real_brokers:
-        await client.request(partial(int, broker_id), request, InitProducerIdResponse)
+        await client.request(broker_id, request, InitProducerIdResponse)
 
 
 async def end_sessions(client: DirectClient, requests: Iterable[ReceivedRequest]) -> None:
@@ -78,7 +78,7 @@ async def end_sessions(client: DirectClient, requests: Iterable[ReceivedRequest]
 
 async def _remove_classic_members(client: DirectClient, group: str) -> None:
     coordinator_id = await client.cluster.leadership.find_coordinator(group=group)
-    ask = partial(client.request, lambda: coordinator_id, accept=_ALREADY_GONE)
+    ask = partial(client.request, coordinator_id, accept=_ALREADY_GONE)
     description = await ask(DescribeGroupsRequest(groups=[group]), DescribeGroupsResponse)
     members = [
         MemberIdentity(member_id=member.member_id, group_instance_id=member.group_instance_id)
@@ -92,12 +92,12 @@ async def _leave_by_heartbeat(client: DirectClient, heartbeat: Any) -> None:
     coordinator_id = await client.cluster.leadership.find_coordinator(group=heartbeat.group_id)
     request = type(heartbeat)(group_id=heartbeat.group_id, member_id=heartbeat.member_id, member_epoch=_LEAVE_EPOCH)
     # A broker that lacks this kind of group has no such member either.
-    await client.request(lambda: coordinator_id, request, Message, [*_ALREADY_GONE, ErrorCode.UNSUPPORTED_VERSION])
+    await client.request(coordinator_id, request, Message, [*_ALREADY_GONE, ErrorCode.UNSUPPORTED_VERSION])
 
 
 async def _abort_transaction(client: DirectClient, transactional_id: str) -> None:
     coordinator_id = await client.cluster.leadership.find_coordinator(transactional_id=transactional_id)
-    ask = partial(client.request, lambda: coordinator_id, accept=[ErrorCode.TRANSACTIONAL_ID_NOT_FOUND])
+    ask = partial(client.request, coordinator_id, accept=[ErrorCode.TRANSACTIONAL_ID_NOT_FOUND])
     request = DescribeTransactionsRequest(transactional_ids=[transactional_id])
     description = await ask(request, DescribeTransactionsResponse)
     if description.transaction_states[0].transaction_state == "Ongoing":

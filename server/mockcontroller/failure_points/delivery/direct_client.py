@@ -14,6 +14,7 @@ from mockcontroller.exchange.error_summary import summarize_errors
 from mockcontroller.node.errors import ClusterStateError
 from mockcontroller.node.peer_client import send_request
 from mockcontroller.node.real_brokers.probe import find_address, has_applied
+from mockcontroller.node.real_brokers.runner import BrokerStatus
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.image import Image
@@ -40,17 +41,19 @@ class DirectClient:
         return self.cluster.state.committed
 
     async def request(
-        self, find_broker: Callable[[], int], request: Message, response_class: type[M], accept: Collection[int] = ()
+        self, broker: int | Callable[[], int], request: Message, response_class: type[M], accept: Collection[int] = ()
     ) -> M:
         """Send a request until its response has no errors other than those to ``accept``.
 
-        ``find_broker`` is asked before each try. Raises `ClusterStateError` for an error that is not retriable.
+        ``broker`` is an id, or a function that returns one before each try. Raises `ClusterStateError` for an error
+        that is not retriable.
         """
         api = request.NAME.removesuffix("Request")
         outcome = "no response"
         with trio.move_on_after(TIMEOUT_S):
             while True:
-                response = await self._send(find_broker(), request, response_class)
+                broker_id = broker if isinstance(broker, int) else broker()
+                response = await self._send(broker_id, request, response_class)
                 if response is not None:
                     codes = set(errors_of(response)) - {ErrorCode.NONE, *accept}
                     if not codes:
@@ -60,6 +63,12 @@ class DirectClient:
                         raise ClusterStateError(f"a broker rejected the runner's own {api} request with {outcome}")
                 await trio.sleep(POLL_S)
         raise TimeoutError(f"the runner's own {api} request still gets {outcome} after {TIMEOUT_S:g} s")
+
+    def check_brokers(self) -> None:
+        """Raise `ClusterStateError` if a broker is down, since no wait would bring it back."""
+        for runner in self.cluster.real_brokers.values():
+            if runner.status is BrokerStatus.DOWN:
+                raise ClusterStateError(runner.broker.describe_failure("has exited"))
 
     async def wait_for_metadata(self) -> None:
         """Return once every broker has applied the committed metadata, and serves the partitions that it leads."""
@@ -72,6 +81,7 @@ class DirectClient:
                 await trio.sleep(POLL_S)
 
     async def _send(self, broker_id: int, request: Message, response_class: type[M]) -> M | None:
+        self.check_brokers()
         registration = self.image.brokers.get(broker_id)
         if registration is None:
             return None

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.broker_apis import READ_APIS
 from mockcontroller.failure_points.case_runs import BaselineFailedError
+from mockcontroller.failure_points.delivery.cases import commits_only_at_end
 from mockcontroller.failure_points.delivery.causes import find_usual_cause
 from mockcontroller.failure_points.delivery.output import OutputDifference, format_examples
 from mockcontroller.failure_points.delivery.timeline import describe_timeline, list_nearby_requests
@@ -45,7 +46,10 @@ class DeliveryJudge:
         difference = OutputDifference.of(run.records, self.expected)
         outcome = _classify(run, difference)
         is_wrong = self._is_wrong(outcome, case, run)
-        cause = find_usual_cause(outcome, case, run, has_output_topic=self._has_output_topic) if is_wrong else ""
+        # A record whose content has changed counts as both lost and unexpected.
+        has_changed_records = outcome is Outcome.LOST and difference.unexpected.total() >= difference.lost.total()
+        symptom = Outcome.UNEXPECTED if has_changed_records else outcome
+        cause = find_usual_cause(symptom, case, run, has_output_topic=self._has_output_topic) if is_wrong else ""
         delivery = Delivery(
             lost=difference.lost.total(),
             duplicated=difference.duplicated.total(),
@@ -74,6 +78,11 @@ class DeliveryJudge:
                 f"the producer uses acks={acks}, so it can lose records when a leader crashes, even if no case shows "
                 "that; set acks=all"
             )
+        if commits_only_at_end(self._baseline.requests):
+            yield (
+                "offsets are committed only at the end, so the cases can miss a commit that comes too early; with "
+                "auto-commit, lower auto.commit.interval.ms or give more --input"
+            )
         repeated_count = len(self.expected) - len(set(self.expected))
         if repeated_count:
             yield (
@@ -101,6 +110,8 @@ class DeliveryJudge:
                 "without any fault it prints no line to compare; let it print one for each record, or write to "
                 "{output_topic}, and check --compare-pattern"
             )
+        if any(request.api == "ShareFetch" for request in self._baseline.requests):
+            return f"{problem}; let --setup give {{group}} the group config share.auto.offset.reset=earliest"
         if self._reads_input:
             return f"{problem}; the input is there before it starts, so it needs auto.offset.reset=earliest"
         return problem

@@ -125,7 +125,7 @@ class _Trial:
             results=results,
             seconds=0.0,
             record_count=len(judge.expected),
-            warnings=[*judge.list_warnings(), *warnings, *self._list_warnings(baseline, results)],
+            warnings=[*judge.list_warnings(), *warnings, *self._warn_of_short_timeout(baseline, results)],
             error=error,
         )
 
@@ -140,12 +140,7 @@ class _Trial:
         with unwrap_exception_group():
             return judge.judge(case, await self._runner.run(case))
 
-    def _list_warnings(self, baseline: Sequence[ApplicationRun], results: Sequence[Result]) -> Iterator[str]:
-        has_allowed_duplicates = any(result.right and result.outcome is Outcome.DUPLICATED for result in results)
-        if has_allowed_duplicates and self._settings.exactly_once:
-            yield "duplicated without a count is allowed: the application reads no input, and ran again"
-        elif has_allowed_duplicates:
-            yield "duplicated is allowed, as in at-least-once delivery; --exactly-once makes it wrong"
+    def _warn_of_short_timeout(self, baseline: Sequence[ApplicationRun], results: Sequence[Result]) -> Iterator[str]:
         clean_seconds = max(run.seconds for run in baseline)
         has_hung = any(result.outcome is Outcome.HUNG for result in results)
         if has_hung and 2 * clean_seconds > self._settings.timeout:

@@ -48,7 +48,8 @@ class CaseFaults:
     def __init__(self, cluster: Cluster, case: Case, timeout: float) -> None:
         self._cluster = cluster
         self._case = case
-        self._timeout = timeout
+        # The time for which a crash is delayed is not the application's.
+        self._timeout = timeout + sum(crash.words.get("delay", 0) for crash in case if crash.fault in _DROPS)
         self._faults: list[Fault] = []
         self._attempt_scope = trio.CancelScope()
         self._cluster_lock = trio.Lock()

@@ -66,3 +66,17 @@ def test_pair_may_crash_the_application_at_a_retry():
     cases, _ = select_cases("drop=after,crash=before", [build_attempt("Produce").requests], PLAN, replica_count=2)
 
     assert "drop=after@Produce#1+crash=before@Produce#2" in map(format_case, sample_pairs(cases, 10, seed=1))
+
+
+@pytest.mark.parametrize(
+    ("apis", "delays"),
+    [
+        pytest.param(["Fetch", "Produce", "OffsetCommit"], [6.0, 0], id="commit at the end"),
+        pytest.param(["Fetch", "OffsetCommit", "Produce"], [0, 0], id="earlier commit"),
+        pytest.param(["Produce"], [0, 0], id="no commit"),
+    ],
+)
+def test_crash_before_a_write_waits_for_an_auto_commit_that_the_baseline_did_not_reach(apis, delays):
+    cases, _ = select_cases("crash@Produce", [build_attempt(*apis).requests], PLAN, replica_count=2)
+
+    assert [injection.words.get("delay", 0) for (injection,) in cases] == delays

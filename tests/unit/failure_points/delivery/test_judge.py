@@ -84,6 +84,7 @@ def test_fault_that_did_not_trigger_is_not_counted():
     ("records", "attempts", "cause"),
     [
         ("a", [CRASHED, RELAY], "offsets are committed before the output"),
+        ("axy", [CRASHED, RELAY], "state that a restart loses"),
         ("a", [PRODUCER], "neither retried nor checked"),
         ("a", [build_attempt(build_request("Produce", acks=0))], "acks=0"),
         ("a", [build_attempt("Produce", build_request("EndTxn", committed=False))], "aborted transaction"),
@@ -137,3 +138,12 @@ def test_baseline_without_repeatable_output_is_rejected(first, second, has_outpu
         DeliveryJudge(
             build_run(first, RELAY), build_run(second, RELAY), exactly_once=False, has_output_topic=has_output_topic
         )
+
+
+@pytest.mark.parametrize(("commit_count", "warning_count"), [(0, 0), (1, 1), (2, 0)])
+def test_report_warns_of_a_consumer_that_commits_only_once(commit_count, warning_count):
+    consumer = build_attempt("Fetch", *["OffsetCommit"] * commit_count)
+
+    warnings = build_judge(consumer, has_output_topic=False).list_warnings()
+
+    assert ["auto.commit.interval.ms" in warning for warning in warnings] == [True] * warning_count

@@ -1,5 +1,6 @@
 """Options that cannot work are rejected before a broker starts, and a report's commands repeat the valid ones."""
 
+import os
 import re
 from pathlib import Path
 
@@ -23,6 +24,7 @@ CONSUMER = ["consume", "{bootstrap_server}", "{input_topic}"]
         ({"compare_pattern": "("}, "--compare-pattern: invalid regular expression"),
         ({"restarts": -1}, "--restarts: must not be below 0"),
         ({"input": "missing.txt"}, "--input missing.txt: No such file"),
+        ({"input": os.devnull}, "has no records, and no --setup fills {input_topic}"),
         ({"faults": "move"}, "--faults move: needs a second replica"),
         ({"faults": "kill@Produce"}, "broker-crash a broker"),
         ({"faults": "crash=later"}, "expected crash, crash=before or crash=after"),

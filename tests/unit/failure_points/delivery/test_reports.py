@@ -2,9 +2,12 @@
 
 from xml.etree import ElementTree
 
+import pytest
+
 from mockcontroller.failure_points.delivery.judge import DeliveryJudge
 from mockcontroller.failure_points.junit import write_junit
 from mockcontroller.failure_points.page import write_page
+from mockcontroller.failure_points.redaction import Redactor
 from mockcontroller.failure_points.report import Report
 
 from .runs import build_attempt, build_case, build_run
@@ -57,3 +60,17 @@ def test_run_that_proves_nothing_is_an_error_in_junit_and_json(tmp_path):
     assert ElementTree.parse(tmp_path / "junit.xml").find("testcase/error").get("message") == "the cluster failed"
     assert report.as_json()["error"] == "the cluster failed"
     assert report.as_json()["judged"] == ["exit-code", "records"]
+
+
+def test_junit_has_the_warnings(tmp_path):
+    write_junit(build_report("drop=before@Produce#1"), tmp_path / "junit.xml", "relay")
+
+    assert ElementTree.parse(tmp_path / "junit.xml").find("system-out").text == "a warning"
+
+
+@pytest.mark.parametrize(
+    "entry",
+    ["ssl.key.password=open, sesame", "2:ssl.key.password=open, sesame", 'sasl.jaas.config=M password="open, sesame";'],
+)
+def test_password_in_a_broker_property_is_hidden(entry):
+    assert "sesame" not in Redactor({"real_broker_property": [entry]}).text(entry)
