@@ -6,13 +6,14 @@ import (
 	"log"
 	"os"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func main() {
 	bootstrapServer, topic, settings := os.Args[1], os.Args[2], os.Args[3]
-	options := []kgo.Opt{kgo.SeedBrokers(bootstrapServer)}
+	options := []kgo.Opt{kgo.SeedBrokers(strings.Split(bootstrapServer, ",")...)}
 	if settings == "safe" {
 		// Idempotence has no option that enables it: it is on unless disabled.
 		options = append(options, kgo.RequiredAcks(kgo.AllISRAcks()))

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -25,7 +26,7 @@ func main() {
 
 func copyTopic(ctx context.Context, bootstrapServer, inputTopic, outputTopic, group string) error {
 	session, err := kgo.NewGroupTransactSession(
-		kgo.SeedBrokers(bootstrapServer),
+		kgo.SeedBrokers(strings.Split(bootstrapServer, ",")...),
 		kgo.ConsumerGroup(group),
 		kgo.ConsumeTopics(inputTopic),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),

@@ -5,6 +5,7 @@ import (
 	"log"
 	"os"
 	"strconv"
+	"strings"
 
 	"github.com/IBM/sarama"
 )
@@ -20,7 +21,7 @@ func main() {
 		// Idempotence requires this.
 		config.Net.MaxOpenRequests = 1
 	}
-	producer, err := sarama.NewSyncProducer([]string{bootstrapServer}, config)
+	producer, err := sarama.NewSyncProducer(strings.Split(bootstrapServer, ","), config)
 	if err != nil {
 		log.Fatal(err)
 	}
