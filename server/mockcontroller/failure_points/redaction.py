@@ -9,7 +9,9 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
 from kafkaproto.config.providers import ResolvedProperties
+from kafkaproto.schema.config_facts import config_facts
 from kafkaproto.secrets import HIDDEN
+from mockcontroller.node.real_brokers.properties import parse_property_option
 from mockcontroller.options.node_settings import read
 
 if TYPE_CHECKING:
@@ -27,8 +29,6 @@ _ASSIGNMENT = re.compile(rf"(?:{_PROPERTY_PREFIX}|{_FLAG_PREFIX}){_VALUE}", re.I
 _SECRET_NAME = re.compile(rf"[\w.-]*{_NAME}", re.IGNORECASE)
 # The password in `scheme://user:password@host`
 _URL_PASSWORD = re.compile(r"://[^\s/:@]*:([^\s/@]+)@")
-# `2:` in `2:ssl.key.password=secret`
-_BROKER_ID_PREFIX = re.compile(r"^\s*\d+\s*:\s*")
 _NEVER_MATCHES = "(?!)"
 _MIN_DISTINCTIVE_LENGTH = 8
 """A shorter password is hidden only where it stands alone, because it may be part of ordinary words."""
@@ -70,15 +70,27 @@ def _find_secrets_in_options(options: Mapping[str, Any]) -> Iterator[str]:
     for user in users:
         _, _, password = user.partition("=")
         yield password
-    broker_properties = options.get("real_broker_property", ())
-    if isinstance(broker_properties, str):
-        broker_properties = [broker_properties]
-    yield from _find_secrets_in_arguments(_BROKER_ID_PREFIX.sub("", entry) for entry in broker_properties)
+    if "real_broker_property" in options:
+        yield from _find_secrets_in_broker_properties(options["real_broker_property"])
     settings = ResolvedProperties(read(options.get("config"), options.get("override", ())))
     for name in settings:
         if _SECRET_NAME.fullmatch(name) or name.endswith("jaas.config"):
             with suppress(ValueError):  # unresolvable, and so unused
                 yield from _find_secrets_in_arguments([f"{name}={settings[name].strip()}"])
+
+
+def _find_secrets_in_broker_properties(entries: str | Iterable[str]) -> Iterator[str]:
+    broker_properties = parse_property_option(entries)
+    for properties in (broker_properties.shared, *broker_properties.by_broker.values()):
+        for name, value in properties.items():
+            if name in config_facts("broker"):
+                is_secret = config_facts("broker")[name]["sensitive"]
+            else:
+                # Only its name tells whether a plugin's property is a secret.
+                is_secret = re.search(rf"{_NAME}$|secret", name, re.IGNORECASE) is not None
+            if is_secret:
+                yield value
+            yield from _find_secrets_in_arguments([value])
 
 
 def _find_secrets_in_arguments(arguments: Iterable[str]) -> Iterator[str]:

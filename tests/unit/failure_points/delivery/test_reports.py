@@ -70,7 +70,13 @@ def test_junit_has_the_warnings(tmp_path):
 
 @pytest.mark.parametrize(
     "entry",
-    ["ssl.key.password=open, sesame", "2:ssl.key.password=open, sesame", 'sasl.jaas.config=M password="open, sesame";'],
+    [
+        "ssl.key.password=open, sesame",
+        "2:ssl.key.password = open, sesame",
+        "delegation.token.secret.key=open, sesame",
+        "plug:in.secret.access.key=open;sesame",
+        'sasl.jaas.config=M password="open, sesame";',
+    ],
 )
 def test_password_in_a_broker_property_is_hidden(entry):
     assert "sesame" not in Redactor({"real_broker_property": [entry]}).text(entry)
