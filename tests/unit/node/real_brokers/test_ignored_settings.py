@@ -57,6 +57,7 @@ def test_an_option_that_real_brokers_do_not_take_over_gets_a_warning(options, su
         {"idle_timeout_ms": 1000, "real_broker_property": "connections.max.idle.ms=1000"},
         {"idle_timeout_ms": 1000, "real_broker_property": "1:connections.max.idle.ms=1000"},
         {"real_broker_property": "my:plugin=1"},
+        {"release": "4.0", "real_broker_property": "metadata.log.segment.min.bytes=8388608"},
         {"broker_session_timeout_ms": 3000, "real_broker_property": "broker.session.timeout.ms=3000"},
         {"real_broker_property": ["num.partitions=3", "compression.type=lz4", "my.plugin.setting=1"]},
     ],
