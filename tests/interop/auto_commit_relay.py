@@ -1,11 +1,14 @@
-"""Copies a topic with default settings, which commit in the background. Arguments: SERVERS INPUT OUTPUT GROUP."""
+"""Copies a topic, and commits in the background. Arguments: BOOTSTRAP_SERVER INPUT OUTPUT GROUP [NAME=VALUE ...].
+
+The further arguments are the producer's settings.
+"""
 
 import sys
 
 from confluent_kafka import Consumer, KafkaError, Producer
 
-servers, source, target, group = sys.argv[1:]
-producer = Producer({"bootstrap.servers": servers})
+servers, source, target, group, *entries = sys.argv[1:]
+producer = Producer({"bootstrap.servers": servers, **dict(entry.split("=") for entry in entries)})
 consumer = Consumer(
     {"bootstrap.servers": servers, "group.id": group, "auto.offset.reset": "earliest", "enable.partition.eof": True}
 )

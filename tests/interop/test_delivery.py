@@ -29,6 +29,7 @@ TRANSACTIONAL_RELAY = [
     *(sys.executable, str(PROGRAMS / "confluent_transactional_relay.py")),
     *("{bootstrap_server}", "{input_topic}", "{output_topic}", "{group}"),
 ]
+AUTO_COMMIT_RELAY = [sys.executable, str(Path(__file__).with_name("auto_commit_relay.py")), *TRANSACTIONAL_RELAY[2:]]
 WITHOUT_TIME = " .*"
 BELOW_SESSION_TIMEOUT_S = 30
 """A rerun hangs at this timeout if it must wait for the session or the transaction of the killed process."""
@@ -141,13 +142,19 @@ def test_crashed_broker_is_back_for_the_next_case_and_a_setup_fills_each_input()
 
 
 def test_loss_by_auto_commit_is_found_although_the_input_is_short(every_fault):
-    relay = [sys.executable, str(Path(__file__).with_name("auto_commit_relay.py")), *TRANSACTIONAL_RELAY[2:]]
-
     with pytest.warns(UserWarning, match="committed only at the end"):
-        every_fault(relay, real_brokers=1, faults="drop=before@Produce#1")
-    report = mockcontroller.every_fault(relay, real_brokers=1, faults="crash=before@Produce#1")
+        every_fault(AUTO_COMMIT_RELAY, real_brokers=1, faults="drop=before@Produce#1")
+    report = mockcontroller.every_fault(AUTO_COMMIT_RELAY, real_brokers=1, faults="crash=before@Produce#1")
 
     assert list_verdicts(report) == {"crash=before@Produce#1": "lost 3/3"}
+
+
+def test_application_that_gives_up_a_delayed_request_is_crashed_at_once():
+    relay = [*AUTO_COMMIT_RELAY, "request.timeout.ms=1000", "socket.timeout.ms=1000"]
+
+    (result,) = every_fault(relay, real_brokers=1, faults="crash=before@Produce#1").results
+
+    assert "the application is killed" in result.delivery.timeline
 
 
 def test_crash_kills_a_child_in_another_process_group():

@@ -34,8 +34,6 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
         subtests = None
 
     def check_report(report: Report) -> Report:
-        for warning in report.warnings:
-            warnings.warn(warning, stacklevel=3)
         if subtests is not None:
             for result in report.results:
                 with subtests.test(result.name):
@@ -44,6 +42,9 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
             pytest.fail(f"{report}{report.error or ''}", pytrace=False)
         if report.error is not None:
             pytest.fail(report.error, pytrace=False)
+        # These come last, since a filter may turn the first one into an exception.
+        for warning in report.warnings:
+            warnings.warn(warning, stacklevel=3)
         return report
 
     def run(function: Callable[[Any], object] | Sequence[str], **options: Any) -> Report:

@@ -38,6 +38,8 @@ _WAITING_APIS = READ_APIS | {"JoinGroup", "SyncGroup"}
 _QUIET_S = 0.05
 _DRAIN_TIMEOUT_S = 5.0
 """Limits the wait for a request that a fault holds or delays."""
+_WATCHED_CRASHES = 3
+"""Whether an application survives depends on its command and not on the case, so the first crashes show it."""
 _SURVIVAL_WATCH_S = 2.0
 """Longer than the first reconnect backoff of the common clients."""
 _UNACKNOWLEDGED_QUIET_S = 0.5
@@ -107,7 +109,7 @@ class ApplicationRunner:
         self._client = DirectClient(mock.cluster)
         self._topics = TopicAccess(self._client)
         self._run_numbers = count(1)
-        self._is_known_to_die = False
+        self._watches_left = _WATCHED_CRASHES
         mock.received.with_completions = True
 
     async def prepare(self) -> None:
@@ -136,9 +138,10 @@ class ApplicationRunner:
         records = await self._read_output(attempts, names)
         # The application may have created topics too, and each slows down the cluster.
         await self._topics.delete(self._topics.list_names() - earlier_topics)
-        return ApplicationRun(
-            attempts, records, faults.all_triggered, faults.obstacles, seconds=trio.current_time() - start_time
-        )
+        # A process that does not wait for a response may exit before the crash at that request.
+        has_missed_crash = sum(attempt.has_crashed for attempt in attempts) < faults.crash_count
+        all_triggered = faults.all_triggered and not has_missed_crash
+        return ApplicationRun(attempts, records, all_triggered, faults.obstacles, trio.current_time() - start_time)
 
     async def _create_topics(self) -> dict[str, str]:
         """Prepare the topics of a new run, and return the value of each placeholder."""
@@ -180,9 +183,9 @@ class ApplicationRunner:
         self._mock.clear()
         keeps_stdout = not self._application.has_output_topic
         result = await run_process(arguments, faults.begin_attempt(), keeps_stdout=keeps_stdout)
-        # A process may exit by itself before a crash at its last request reaches it.
         has_crashed = faults.has_crashed and result.exit is None
-        if has_crashed and not self._is_known_to_die:
+        if has_crashed and self._watches_left:
+            self._watches_left -= 1
             await self._verify_death()
         await self._drain()
         # Otherwise an application that fails fast would use up its restarts while a broker is down.
@@ -207,7 +210,6 @@ class ApplicationRunner:
                 "the application still sends requests after a crash has killed the command, as it does in a container; "
                 "end it, and run it directly or leave crash out of --faults"
             )
-        self._is_known_to_die = True
 
     def _list_requests(self) -> list[ReceivedRequest]:
         """Return the application's requests. The history also has those of the brokers to the controller."""

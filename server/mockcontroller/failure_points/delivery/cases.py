@@ -135,6 +135,17 @@ def _wait_for_auto_commit(cases: list[Case], requests: Sequence[ReceivedRequest]
     return [tuple(map(delay, case)) for case in cases]
 
 
+def remove_crash_delays(case: Case) -> Case:
+    """Return the case without the delays that `select_cases` has added."""
+
+    def remove_delay(injection: Injection) -> Injection:
+        if injection.fault != CRASH_BEFORE:
+            return injection
+        return injection._replace(words={name: value for name, value in injection.words.items() if name != "delay"})
+
+    return tuple(map(remove_delay, case))
+
+
 def _check_against_cluster(case: Case, plan: Plan) -> None:
     for injection in case:
         if injection.fault not in DELIVERY_FAULTS:

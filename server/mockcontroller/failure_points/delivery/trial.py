@@ -15,7 +15,7 @@ from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.failure_points.case_runs import Progress, check_success, count_progress, run_case
 from mockcontroller.failure_points.client_under_test import ClientUnderTest, Command
 from mockcontroller.failure_points.delivery.application import Application, ApplicationRun, ApplicationRunner
-from mockcontroller.failure_points.delivery.cases import check_fault_names, select_cases
+from mockcontroller.failure_points.delivery.cases import check_fault_names, remove_crash_delays, select_cases
 from mockcontroller.failure_points.delivery.judge import DeliveryJudge
 from mockcontroller.failure_points.points import Case, format_case, number_requests, sample_pairs
 from mockcontroller.failure_points.report import Outcome, Report, Result
@@ -138,7 +138,12 @@ class _Trial:
 
     async def _run_case_once(self, case: Case, judge: DeliveryJudge) -> Result:
         with unwrap_exception_group():
-            return judge.judge(case, await self._runner.run(case))
+            run = await self._runner.run(case)
+            prompt_case = remove_crash_delays(case)
+            if not run.all_triggered and prompt_case != case:
+                # The application may have given up the delayed request, and ended before its crash.
+                run = await self._runner.run(prompt_case)
+        return judge.judge(case, run)
 
     def _warn_of_short_timeout(self, baseline: Sequence[ApplicationRun], results: Sequence[Result]) -> Iterator[str]:
         clean_seconds = max(run.seconds for run in baseline)

@@ -60,8 +60,13 @@ class CaseFaults:
 
     @property
     def all_triggered(self) -> bool:
-        """Whether each fault has had its effect."""
+        """Whether each fault has triggered without an obstacle. A crash may still have come after the process's end."""
         return all(fault.hits for fault in self._faults) and not self.obstacles
+
+    @property
+    def crash_count(self) -> int:
+        """The number of crashes in the case."""
+        return sum(injection.fault in _DROPS for injection in self._case)
 
     @property
     def obstacles(self) -> list[str]:
