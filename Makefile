@@ -248,7 +248,7 @@ suites-test: setup ## the integration suites of kafka-python and franz-go, with 
 failure-points: setup ## how clients handle every fault, into docs/reference/client-fault-results.md (needs Go, Node and Rust)
 	$(BIN)/python -m tests.clients.failure_points
 
-delivery-test: setup ## the verdicts on 16 producers and relays, into docs/reference/delivery.md (needs Go; about an hour)
+delivery-test: setup ## the verdicts on 16 producers and relays, into docs/reference/delivery.md (needs Go; about half an hour)
 	$(BIN)/python -m tests.clients.delivery
 
 wireshark-test: setup ## more than 10,000 random messages in tshark, compared with the codec (ROUNDS=20, KAFKAPROTO_SEED=n)
