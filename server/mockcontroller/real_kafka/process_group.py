@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import signal
 import sys
-from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -36,15 +35,18 @@ def kill_session(leader: subprocess.Popen[bytes] | trio.Process) -> None:
         return
     killed_pids: set[int] = set()
     # A process may start another one before it dies.
-    while pids := set(_list_session(leader.pid)) - killed_pids:
+    while pids := _list_session(leader.pid) - killed_pids:
         for pid in pids:
             with suppress(ProcessLookupError, PermissionError):
                 os.kill(pid, signal.SIGKILL)
         killed_pids |= pids
 
 
-def _list_session(session_id: int) -> Iterator[int]:
-    for entry in Path("/proc").glob("[0-9]*"):
-        with suppress(OSError):
-            if sys.platform == "linux" and os.getsid(int(entry.name)) == session_id:
-                yield int(entry.name)
+def _list_session(session_id: int) -> set[int]:
+    pids: set[int] = set()
+    if sys.platform == "linux":
+        for entry in Path("/proc").glob("[0-9]*"):
+            with suppress(OSError):
+                if os.getsid(int(entry.name)) == session_id:
+                    pids.add(int(entry.name))
+    return pids
