@@ -16,8 +16,8 @@ _GENERAL_CAUSES = {
     Outcome.UNEXPECTED: "the output depends on state that a restart loses or on the size of a batch, or an error "
     "message is among it; derive each record from its input alone, or select a part with --compare-pattern",
     Outcome.FAILED: "every restart fails too, as on state that the first failure left behind; see its last output",
-    Outcome.HUNG: "it waits without a timeout for a response that never comes, or for a number of records of which "
-    "an earlier attempt has consumed some; give blocking calls a timeout, and end at the input's end offsets",
+    Outcome.HUNG: "it ignores an error after which its client stalls, blocks without a timeout, or waits for a count "
+    "of records that a restart cannot reach; exit on errors, set timeouts, and end at the input's end offsets",
 }
 
 

@@ -67,7 +67,7 @@ class DeliveryJudge:
             exit=run.result.exit,
             output=run.result.output,
             requests=list_nearby_requests(case, run),
-            difference=[*run.obstacles, *difference.describe()],
+            difference=[*run.obstacles, *difference.describe(is_complete=run.result.exit == 0)],
             delivery=delivery,
         )
 

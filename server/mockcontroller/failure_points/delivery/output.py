@@ -83,9 +83,13 @@ class OutputDifference(NamedTuple):
             unexpected=Counter({text: number for text, number in surplus.items() if text not in expected_counts}),
         )
 
-    def describe(self) -> list[str]:
-        """Return a line for each kind of difference, with its number and examples."""
-        kinds = {"lost": self.lost, "unexpected": self.unexpected, "duplicated": self.duplicated}
+    def describe(self, *, is_complete: bool) -> list[str]:
+        """Return a line for each kind of difference, with examples. An incomplete output has lost nothing yet."""
+        kinds = {
+            "lost" if is_complete else "missing": self.lost,
+            "unexpected": self.unexpected,
+            "duplicated": self.duplicated,
+        }
         return [f"{texts.total():,} {kind}: {format_examples(texts)}" for kind, texts in kinds.items() if texts]
 
 

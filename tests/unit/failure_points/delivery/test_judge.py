@@ -47,6 +47,10 @@ def test_difference_counts_each_kind_with_examples():
     assert result.as_json()["delivery"].items() >= {"lost": 5, "unexpected": 2, "duplicated": 2}.items()
 
 
+def test_records_after_a_hang_are_missing_and_not_lost():
+    assert judge(build_run("ab", build_attempt("Produce", exit_code=None))).difference == ["1 missing: c"]
+
+
 def test_one_of_two_equal_records_can_be_lost():
     assert judge(build_run("ab", RELAY), expected="aab").difference == ["1 lost: a"]
     assert "1 of the 3 compared records" in next(build_judge(expected="aab").list_warnings())
