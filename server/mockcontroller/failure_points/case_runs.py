@@ -56,7 +56,8 @@ async def run_case(
     failed = [result for result in triggered if not result.right]
     duplicated = [result for result in triggered if result.outcome is Outcome.DUPLICATED]
     judged = [result for result in triggered if not result.offline]
-    most_informative = failed or duplicated or judged or triggered or results
+    unexplained = [result for result in results if result.is_unexplained]
+    most_informative = failed or duplicated or judged or triggered or unexplained or results
     return most_informative[0]._replace(wrong=len(failed), tries=len(triggered or results))
 
 

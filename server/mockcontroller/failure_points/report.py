@@ -122,6 +122,13 @@ class Result(NamedTuple):
         return self.outcome is not Outcome.NOT_MET and not self.offline
 
     @property
+    def is_unexplained(self) -> bool:
+        """With real brokers, whether the run failed or its output differed, although not all faults triggered."""
+        if self.delivery is None or self.outcome is not Outcome.NOT_MET:
+            return False
+        return self.exit != 0 or self.delivery.lost > 0 or self.delivery.unexpected > 0
+
+    @property
     def shown(self) -> str:
         """The text of its cell."""
         if self.offline:

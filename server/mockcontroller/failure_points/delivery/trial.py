@@ -120,6 +120,11 @@ class _Trial:
         if error is None and not any(result.is_counted for result in results):
             error = "no fault triggered, so nothing was tested"
 
+        warnings += [
+            f"{result.name} is not counted since it did not trigger, but the run failed or its output differed"
+            for result in results
+            if result.is_unexplained
+        ]
         return Report(
             points=list(number_requests(baseline[0].requests)),
             results=results,

@@ -85,6 +85,15 @@ def test_fault_that_did_not_trigger_is_not_counted():
 
 
 @pytest.mark.parametrize(
+    ("records", "exit_code", "is_unexplained"), [("abc", 0, False), ("a", 0, True), ("abc", None, True)]
+)
+def test_loss_or_hang_without_a_triggered_fault_is_noticed(records, exit_code, is_unexplained):
+    run = build_run(records, build_attempt("Produce", exit_code=exit_code), all_triggered=False)
+
+    assert judge(run).is_unexplained == is_unexplained
+
+
+@pytest.mark.parametrize(
     ("records", "attempts", "cause"),
     [
         ("a", [CRASHED, RELAY], "offsets are committed before the output"),
