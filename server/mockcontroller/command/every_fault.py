@@ -127,14 +127,15 @@ def main(argv: Sequence[str]) -> int:
     except (ValueError, OSError) as error:
         parser.error(str(error))
 
+    report = redactor.report(report)
     _write_reports(
-        redactor.report(report),
+        report,
         own_arguments=[redactor.text(argument) for argument in own_arguments],
         command=[redactor.text(argument) for argument in command],
         **report_options,
     )
     if report.error is not None:
-        print_error(_NAME, redactor.text(report.error))
+        print_error(_NAME, report.error)
     if report.wrong:
         return EXIT_WRONG
     return EXIT_RIGHT if report.error is None else EXIT_USAGE

@@ -126,7 +126,7 @@ async def aevery_fault(
         command = [redactor.text(word) for word in client.words]
         report = report._replace(commands=format_rerun_commands(report, own_arguments, command))
     if report.error is not None and not report.wrong:
-        raise BaselineFailedError(f"{redactor.text(report.error)}\n{report}")
+        raise BaselineFailedError(f"{report.error}\n{report}")
     return report
 
 

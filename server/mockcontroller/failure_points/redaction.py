@@ -49,12 +49,13 @@ class Redactor:
         return self._pattern.sub(HIDDEN, text)
 
     def report(self, report: Report) -> Report:
-        """Return the report without passwords in the client's output."""
+        """Return the report without passwords in the client's output, or in the error of the run."""
         results = [
             result._replace(output=self.text(result.output), difference=[*map(self.text, result.difference)])
             for result in report.results
         ]
-        return report._replace(results=results)
+        error = None if report.error is None else self.text(report.error)
+        return report._replace(results=results, error=error)
 
 
 def _build_pattern(secret: str) -> str:

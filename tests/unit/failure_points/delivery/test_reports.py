@@ -80,3 +80,9 @@ def test_junit_has_the_warnings(tmp_path):
 )
 def test_password_in_a_broker_property_is_hidden(entry):
     assert "sesame" not in Redactor({"real_broker_property": [entry]}).text(entry)
+
+
+def test_password_in_the_error_of_a_run_is_hidden():
+    report = build_report(error="broker 1 has exited: wonderland")
+
+    assert "wonderland" not in Redactor({"sasl_user": "alice=wonderland"}).report(report).error
