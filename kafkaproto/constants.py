@@ -24,6 +24,9 @@ METADATA_TOPIC_ID: Final = uuid.UUID(int=1)
 METADATA_PARTITION: Final = f"{METADATA_TOPIC}-0"
 """The name of the directory of the metadata topic's only partition."""
 
+DEBUGGING_REPLICA_ID: Final = -2
+"""With this replica id, any replica responds to ListOffsets, and with its log end offset."""
+
 # The topics of the coordinators.
 OFFSETS_TOPIC: Final = "__consumer_offsets"
 TRANSACTIONS_TOPIC: Final = "__transaction_state"

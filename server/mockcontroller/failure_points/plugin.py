@@ -3,7 +3,7 @@
     def test_it_survives_everything(every_fault):
         every_fault(unregister, register=["9990=4.0"])
 
-This module is loaded by every run of pytest in an environment that has the package, so it imports nothing but pytest.
+Every run of pytest loads this module if the package is installed, so it imports no other package than pytest.
 """
 
 from __future__ import annotations

@@ -11,6 +11,7 @@ import io
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from kafkaupgrade.text.wording import format_count
 from mockcontroller.failure_points.client_output import last_lines
 from mockcontroller.failure_points.points import Case, Point, format_case
 
@@ -71,7 +72,7 @@ SHARED_OUTCOMES = (Outcome.SAME, Outcome.HUNG, Outcome.NOT_MET)
 
 
 class Delivery(NamedTuple):
-    """The details of a run with real brokers. The first three fields are numbers of records."""
+    """The details of a run with real brokers. The first three fields count records, also after a failure or hang."""
 
     lost: int
     duplicated: int
@@ -318,7 +319,7 @@ class Report(NamedTuple):
             totals.append(f"{offline_count} {OFFLINE}")
         noun = "case" if len(self.results) == 1 else "cases"
         if self.record_count is not None:
-            noun += f" with {self.record_count:,} output record{'' if self.record_count == 1 else 's'}"
+            noun += f" with {format_count(self.record_count, 'output record')}"
         return f"{len(self.results)} {noun} in {self.seconds:.1f} s: {', '.join(totals)}"
 
 

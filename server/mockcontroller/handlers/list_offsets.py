@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.constants import DEBUGGING_REPLICA_ID, AclOperation
 from kafkaproto.messages import ListOffsetsRequest, ListOffsetsResponse
 from kafkaproto.messages.list_offsets_request import ListOffsetsTopic
 from kafkaproto.messages.list_offsets_response import ListOffsetsPartitionResponse, ListOffsetsTopicResponse
@@ -35,8 +35,6 @@ _FIRST_VERSIONS = {
 """The first request version that supports each special timestamp."""
 
 _LEADER_EPOCH_VERSION = 4
-_DEBUGGING_REPLICA_ID = -2
-"""A client with this replica id may also query followers."""
 
 
 @reads(ApiKey.LIST_OFFSETS, listener="broker")
@@ -44,7 +42,7 @@ def list_offsets(node: NodeState, context: RequestContext) -> DeferredResult:
     """Return 0 as the earliest and the latest offset. No other timestamp has an offset, since every log is empty."""
     request = context.request.body
     assert isinstance(request, ListOffsetsRequest)
-    leader_only = request.replica_id != _DEBUGGING_REPLICA_ID
+    leader_only = request.replica_id != DEBUGGING_REPLICA_ID
     results = (_look_up_topic(node, context, topic, leader_only=leader_only) for topic in request.topics)
     return respond_paced(results, lambda topics: ListOffsetsResponse(topics=topics))
 

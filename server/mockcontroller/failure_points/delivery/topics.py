@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from kafkaproto.constants import COORDINATOR_TOPICS
+from kafkaproto.constants import COORDINATOR_TOPICS, DEBUGGING_REPLICA_ID
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages import (
     CreateTopicsRequest,
@@ -48,8 +48,6 @@ _FETCH_BYTES = 2**20
 _FETCH_WAIT_MS = 50
 _READ_COMMITTED = 1
 _LATEST_TIMESTAMP = -1
-_DEBUGGING_REPLICA_ID = -2
-"""With this replica id, ListOffsets returns the log end offset instead of the high watermark."""
 
 
 class TopicAccess:
@@ -120,7 +118,7 @@ class TopicAccess:
         for index in self._get_topic(name).partitions:
             partition = ListOffsetsPartition(partition_index=index, timestamp=_LATEST_TIMESTAMP)
             topics = [ListOffsetsTopic(name=name, partitions=[partition])]
-            request = ListOffsetsRequest(replica_id=_DEBUGGING_REPLICA_ID, topics=topics)
+            request = ListOffsetsRequest(replica_id=DEBUGGING_REPLICA_ID, topics=topics)
             response = await self._client.request(partial(self._find_leader, name, index), request, ListOffsetsResponse)
             end_offsets[index] = response.topics[0].partitions[0].offset
         return end_offsets

@@ -136,9 +136,8 @@ class _Trial:
 
     async def _run_without_faults(self) -> ApplicationRun:
         run = await self._runner.run()
-        if run.result.exit is None:
-            check_success(run.result, "the command must end by itself, but without any fault it")
-        check_success(run.result, "without any fault it")
+        reminder = "the command must end by itself, but " if run.result.exit is None else ""
+        check_success(run.result, f"{reminder}without any fault it")
         return run
 
     async def _run_case_once(self, case: Case, judge: DeliveryJudge) -> Result:
