@@ -7,6 +7,9 @@ To pin the next release, run these commands in a checkout of its commit, with ``
     python -m tests.compatibility.state_files > tests/compatibility/data/state-files/$R.json
     python -m tests.compatibility.record $R
 
+Before you record, add cases for what the release newly offers. For a new version of the state file, also store one that
+fills every field, like ``FILLED_STATE`` in ``test_state_files.py``.
+
 Then list the release and its number in ``docs/dev/releases.md``. The tests find the new files.
 
 To add a case for a past release, copy this directory into a checkout of that release and record there, with

@@ -12,7 +12,21 @@ from tests.compatibility.upgrade_reports import UNSTABLE_KEYS, parse_report
 from tests.unit.control.harness import control_port
 
 # The recording of kafka-upgrade has the content of a report.
-EVENT_PROSE = {"message", "time", "report", "seen", "goOn", "goBack", "changes"}
+EVENT_PROSE = {
+    "message",
+    "time",
+    "report",
+    "seen",
+    "goOn",
+    "goBack",
+    "changes",
+    "goBackScript",
+    "verified",
+    "notVerified",
+    "newDefaults",
+    "elapsedSeconds",
+    "remainingSeconds",
+}
 
 # COMMAND keeps its input, and restarts a node through the control port.
 RESTART_SCRIPT = """\

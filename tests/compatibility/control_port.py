@@ -1,4 +1,4 @@
-"""Status codes and JSON of every route of the control port."""
+"""Status codes and JSON of the control port's routes, except those that need real brokers."""
 
 import re
 from http import HTTPStatus
@@ -51,12 +51,15 @@ def record_lifecycle_routes(record_request, cluster_path):
     record_request(f"POST {cluster_path}/nodes/3/start")
     record_request(f"POST {cluster_path}/fork", {})
     record_request(f"POST {cluster_path}/reset")
+    record_request(f"POST {cluster_path}/nodes/2/kill")
+    record_request(f"POST {cluster_path}/nodes/2/start", {"unknown": 1}, note="invalid")
+    record_request(f"POST {cluster_path}/nodes/2/start", {"release": "4.2"}, note="with another release")
     record_request(f"DELETE {cluster_path}")
     record_request(f"GET {cluster_path}", note="deleted")
 
 
 def record_control_port():
-    """Call every route, and return the status and masked body by request."""
+    """Call the routes, and return the status and masked body by request."""
     results = {}
     with control_port() as port:
 

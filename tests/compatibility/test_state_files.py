@@ -5,6 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from kafkaupgrade.rollout.state.records import EndOffset, Evidence, ListenerStage, TopicKey
+from kafkaupgrade.rollout.state.state_file import read_state, write_state
 from tests.compatibility.recordings import find_differences
 from tests.compatibility.state_files import resume
 
@@ -13,6 +15,11 @@ STAGES = {
     for path in sorted(Path(__file__).parent.glob("data/state-files/*.json"))
     for name, stage in json.loads(path.read_text()).items()
 }
+FILLED_STATE = Path(__file__).with_name("data") / "f9445b3_filled_state.json"
+"""What ``write_state`` of 0.6.0 wrote for an invented state with a value in every field.
+
+Modelled nodes respond to no request, so their rollouts leave parts empty, such as most of a broker's evidence.
+"""
 
 
 @pytest.mark.parametrize("name", STAGES)
@@ -22,10 +29,48 @@ def test_released_state_file_resumes_with_the_same_changes_and_endings(name, tmp
     assert not differences, "\n".join(differences)
 
 
-def test_released_state_files_have_each_stage_and_fill_each_part():
-    states = [json.loads(stage["file"]) for name, stage in STAGES.items() if name.startswith("8f642ac")]
+@pytest.mark.parametrize(
+    ("release", "stages", "empty_keys"),
+    [
+        ("8f642ac", {"launched", "returned", "failed"}, set()),
+        ("f9445b3", {"queued", "launched", "returned", "failed"}, {"replaced_goals"}),
+    ],
+)
+def test_released_state_files_have_each_stage_and_fill_each_part(
+    release: str, stages: set[str], empty_keys: set[str]
+) -> None:
+    """`FILLED_STATE` has values for ``empty_keys``."""
+    states = [json.loads(stage["file"]) for name, stage in STAGES.items() if name.startswith(release)]
     pending = [restart for state in states for restart in state["progress"]["pending"]]
 
-    assert {restart["stage"] for restart in pending} == {"launched", "returned", "failed"}
+    assert {restart["stage"] for restart in pending} == stages
     for objects in (states, pending, [state["progress"] for state in states]):
-        assert {key for entry in objects for key, value in entry.items() if value} == objects[0].keys()
+        assert {key for entry in objects for key, value in entry.items() if value} == objects[0].keys() - empty_keys
+
+
+def test_filled_state_file_keeps_every_value_when_it_is_read_and_written(tmp_path: Path) -> None:
+    released = json.loads(FILLED_STATE.read_text())
+    del released["version"]
+    path = tmp_path / "state.json"
+
+    write_state(path, read_state(FILLED_STATE))
+
+    assert list(find_differences(released, json.loads(path.read_text()))) == []
+
+
+def test_filled_state_file_gives_all_evidence_of_its_broker() -> None:
+    assert read_state(FILLED_STATE).pending[1].evidence == Evidence(
+        announced_configs={"num.io.threads": "16", "log.retention.hours": None},
+        directory_ids=frozenset({"AAAAAAAAAAAAAAAAAAAD7A"}),
+        full_paths=frozenset({"/var/lib/kafka"}),
+        end_offsets={
+            TopicKey("payments", "AAAAAAAAAAAAAAAAAAAH0A"): [EndOffset(partition=1, offset=250, leader_epoch=3)]
+        },
+        offsets_gap="that needs DESCRIBE permission on each topic",
+        listeners={
+            "CLIENT": frozenset(map(ListenerStage, ("own-address", "connection", "names", "dates", "api-versions")))
+        },
+        led_partitions={"orders": [0, 2]},
+        served_offsets_partitions=frozenset({7, 9}),
+        failed_offsets_partitions=frozenset({8}),
+    )

@@ -112,6 +112,7 @@ def record_combined_nodes(transcript: Transcript) -> None:
         create_topic(cluster, "strict", min_isr=3)
         record_report(transcript, "ok-to-stop -C $unreplicated --node-id 2")
         record_report(transcript, "ok-to-stop -C $unreplicated --node-id 2 --accept-unavoidable")
+        record_report(transcript, "ok-to-stop -C $unreplicated --node-id 2 --accept-outage single,strict")
 
         deny_log(cluster)
         record_report(transcript, "check -C $without_log --release-version 4.2")
