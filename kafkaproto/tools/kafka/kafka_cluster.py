@@ -60,7 +60,7 @@ with Kafka's own software alone, in a dynamic quorum (docs/reference/decommissio
 _REREGISTER_ADVICE = "on stock Kafka, add --reregister (see --help)"
 
 _ADVICE_BY_ERROR_NAME = {
-    "CLUSTER_AUTHORIZATION_FAILED": "ask for the permission ALTER on the cluster",
+    "CLUSTER_AUTHORIZATION_FAILED": "run it as a super user, or as a user with the permission ALTER on the cluster",
     "UNSUPPORTED_VERSION": f"it needs metadata.version 3.7-IV0, and stock 4.4 needs 4.4-IV2; {_REREGISTER_ADVICE}",
     "NOT_CONTROLLER": "try again when the quorum has elected a leader",
     "INVALID_REQUEST": (

@@ -1,11 +1,16 @@
-"""The client settings of the guide connecting.md authenticate as they stand."""
+"""The client settings of the guide connecting.md authenticate as they stand, and its ACLs come with their warning."""
 
+import re
 import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
 
 from tests.unit.tools.command_lines import run_line
 
 from .console import ROOT
-from .pages import find_files
+from .pages import find_files, read_manual
 
 
 def test_guides_quoted_password_authenticates(make_mock_controller, monkeypatch, tmp_path):
@@ -19,3 +24,23 @@ def test_guides_quoted_password_authenticates(make_mock_controller, monkeypatch,
 
     assert result.code == 0, result.out + result.err
     assert f"Cluster ID: {mock.cluster_id}" in result.out
+
+
+def test_each_page_that_adds_an_acl_warns_first_and_never_grants_everyone() -> None:
+    addition = re.compile(r"--allow-principal|\.create_acls\(")
+    pages = {name: page for name, page in read_manual().items() if addition.search(page)}
+
+    assert pages
+    for name, page in pages.items():
+        assert "allow.everyone.if.no.acl.found" in addition.split(page)[0], name
+        assert not re.search(r"--allow-principal\W+User:\*", page), name
+
+
+@pytest.mark.parametrize("line", ["allow.everyone.if.no.acl.found = true", "KAFKA_ALLOW_EVERYONE_IF_NO_ACL_FOUND=true"])
+def test_guides_search_finds_the_setting_in_properties_and_environment_files(line: str, tmp_path: Path) -> None:
+    script = find_files(read_manual()["docs/guides/upgrades/connecting.md"])["find-default-access.sh"]
+    (tmp_path / "server.properties").write_text(f"node.id=1\n{line}\n")
+
+    output = subprocess.check_output(["sh", "-c", script.replace("/etc/kafka/", "")], cwd=tmp_path, text=True)
+
+    assert output == f"{line}\n"
