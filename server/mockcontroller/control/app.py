@@ -209,7 +209,7 @@ def _parse_parameter(name: str, text: str, type_: type) -> object:
 
 
 async def _read_body(request: Request) -> dict[str, Any]:
-    """Read the request's JSON object. An empty body counts as an empty object."""
+    """Read the request's JSON object. An empty body or ``null`` counts as an empty object."""
     data = b""
     async with aclosing(request.stream()) as stream:
         async for chunk in stream:
@@ -220,6 +220,9 @@ async def _read_body(request: Request) -> dict[str, Any]:
         body = parse_json(decode_text(data) or "{}")
     except ValueError as error:
         raise OptionError(f"request body: {error}") from None
+    # A client that always encodes its argument sends null for "no value".
+    if body is None:
+        return {}
     if not isinstance(body, dict):
         raise OptionError("the body must be a JSON object, such as {}")
     return body

@@ -5,6 +5,7 @@ Requirement ids, such as P2, are defined in docs/dev/requirements.md.
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +14,7 @@ import trio
 
 from kafkaproto.client import AdminClient
 from mockcontroller.control.clusters import Clusters
+from mockcontroller.control.routes import OPERATIONS, Operation
 from mockcontroller.node.plan import Plan
 from tests.unit.control.harness import ControlPortClient
 
@@ -189,3 +191,23 @@ async def test_failure_of_one_cluster_leaves_the_others_running(caplog: pytest.L
         assert clusters[other].active_id == DEFAULT_NODE_ID
         nursery.cancel_scope.cancel()
     assert f"cluster {failing} failed; the others keep running" in caplog.text
+
+
+@pytest.mark.parametrize("body", [b"", b"{}", b"null", b" null\n"])
+def test_null_and_empty_bodies_mean_no_options(port: ControlPortClient, body: bytes) -> None:
+    status, cluster = port.request("POST", "/clusters", body)
+    assert status == 201
+    assert port.request("DELETE", f"/clusters/{cluster['id']}", body).status == 204
+
+    path = f"/clusters/{port.start_cluster(nodes=NODES)['id']}"
+    for action in ("nodes/3001/kill", "nodes/3001/start", "nodes/3001/elect", "reset"):
+        assert port.request("POST", f"{path}/{action}", body).status == 200, action
+    assert port.request("POST", f"{path}/fork", body).status == 201
+
+
+@pytest.mark.parametrize("operation", OPERATIONS, ids=lambda operation: operation.run.__name__)
+def test_no_route_rejects_a_null_body(port: ControlPortClient, operation: Operation) -> None:
+    """The body is parsed before the cluster is looked up, so the cluster need not exist."""
+    path = re.sub(r"\{\w+\}", "99999", operation.path)
+
+    assert port.request(operation.method, path, b"null").status in (operation.status, 404)
