@@ -43,6 +43,7 @@ class Fetched:
     records: bytes
     high_watermark: int
     snapshot: SnapshotId | None = None
+    log_start_offset: int = -1
 
 
 class SnapshotGoneError(ClientError):
@@ -125,7 +126,7 @@ class MetadataObserver(QuorumAdmin):
                 snapshot = SnapshotId(partition.snapshot_id.end_offset, partition.snapshot_id.epoch)
             elif partition.high_watermark < 0:
                 raise NotReadyError(connection.address, "the new leader has no high watermark yet")
-            return Fetched(partition.records or b"", partition.high_watermark, snapshot)
+            return Fetched(partition.records or b"", partition.high_watermark, snapshot, partition.log_start_offset)
 
         return await self._call_with_retries(attempt)
 

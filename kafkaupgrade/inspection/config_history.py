@@ -8,19 +8,14 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
-from pathlib import Path
 from typing import cast
 
 from kafkaproto.client.errors import ClientError
-from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.constants import ConfigResourceType
-from kafkaproto.kraft.log_reading.batches import BatchReader
 from kafkaproto.kraft.log_reading.errors import LoadError
-from kafkaproto.kraft.log_reading.replay import LoadResult
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.kraft.metadata.log import Batch
 from kafkaproto.messages import ConfigRecord, RegisterBrokerRecord
-from kafkaproto.records import BatchCutShortError, iter_batches
 from kafkaproto.records.errors import BatchError
 from kafkaupgrade.checks.reconfiguration import is_compared_with_file, is_thread_pool
 from kafkaupgrade.facts.cluster import ClusterFacts
@@ -28,14 +23,13 @@ from kafkaupgrade.facts.config_history import ConfigChange, ConfigHistory
 from kafkaupgrade.facts.dynamic_configs import DynamicConfigs
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.inputs import Inputs
+from kafkaupgrade.inspection.log_history import LogHistory
 
 _RECORD_COUNTS = (50_000, 10_000)
 """How far to look back. An idle leader writes 7,200 records an hour. The second count is for a log that is trimmed."""
 
 
-async def add_config_history(
-    facts: ClusterFacts, observer: MetadataObserver, log: LoadResult, inputs: Inputs
-) -> ClusterFacts:
+async def add_config_history(facts: ClusterFacts, log: LogHistory, inputs: Inputs) -> ClusterFacts:
     """Return the facts with the ages and the history of the configs, if a start may depend on them."""
     configs = facts.dynamic_configs
     # A gate only warns either way, and must stay quick.
@@ -45,39 +39,27 @@ async def add_config_history(
     if not any(map(is_compared_with_file, names)):
         return facts
 
-    reader = BatchReader(inputs.make_codec(), inputs.make_unknown_records())
     for count in _RECORD_COUNTS:
         # Without the ages, the rules take each value to be newer than the snapshots.
         with suppress(ClientError, LoadError, BatchError):
-            if batches := await _read_last_batches(observer, reader, log, count):
+            if batches := await _read_last_batches(log, count):
                 ages = {node_id: _measure_age_ms(batches, node_id) for node_id in facts.brokers}
                 history = _build_history(batches, is_whole=log.end_offset - count <= 1)
                 return replace(facts, dynamic_configs=DynamicConfigs(configs, unchanged_ms=ages, history=history))
     return facts
 
 
-async def _read_last_batches(
-    observer: MetadataObserver, reader: BatchReader, log: LoadResult, record_count: int
-) -> list[Batch]:
+async def _read_last_batches(log: LogHistory, record_count: int) -> list[Batch]:
     """Return the first and last batch of these records, and each with a change. The list is empty if they are gone."""
     # A fetch from offset 0 returns the snapshot.
     offset = max(log.end_offset - record_count, 1)
     selected: list[Batch] = []
-    while offset < log.end_offset:
-        # The leader accepts the latest epoch for any earlier offset.
-        fetched = await observer.fetch(offset, log.epoch)
-        start_offset = offset
-        with suppress(BatchCutShortError):
-            for encoded_batch in iter_batches(fetched.records):
-                batch = reader.read(encoded_batch, Path())
-                offset = encoded_batch.last_offset + 1
-                if not selected or offset >= log.end_offset or _has_change(batch):
-                    selected.append(batch)
-                if offset >= log.end_offset:
-                    break
-        if offset == start_offset:
-            return []
-    return selected
+
+    def select(batch: Batch) -> None:
+        if not selected or batch.end_offset >= log.end_offset or _has_change(batch):
+            selected.append(batch)
+
+    return selected if await log.read(offset, select) else []
 
 
 def _list_registered_ids(batch: Batch) -> list[int]:

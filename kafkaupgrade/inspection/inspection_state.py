@@ -13,6 +13,7 @@ from kafkaproto.client.node_probe import StaticConfigCache
 from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.inspection.log_directories import DirectoryReader
 from kafkaupgrade.inspection.log_follower import LogFollower
+from kafkaupgrade.inspection.log_history import LogHistory
 from kafkaupgrade.inspection.node_files import read_node_files
 from kafkaupgrade.inspection.probing import Prober
 
@@ -27,6 +28,7 @@ class InspectionState:
         self.inputs = inputs
         self.files = read_node_files(map(str, inputs.server_properties))
         self.log = LogFollower(inputs)
+        self.log_history: LogHistory | None = None
         self.directory_reader = DirectoryReader()
         self._static_configs: StaticConfigCache = WeakKeyDictionary()
         self._discoveries: list[Discovery] = []

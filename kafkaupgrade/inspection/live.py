@@ -30,6 +30,7 @@ from kafkaupgrade.inspection.coordinators import add_coordinators
 from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.inspection.inspection_state import InspectionState
 from kafkaupgrade.inspection.log_follower import UnreadableLogError
+from kafkaupgrade.inspection.log_history import LogHistory
 from kafkaupgrade.inspection.log_inspection import LogInspection
 from kafkaupgrade.inspection.partial_client import PartialClient, is_transient
 from kafkaupgrade.inspection.partial_inspection import PartialInspection
@@ -133,6 +134,11 @@ class ClusterInspector:
         """A client of the brokers that an unreadable log names."""
         self._timestamps: FutureTimestamps | None = None
         """The result of the only survey, since each one makes the brokers read their disks."""
+
+    @property
+    def log_history(self) -> LogHistory | None:
+        """The past records of the log, as of the last inspection that has read it."""
+        return self._state.log_history
 
     async def aclose(self) -> None:
         """Close all connections."""

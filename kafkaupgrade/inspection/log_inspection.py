@@ -27,6 +27,7 @@ from kafkaupgrade.inspection.inspection_state import InspectionState
 from kafkaupgrade.inspection.liveness import LEADER_CHANGE, FetchActivity, watch_fetches
 from kafkaupgrade.inspection.log_directories import add_directories, select_online_replicas
 from kafkaupgrade.inspection.log_facts import describe_log, supply_levels
+from kafkaupgrade.inspection.log_history import LogHistory
 from kafkaupgrade.inspection.node_files import NodeFile
 from kafkaupgrade.inspection.observations import (
     NEEDS_DESCRIBE,
@@ -91,7 +92,8 @@ class LogInspection:
             online_replicas=select_online_replicas(directories),
         )
         facts = add_directories(facts, directories)
-        facts = await add_config_history(facts, observer, log, inputs)
+        self._state.log_history = LogHistory(observer, log, inputs)
+        facts = await add_config_history(facts, self._state.log_history, inputs)
         if has_leader_changed:
             facts = replace(facts, gaps=(*facts.gaps, LEADER_CHANGE))
         facts = replace(facts, quorum=replace(facts.quorum, has_leader=True))
