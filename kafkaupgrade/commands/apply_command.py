@@ -14,6 +14,7 @@ from kafkaupgrade.commands import upgrade_options
 from kafkaupgrade.commands.gate_commands import PROGRAM, parse_seconds
 from kafkaupgrade.facts import gate_terms
 from kafkaupgrade.facts.run_options import ACCEPT_FORMS, LEADER_CHOICES, RunOptions
+from kafkaupgrade.rollout.command_line import CommandLine
 
 _SHELL_OPERATOR = re.compile(r"[;|&<>\n]+")
 _QUOTED_TEXT = re.compile(r"""\\[^\n]|'[^']*'|"(\\.|[^"\\])*\"""", re.DOTALL)
@@ -27,6 +28,7 @@ Carry out the plan: restart the nodes with your COMMAND, verify each, and hold b
 
 COMMAND stops, installs and starts one node. It runs without a shell, and gets the restart as JSON on stdin.
 Its arguments may have {node_id}, {host}, {roles} and {release}, which is a version or "keep".
+The options of apply precede --, since COMMAND gets all that follows.
 
 Exit codes: 0 completed, held or paused; 1 refused or failed; 2 invalid options, or an unreadable cluster or state file;
 4 a manual step is next; 130 interrupted. The same command resumes.
@@ -102,7 +104,8 @@ def _add_restart_options(group: argparse._ActionsContainer) -> None:
         "--leaders",
         choices=LEADER_CHOICES,
         help="whether a restarted broker gets back the partitions that it led, after proving with one that it can "
-        "lead; default: restore if Kafka rebalances by itself and no shorter --stable-for is given",
+        "lead, which usually takes 50 seconds; default: restore if Kafka rebalances by itself, unless --stable-for is "
+        f"below both that time and {RunOptions.stable_for_s}",
     )
     group.add_argument(
         "--verify",
@@ -174,8 +177,8 @@ def _map_hosts(entries: Iterable[tuple[int, str]]) -> dict[int, str]:
     return hosts
 
 
-def run(options: argparse.Namespace, command: list[str], command_line: str) -> int:
-    """Carry out the plan with this COMMAND, and return the exit code. A failure prints ``command_line``."""
+def run(options: argparse.Namespace, command_line: CommandLine) -> int:
+    """Carry out the plan with the COMMAND of this line, and return the exit code."""
     from kafkaupgrade.commands.apply_output import EventPrinter, ask_operator, has_terminal_input
     from kafkaupgrade.rollout.entry_points import Console, apply_plan
     from kafkaupgrade.rollout.errors import RolloutError
@@ -201,7 +204,7 @@ def run(options: argparse.Namespace, command: list[str], command_line: str) -> i
             try:
                 ending = apply_plan(
                     goal,
-                    command,
+                    command_line.command,
                     RunOptions(**values),
                     on_event=printer,
                     confirm=None if options.yes else ask_operator,

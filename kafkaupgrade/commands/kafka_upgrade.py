@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import shlex
 import sys
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
@@ -13,6 +12,7 @@ from kafkaproto.tools.runner import run_printing
 from kafkaupgrade.commands import apply_command, clients_command, demo_command, gate_commands, upgrade_options
 from kafkaupgrade.facts import gate_terms
 from kafkaupgrade.facts.run_options import COMMAND_PLACEHOLDERS
+from kafkaupgrade.rollout.command_line import CommandLine
 
 if TYPE_CHECKING:
     from kafkaupgrade.assessment import Assessment
@@ -54,7 +54,6 @@ def main(argv: Sequence[str] | None = None) -> int:
     Raises ``SystemExit`` for ``--help`` and errors.
     """
     arguments = list(sys.argv[1:] if argv is None else argv)
-    command_line = shlex.join([PROGRAM, *arguments])
     restart_command: list[str] = []
     # argparse would drop a further "--" from COMMAND, and could take a stray word for its program.
     if arguments[:1] == ["apply"] and "--" in arguments:
@@ -62,9 +61,12 @@ def main(argv: Sequence[str] | None = None) -> int:
         arguments, restart_command = arguments[:separator], arguments[separator + 1 :]
     elif arguments[:1] == ["apply"]:
         _reject_command_without_separator(arguments)
-    options = build_parser().parse_args(arguments)
+    parser = build_parser()
+    options = parser.parse_args(arguments)
     if options.command == "apply":
-        return run_printing(lambda: apply_command.run(options, restart_command, command_line))
+        known_options = parser.find_command_parser(options).collect_options()
+        command_line = CommandLine([PROGRAM, *arguments], restart_command, known_options)
+        return run_printing(lambda: apply_command.run(options, command_line))
     if options.command == "demo":
         demo_command.run()
     if options.command == "clients":

@@ -36,6 +36,11 @@ class ProcessIdentity:
             return ProcessIdentity(incarnation_id=self.incarnation_id)
         return ProcessIdentity(release=self.release)
 
+    def is_comparable_with(self, other: ProcessIdentity) -> bool:
+        """Return whether `differs_from` would show each start between the two."""
+        has_epochs = None not in (self.broker_epoch, other.broker_epoch)
+        return has_epochs or None not in (self.incarnation_id, other.incarnation_id)
+
     def differs_from(self, other: ProcessIdentity) -> bool:
         """Return whether the two are known to be different processes."""
         pairs = zip(astuple(self), astuple(other), strict=True)

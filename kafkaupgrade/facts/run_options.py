@@ -10,7 +10,7 @@ from kafkaupgrade.facts.gate_terms import DEFAULT_WAIT_S
 
 ACCEPT_FORMS = (
     "incomplete, quorum, offline=TOPICS, under-min-isr=TOPICS, edit=CONFIGS, change=CONFIGS, risk=NAMES, "
-    "listener=NAMES, verify=WHEN, recovering=NODES, new-directory=NODES or data-loss=NODES"
+    "listener=NAMES, verify=WHEN, recovering=NODES, restarted=NODES, new-directory=NODES or data-loss=NODES"
 )
 COMMAND_PLACEHOLDERS = ("node_id", "host", "roles", "release")
 RECOVERING = "recovering"
@@ -18,10 +18,7 @@ RECOVERING = "recovering"
 RESTORE_LEADERS = "restore"
 KEEP_LEADERS = "keep"
 LEADER_CHOICES = (RESTORE_LEADERS, KEEP_LEADERS)
-
-
-class _UngivenSeconds(int):
-    """A number that the operator has not given. An equal one that is given means more."""
+_DEFAULT_STABLE_FOR_S = 30
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -43,12 +40,12 @@ class RunOptions:
     replan: bool = False
     """Whether the present plan replaces the one that an earlier run approved."""
     wait_s: float = DEFAULT_WAIT_S
-    stable_for_s: float = _UngivenSeconds(30)
+    stable_for_s: float = _DEFAULT_STABLE_FOR_S
     """How long the cluster must stay healthy after each restart, and before each irreversible step."""
     leaders: str | None = None
     """``restore`` or ``keep``: whether a restarted broker gets back the partitions that it led.
 
-    By default it does if Kafka would rebalance by itself, unless a given ``stable_for_s`` is too short for the probe.
+    By default it does if Kafka would rebalance by itself, unless `limits_watch` leaves no time for the probe.
     """
     max_nodes: int | None = None
     """After how many nodes the run pauses."""
@@ -56,5 +53,5 @@ class RunOptions:
     """After how many seconds the run begins no further restart, and pauses."""
 
     def limits_watch(self, seconds: float) -> bool:
-        """Return whether the operator has asked for a shorter watch than this."""
-        return not isinstance(self.stable_for_s, _UngivenSeconds) and self.stable_for_s < seconds
+        """Return whether the operator has asked for a shorter watch than this, and than the default."""
+        return self.stable_for_s < min(seconds, _DEFAULT_STABLE_FOR_S)

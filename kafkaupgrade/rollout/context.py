@@ -17,7 +17,8 @@ from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.inspection.wait_clock import WaitClock, WaitStatus
 from kafkaupgrade.rollout.approval.acceptances import Acceptances
-from kafkaupgrade.rollout.cluster.access import ClusterAccess, list_contacts
+from kafkaupgrade.rollout.cluster.access import ClusterAccess, FactsListener, list_contacts
+from kafkaupgrade.rollout.command_line import CommandLine
 from kafkaupgrade.rollout.events import Event, EventKind, Listener
 from kafkaupgrade.rollout.processes.interruption import Interruption
 from kafkaupgrade.rollout.processes.restarters import Restarter
@@ -43,7 +44,7 @@ class RunContext:
     journal: Journal
     clock: WaitClock
     progress: RunProgress
-    command_line: str | None = None
+    command_line: CommandLine | None = None
     """How the operator repeats this run."""
     confirm_changes: Callable[[], bool] | None = None
     """Asks the operator at a terminal whether the other nodes may get the changed configs of the first."""
@@ -53,6 +54,8 @@ class RunContext:
     """As in `Goal`. Each run begins with one broker again, since COMMAND or the release may have changed."""
     awaited: str | None = None
     """What an interruption would cut short, if that is worth saying."""
+    on_facts: FactsListener | None = None
+    """The watch of the processes, which no inspection passes by."""
     _access: ClusterAccess | None = None
 
     @property
@@ -67,6 +70,11 @@ class RunContext:
         return self.state.approval
 
     @property
+    def gone_ids(self) -> frozenset[int]:
+        """The nodes that the approval declares gone, if there is one."""
+        return frozenset(() if self.state.approval is None else self.state.approval.tolerances.gone)
+
+    @property
     def tolerances(self) -> Tolerances:
         """What the gates around a restart excuse. The unfinished nodes of a batch must not wait for each other."""
         approved = self.approval.tolerances
@@ -79,7 +87,7 @@ class RunContext:
         """The connections to the approved cluster."""
         if self._access is None:
             assert self.state.cluster_id is not None
-            self._access = ClusterAccess(self.inputs, self.state.cluster_id, self.approval)
+            self._access = ClusterAccess(self.inputs, self.state.cluster_id, self.state.approval, self.on_facts)
         return self._access
 
     @property
@@ -129,7 +137,7 @@ class RunContext:
 
     def list_members(self, facts: ClusterFacts) -> Mapping[int, Member]:
         """Return the nodes by id. One that is down may be missing, or look like a stale registration."""
-        return Situation(facts, Goal(gone=self.approval.tolerances.gone)).members
+        return Situation(facts, Goal(gone=self.gone_ids)).members
 
     def find_member(self, facts: ClusterFacts, node_id: int) -> Member | None:
         """Return one of `list_members`."""

@@ -21,6 +21,7 @@ from kafkaupgrade.facts.run_options import LEADER_CHOICES, RunOptions
 from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.inspection.wait_clock import WaitClock, WaitStatus
 from kafkaupgrade.rollout.approval.acceptances import Acceptances
+from kafkaupgrade.rollout.command_line import CommandLine
 from kafkaupgrade.rollout.context import RunContext, build_reminder
 from kafkaupgrade.rollout.errors import RolloutError
 from kafkaupgrade.rollout.events import Event, Listener
@@ -42,7 +43,7 @@ _DEFAULT_OPTIONS = RunOptions()
 class Console(NamedTuple):
     """What ``kafka-upgrade apply`` shows besides the events."""
 
-    command_line: str | None = None
+    command_line: CommandLine | None = None
     on_tick: Callable[[WaitStatus], object] | None = None
     on_output: Callable[[str], object] = write_to_stderr
     """Receives the output of COMMAND."""

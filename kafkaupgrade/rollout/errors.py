@@ -28,7 +28,9 @@ class StepError(Exception):
         node_id: int | None = None,
         preparation: Item | None = None,
         remedy: str = REPAIR,
+        condition: str = "To go on nevertheless",
         accept: Iterable[str] = (),
+        options: Sequence[str] = (),
         suspect_ids: Iterable[int] = (),
     ) -> None:
         super().__init__(message)
@@ -37,6 +39,12 @@ class StepError(Exception):
         self.preparation = preparation
         """What the operator must do before the ``remedy``, with its own command."""
         self.remedy = remedy
+        """The repair after which the same command goes on, if there is one."""
+        self.remedy_flag: str | None = None
+        """A flag that the command needs even after the repair."""
+        self.condition = condition
+        """When to go on with ``accept`` and ``options`` instead. It begins a sentence."""
+        self.options = options
         self.accept = list(accept)
         """The values of ``--accept`` with which a run would go on."""
         self.suspect_ids = list(suspect_ids)
@@ -90,6 +98,12 @@ class LaunchError(StepError):
 class RefusalError(StepError):
     """A run does not begin."""
 
-    def __init__(self, reasons: Iterable[str], accept: Collection[str] = ()) -> None:
-        remedy = "Remove the causes, or accept them with these options:" if accept else ""
-        super().__init__("The run cannot begin.", reasons, remedy=remedy, accept=accept)
+    def __init__(self, reasons: Iterable[str], accept: Collection[str] = (), options: Sequence[str] = ()) -> None:
+        super().__init__(
+            "The run cannot begin.",
+            reasons,
+            remedy=f"Remove the causes, and {RESUME}." if accept else "",
+            condition="To accept them instead" if accept else "To confirm that",
+            accept=accept,
+            options=options,
+        )

@@ -9,7 +9,6 @@ from collections.abc import Callable, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from unittest.mock import AsyncMock
 
 import pytest
 
@@ -80,8 +79,6 @@ class LoggedCluster(ModelledCluster):
 
     def __init__(self, monkeypatch, state_file, rollout):
         super().__init__(monkeypatch, state_file)
-        # The hosts are invented, so the probes of their listeners must not reach the network.
-        self.connection["connect"] = AsyncMock(side_effect=OSError("no such host"))
         self.facts = rollout.facts
         self.changes = []
         self.failures = dict(rollout.failures)

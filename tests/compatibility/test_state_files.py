@@ -51,6 +51,8 @@ def test_released_state_files_have_each_stage_and_fill_each_part(
 def test_filled_state_file_keeps_every_value_when_it_is_read_and_written(tmp_path: Path) -> None:
     released = json.loads(FILLED_STATE.read_text())
     del released["version"]
+    progress = released["progress"]
+    progress["accounts"] = {key: {"gaps": gaps} for key, gaps in progress.pop("gaps").items()}
     path = tmp_path / "state.json"
 
     write_state(path, read_state(FILLED_STATE))

@@ -26,6 +26,7 @@ from .rollouts import ROLLOUT_CHECKS
 from .sabotage import SABOTAGE_CHECKS
 from .scenario_pages import PAGE_CHECKS
 from .service_cases import SERVICE_CHECKS
+from .stability_cases import STABILITY_CHECKS
 from .start_cases import START_CHECKS
 from .tickets import TICKET_CHECKS
 
@@ -41,6 +42,7 @@ def list_checks(seed, random_count):
         | ROLLOUT_CHECKS
         | BATCH_CHECKS
         | SABOTAGE_CHECKS
+        | STABILITY_CHECKS
         | SERVICE_CHECKS
         | START_CHECKS
         | PEER_CHECKS

@@ -99,7 +99,7 @@ def check_faulty_commands(cluster):
 
 
 def check_crashes(cluster):
-    """A crash within ``--stable-for`` fails its node, and a later one stops a resumed run at the next gate."""
+    """A crash within ``--stable-for`` fails its node, and a later one stops a resumed run before the next node."""
     cluster.boot(_OLD, _COMBINED_NODES)
     with _produce(cluster) as executor:
 

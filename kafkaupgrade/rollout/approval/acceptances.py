@@ -22,7 +22,8 @@ BEFORE = "before-"
 IRREVERSIBLE = "irreversible"
 NEW_DIRECTORY = "new-directory"
 DATA_LOSS = "data-loss"
-_KINDS_WITH_NODES = (NEW_DIRECTORY, DATA_LOSS, RECOVERING)
+RESTARTED = "restarted"
+_KINDS_WITH_NODES = (NEW_DIRECTORY, DATA_LOSS, RECOVERING, RESTARTED)
 """These name nodes, so that accepting one node's loss does not let the next node lose its data too."""
 
 

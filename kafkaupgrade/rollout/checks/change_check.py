@@ -21,24 +21,36 @@ def find_deviation(context: RunContext, facts: ClusterFacts, pending: PendingRes
     node_id = pending.node_id
     release = context.identify_process(facts, node_id).release
     planned_release = pending.planned.release or pending.previous_release
-    is_later = release is not None and planned_release is not None and not is_since(planned_release, release)
-    if is_later and _LATER_RELEASE not in context.acceptances.risks:
-        return StepError(
-            f"Node {node_id} runs a later release than planned.",
-            [f"It runs Kafka {release}, but the plan was checked only for {planned_release}."],
-            node_id=node_id,
-            remedy=f"Correct COMMAND, and {RESUME}. If a plan for {release} needs nothing before its restarts, add:",
-            accept=[f"risk={_LATER_RELEASE}"],
-        )
+    if failure := find_later_release(context, node_id, release, planned_release):
+        return failure
     if names := _list_missing_edits(context, facts, pending.planned):
         return StepError(
             f"Node {node_id} runs without an edit of the plan.",
             [f"{name} is not as planned." for name in names],
             node_id=node_id,
-            remedy=f"Correct COMMAND or the node's file, and {RESUME}. If the present values are intended, add:",
+            remedy=f"Correct COMMAND or the node's file, and {RESUME}.",
+            condition="If the present values are intended",
             accept=[f"change={','.join(names)}"],
         )
     return None
+
+
+def find_later_release(
+    context: RunContext, node_id: int, release: str | None, planned_release: str | None
+) -> StepError | None:
+    """Return the failure if a node's release is later than planned, unless the operator accepts that."""
+    is_later = release is not None and planned_release is not None and not is_since(planned_release, release)
+    if not is_later or _LATER_RELEASE in context.acceptances.risks:
+        return None
+    repair = "Correct COMMAND" if node_id in context.state.pending else f"Restart it with Kafka {planned_release}"
+    return StepError(
+        f"Node {node_id} runs a later release than planned.",
+        [f"It runs Kafka {release}, but the plan was checked only for {planned_release}."],
+        node_id=node_id,
+        remedy=f"{repair}, and {RESUME}.",
+        condition=f"If a plan for {release} needs nothing before its restarts",
+        accept=[f"risk={_LATER_RELEASE}"],
+    )
 
 
 def _list_missing_edits(context: RunContext, facts: ClusterFacts, planned: Restart) -> list[str]:

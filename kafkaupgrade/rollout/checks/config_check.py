@@ -172,13 +172,14 @@ class ConfigCheck:
         remedy = (
             f"Act now: node {node_id} is still running. If a broker now has a shorter retention, stop it "
             "at once, since it deletes records, and as a leader also those of the other replicas. "
-            f"{repair}, restart it, and only then {RESUME}. "
-            "If the changes are intended, add:"
+            f"{repair}, restart it, and only then {RESUME}."
         )
         problem = "has lost configs in its restart" if losses else "has harmful configs after its restart"
         message = f"Node {node_id} {problem}."
         accept = [f"change={','.join(dict.fromkeys(names))}"]
-        raise StepError(message, seen, node_id=node_id, remedy=remedy, accept=accept)
+        raise StepError(
+            message, seen, node_id=node_id, remedy=remedy, condition="If the changes are intended", accept=accept
+        )
 
     def _report(self, node_id: int, changes: list[Change], hidden_names: list[str]) -> None:
         new_defaults = self._select_new(change.text for change in changes if change.cause is Cause.RELEASE)

@@ -80,7 +80,7 @@ class CoordinatorCheck:
                 reasons,
                 node_id=self._node_id,
                 remedy=f"If it is still loading, {RESUME}. If its broker's log shows a failed load, install a release "
-                "that can load the partition. To go on nevertheless, add:",
+                "that can load the partition.",
                 accept=[f"risk={COORDINATORS}"],
             )
         self._note_results(facts, member)

@@ -39,15 +39,20 @@ _SPACE = "free space"
 _DENIED = "that needs DESCRIBE permission on each topic"
 
 
-async def record_data(
-    context: RunContext, broker: Broker, partitions: Iterable[PartitionState], evidence: Evidence
-) -> Evidence:
-    """Return the evidence with the broker's directories, and the ends of the ``partitions`` that only it has."""
-    evidence = replace(
+def record_directories(broker: Broker, evidence: Evidence) -> Evidence:
+    """Return the evidence with the broker's directories."""
+    return replace(
         evidence,
         directory_ids=frozenset(map(uuid_to_text, broker.directory_ids)),
         full_paths=frozenset(volume.path for volume in broker.volumes if volume.is_full),
     )
+
+
+async def record_data(
+    context: RunContext, broker: Broker, partitions: Iterable[PartitionState], evidence: Evidence
+) -> Evidence:
+    """Return the evidence with the broker's directories, and the ends of the ``partitions`` that only it has."""
+    evidence = record_directories(broker, evidence)
     unreplicated = {state.key: state for state in partitions if list(state.replicas) == [broker.node_id]}
     if not unreplicated:
         return evidence
@@ -110,7 +115,8 @@ class DataCheck:
                 f"The records of node {self._node_id} cannot be verified.",
                 reasons,
                 node_id=self._node_id,
-                remedy=f"Repair the cause, and {RESUME}. To go on without that check, add:",
+                remedy=f"Repair the cause, and {RESUME}.",
+                condition="To go on without that check",
                 accept=[f"{DATA_LOSS}={self._node_id}"],
             )
         if self._evidence.directory_ids and not broker.directory_ids and not self._accepts(NEW_DIRECTORY):
@@ -118,7 +124,8 @@ class DataCheck:
                 f"The log directories of node {self._node_id} cannot be verified.",
                 ["Its directory ids could be read before the restart, but no longer."],
                 node_id=self._node_id,
-                remedy=f"Restore the access to the metadata log, and {RESUME}. To go on without that check, add:",
+                remedy=f"Restore the access to the metadata log, and {RESUME}.",
+                condition="To go on without that check",
                 accept=[f"{NEW_DIRECTORY}={self._node_id}"],
             )
         self._reject_full_volumes(broker)
@@ -199,13 +206,16 @@ class DataCheck:
             seen.append(f"It had the only replicas of partitions of {topics}, whose records may be gone.")
         if not isinstance(broker.failed_directories, Unknown):
             seen[:0] = [f"Its log directory {path} has failed." for path in broker.failed_directories]
+        is_pending = node_id in self._context.state.pending
+        correction = "Correct COMMAND, which may do the same to each node, and" if is_pending else "Then"
         remedy = (
             f"Act now: node {node_id} is still running. If its volume is only missing, stop the node and start it with "
-            "that volume; restart it once more if a partition stays without a leader. Correct COMMAND, which may do "
-            f"the same to each node, and {RESUME}. If the loss is intended, add:"
+            f"that volume; restart it once more if a partition stays without a leader. {correction} {RESUME}."
         )
         message = f"Node {node_id} has returned without its data."
-        raise StepError(message, seen, node_id=node_id, remedy=remedy, accept=accept)
+        raise StepError(
+            message, seen, node_id=node_id, remedy=remedy, condition="If the loss is intended", accept=accept
+        )
 
     def _reject_full_volumes(self, broker: Broker) -> None:
         full = [volume for volume in broker.volumes if volume.is_full and volume.path not in self._evidence.full_paths]
@@ -214,7 +224,7 @@ class DataCheck:
                 f"Node {self._node_id} has next to no free space, and may exit at its next write.",
                 [f"{volume.describe()}." for volume in full],
                 node_id=self._node_id,
-                remedy=f"Free or add space, and {RESUME}. To go on nevertheless, add:",
+                remedy=f"Free or add space, and {RESUME}.",
                 accept=[f"risk={FULL_DISK}"],
             )
 

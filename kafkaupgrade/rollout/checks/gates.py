@@ -20,15 +20,13 @@ from kafkaupgrade.inspection.waiting import describe_stable_time, list_failures,
 from kafkaupgrade.planning.batches import BatchRules
 from kafkaupgrade.rollout.checks.node_states import has_seen_start_fail
 from kafkaupgrade.rollout.context import RunContext, get_only_id
-from kafkaupgrade.rollout.errors import REPAIR, RESUME, StepError
+from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.state.records import PendingRestart
 from kafkaupgrade.text.wording import capitalize, format_all_nodes
 
 RoundCheck = Callable[[ClusterFacts], Awaitable[None]]
 """Receives the facts of each round, and raises ``StepError`` at a failure that a gate must not wait out."""
-
-_RECOVERY_REMEDY = f"Wait until the broker has recovered, and {RESUME}. If it is stuck, add this to apply instead:"
 
 
 class _Gate(NamedTuple):
@@ -38,18 +36,28 @@ class _Gate(NamedTuple):
     activity: str
     failure: str
     node_ids: Sequence[int] = ()
+    remaining_s: float | None = None
+    """What is left of ``--wait`` for a gate that is only repeated, and so is not announced."""
 
 
-async def pass_stop_gate(context: RunContext, node_id: int) -> ClusterFacts:
-    """Wait until the node can be stopped and all others are healthy."""
-    facts, _ = await pass_batch_gate(context, [node_id])
-    return facts
+class StopPass(NamedTuple):
+    """The round in which these nodes have passed ``ok-to-stop``."""
+
+    facts: ClusterFacts
+    node_ids: list[int]
+    has_waited: bool
 
 
-async def pass_batch_gate(context: RunContext, node_ids: Sequence[int]) -> tuple[ClusterFacts, list[int]]:
-    """Pass `pass_stop_gate` for the first node together with those others that may restart with it, and return these.
+def describe_blocked_stop(node_ids: Sequence[int]) -> str:
+    """Return the headline of a failure before these nodes' COMMAND."""
+    return f"{capitalize(format_all_nodes(node_ids))} cannot be stopped."
 
-    Replicas may have moved since the plan, so each round decides that from its own facts.
+
+async def pass_stop_gate(context: RunContext, node_ids: Sequence[int], *, remaining_s: float | None = None) -> StopPass:
+    """Wait until the first node can be stopped, with those others that may restart with it, and the rest are healthy.
+
+    Replicas may have moved since the plan, so each round selects the others from its own facts. ``remaining_s`` limits
+    a repetition of the gate.
     """
     approval = context.approval
     first_id, *other_ids = node_ids
@@ -72,9 +80,11 @@ async def pass_batch_gate(context: RunContext, node_ids: Sequence[int]) -> tuple
         )
 
     activity = "Checking that they can be stopped together." if other_ids else "Checking that it can be stopped."
-    failure = f"{capitalize(format_all_nodes(node_ids))} cannot be stopped."
-    situation = (await _pass(context, _Gate("ok-to-stop", activity, failure, node_ids), check)).situation
-    return situation.facts, [node_id for node_id in node_ids if node_id in situation.stopped_ids]
+    gate = _Gate("ok-to-stop", activity, describe_blocked_stop(node_ids), node_ids, remaining_s)
+    reasons: list[str] = []
+    situation = (await _pass(context, gate, check, on_wait=reasons.append)).situation
+    passed_ids = [node_id for node_id in node_ids if node_id in situation.stopped_ids]
+    return StopPass(situation.facts, passed_ids, has_waited=bool(reasons))
 
 
 async def pass_start_gate(
@@ -111,18 +121,23 @@ def _report_assumptions(context: RunContext, result: Assessment, node_id: int) -
         context.emit(EventKind.NOTICE, message, node_id)
 
 
-async def pass_health_gate(context: RunContext, *, stable_for_s: float = 0) -> None:
+async def pass_health_gate(context: RunContext, *, stable_for_s: float = 0) -> ClusterFacts:
     """Wait until the cluster is healthy, apart from the nodes that a later step repairs."""
     check = partial(check_health, expected_ids=context.approval.expected_ids, tolerances=context.approval.tolerances)
     gate = _Gate("health", "Checking that the cluster is healthy.", "The cluster is not healthy.")
-    await _pass(context, gate, check, stable_for_s=stable_for_s)
+    return (await _pass(context, gate, check, stable_for_s=stable_for_s)).situation.facts
+
+
+def check_irreversible_step(context: RunContext, release: str | None, facts: ClusterFacts) -> Assessment:
+    """Judge one round of `pass_irreversible_gate`."""
+    tolerances = replace(context.approval.tolerances, awaiting_repair=frozenset())
+    expected_ids = context.approval.expected_ids
+    return check_health(facts, release_version=release, expected_ids=expected_ids, tolerances=tolerances)
 
 
 async def pass_irreversible_gate(context: RunContext, release: str | None) -> None:
     """Wait until the cluster has had no defect for the stated time, and all nodes run this release."""
-    tolerances = replace(context.approval.tolerances, awaiting_repair=frozenset())
-    expected_ids = context.approval.expected_ids
-    check = partial(check_health, release_version=release, expected_ids=expected_ids, tolerances=tolerances)
+    check = partial(check_irreversible_step, context, release)
     stable_for_s = context.options.stable_for_s
     gate = _Gate("health", _describe_stability(stable_for_s), "The check before the next step failed.")
     await _pass(context, gate, check, stable_for_s=stable_for_s)
@@ -139,14 +154,17 @@ async def _pass(
     *,
     stable_for_s: float = 0,
     on_round: RoundCheck | None = None,
+    on_wait: Callable[[str], object] = lambda _: None,
 ) -> Assessment:
     node_id = get_only_id(gate.node_ids)
-    context.emit_for(gate.node_ids, EventKind.GATE, gate.activity, gate=gate.name)
+    if gate.remaining_s is None:
+        context.emit_for(gate.node_ids, EventKind.GATE, gate.activity, gate=gate.name)
     # The gate's own event has said that it must keep passing.
     last_reason = describe_stable_time(stable_for_s)
 
     def report(reason: str) -> None:
         nonlocal last_reason
+        on_wait(reason)
         if reason != last_reason:
             last_reason = reason
             context.emit_for(gate.node_ids, EventKind.WAITING, reason)
@@ -158,7 +176,7 @@ async def _pass(
         return facts
 
     try:
-        wait_s = context.options.wait_s
+        wait_s = context.options.wait_s if gate.remaining_s is None else gate.remaining_s
         with context.clock.wait(gate.activity, node_id, limit_s=wait_s) as wait:
             result = await repeat_check(inspect, check, wait, wait_s=wait_s, stable_for_s=stable_for_s, on_wait=report)
     except ClusterIdError:
@@ -166,21 +184,30 @@ async def _pass(
     except ClientError as error:
         raise StepError(gate.failure, [str(error)], node_id=node_id) from None
     if result.outcome is not Outcome.PASSED:
-        suspect_ids = dict.fromkeys(suspect_id for finding in result.blockers for suspect_id in finding.node_ids)
-        recoveries = [finding for finding in result.blockers if finding.is_from(no_recovery_is_interrupted)]
-        recovering_ids = {suspect_id for finding in recoveries for suspect_id in finding.node_ids}
-        raise StepError(
-            gate.failure,
-            list_failures(result),
-            node_id=next(iter(suspect_ids), None) if node_id is None else node_id,
-            remedy=_RECOVERY_REMEDY if recoveries else _choose_remedy(context, result),
-            accept=[f"{RECOVERING}={stopped_id}" for stopped_id in gate.node_ids if stopped_id in recovering_ids],
-            suspect_ids=suspect_ids,
-        )
+        raise _build_failure(context, gate, result)
     return result
 
 
-def _choose_remedy(context: RunContext, result: Assessment) -> str:
+def _build_failure(context: RunContext, gate: _Gate, result: Assessment) -> StepError:
+    node_id = get_only_id(gate.node_ids)
+    suspect_ids = dict.fromkeys(suspect_id for finding in result.blockers for suspect_id in finding.node_ids)
+    failure = StepError(
+        gate.failure,
+        list_failures(result),
+        node_id=next(iter(suspect_ids), None) if node_id is None else node_id,
+        suspect_ids=suspect_ids,
+    )
+    if recoveries := [finding for finding in result.blockers if finding.is_from(no_recovery_is_interrupted)]:
+        recovering_ids = {suspect_id for finding in recoveries for suspect_id in finding.node_ids}
+        failure.remedy = f"Wait until the broker has recovered, and {RESUME}."
+        failure.condition = "If it is stuck"
+        failure.accept = [f"{RECOVERING}={stopped_id}" for stopped_id in gate.node_ids if stopped_id in recovering_ids]
+    else:
+        _choose_remedy(context, result, failure)
+    return failure
+
+
+def _choose_remedy(context: RunContext, result: Assessment, failure: StepError) -> None:
     """Name ``--gone`` for a node that may have left for good, since no repair would then let the run go on."""
     approval = context.approval
     members = context.list_members(result.situation.facts)
@@ -190,17 +217,18 @@ def _choose_remedy(context: RunContext, result: Assessment) -> str:
     unknown_ids = dead_voter_ids.difference(approval.voter_ids, approval.expected_ids, context.state.pending)
     blocking_ids = {node_id for finding in result.blockers for node_id in finding.node_ids}
     missing_ids = (blocking_ids & approval.expected_ids).difference(members, context.state.pending)
-    if unknown_ids:
-        return (
-            f"The approved plan did not count {format_all_nodes(sorted(unknown_ids))} among the voters. "
-            f"Start each, or add --gone ID if it is permanently gone. Then {RESUME} with --replan."
-        )
-    if missing_ids:
-        return f"{REPAIR} For a node that is permanently gone, add --gone ID --replan."
     starting_ids = sorted(node_id for node_id in blocking_ids & members.keys() if members[node_id].is_starting_broker)
-    if starting_ids:
-        return (
+    if lost_ids := sorted(unknown_ids or missing_ids):
+        failure.condition = f"To declare {format_all_nodes(lost_ids)} permanently gone"
+        failure.options = ["--gone", ",".join(map(str, lost_ids)), "--replan"]
+    if unknown_ids:
+        failure.remedy = (
+            f"The approved plan did not count {format_all_nodes(lost_ids)} among the voters. "
+            f"Start each, and {RESUME} with --replan."
+        )
+        failure.remedy_flag = "--replan"
+    elif starting_ids and not missing_ids:
+        failure.remedy = (
             f"The broker of {format_all_nodes(starting_ids)} is still starting, and may be recovering its logs. "
             f"Read its log first, since a restart begins a recovery again. Once it serves or is repaired, {RESUME}."
         )
-    return REPAIR

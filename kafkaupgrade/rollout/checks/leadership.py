@@ -150,8 +150,8 @@ class LeadershipCheck:
                 [f"It leads partition {state.key}, and {followers} fell out of sync with it."],
                 node_id=self._node_id,
                 preparation=describe_repair(self._context, self._node_id, lost_followers),
-                remedy=f"Then {RESUME}, which runs COMMAND if the node is down. If the followers have caught up by "
-                "themselves, you can go on without this check:",
+                remedy=f"Then {RESUME}, which runs COMMAND if the node is down.",
+                condition="If the followers have caught up by themselves, and you want to skip this check",
                 accept=[f"risk={LEADERSHIP}"],
             )
 

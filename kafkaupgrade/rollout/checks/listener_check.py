@@ -27,6 +27,10 @@ async def record_listeners(context: RunContext, member: Member, members: Iterabl
     """Try each listener of a node that is about to restart."""
     with context.clock.wait("Trying its listeners.", member.node_id):
         results = await _try_endpoints(context, member, members, probed_names=list_endpoints(member))
+    return _select_passed(results)
+
+
+def _select_passed(results: Mapping[str, StageResults]) -> PassedStages:
     return {name: frozenset(stage for stage in stages if stages[stage] is None) for name, stages in results.items()}
 
 
@@ -68,6 +72,11 @@ class ListenerCheck:
         self._endpoints: Mapping[str, Endpoint] = {}
         self._results: Mapping[str, StageResults] = {}
 
+    @property
+    def passed_stages(self) -> PassedStages:
+        """The results of the last attempt."""
+        return _select_passed(self._results)
+
     async def compare(self, on_round: RoundCheck | None, *, may_lack_listeners: bool) -> None:
         """Raise ``StepError`` unless each stage that passed before does so again. A load balancer may take a while."""
         context = self._context
@@ -83,8 +92,8 @@ class ListenerCheck:
                 f"Node {node_id} no longer serves {format_names('listener', names)}.",
                 reasons,
                 node_id=node_id,
-                remedy=f"Repair the address, the certificate or the route, and {RESUME}. "
-                "If the change is intended, or only this machine cannot reach the listener, add:",
+                remedy=f"Repair the address, the certificate or the route, and {RESUME}.",
+                condition="If the change is intended, or only this machine cannot reach the listener",
                 accept=[f"{LISTENER}={','.join(names)}"],
             )
         self._note_results()

@@ -16,6 +16,8 @@ from kafkaupgrade.rollout.errors import RolloutError, StepError
 from kafkaupgrade.rollout.processes.command_template import KEEP, NodeRestart
 from kafkaupgrade.text.wording import format_all_nodes
 
+COMMAND_WAITS = "--command-waits"
+
 
 def format_roles(member: Member) -> str:
     """Return the node's roles as in ``process.roles``."""
@@ -49,7 +51,7 @@ def describe_unseen_restarts(node_ids: Sequence[int]) -> str:
     """Return the reason for rejecting restarts that Kafka will not show."""
     return (
         f"A restart of {format_all_nodes(node_ids)} cannot be seen: that needs the metadata log, and for a controller "
-        "3.7-IV0. If COMMAND returns only after the new process has started, pass --command-waits."
+        f"3.7-IV0. If COMMAND returns only after the new process has started, pass {COMMAND_WAITS}."
     )
 
 

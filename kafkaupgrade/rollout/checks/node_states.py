@@ -7,7 +7,8 @@ from kafkaproto.client.address_book import BROKER
 from kafkaproto.client.errors import DeadlineError, NodeUnreachableError
 from kafkaupgrade.checks.findings import OutageKind
 from kafkaupgrade.facts.cluster import ClusterFacts
-from kafkaupgrade.inspection.partial_client import is_transient
+from kafkaupgrade.inspection.partial_client import is_transient, is_worth_waiting
+from kafkaupgrade.rollout.cluster.roll_call import was_refused
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.state.records import PendingRestart, RestartStage
@@ -28,17 +29,20 @@ async def try_inspection(context: RunContext) -> ClusterFacts | None:
         return None
 
 
+async def inspect_if_reachable(context: RunContext) -> ClusterFacts | None:
+    """Return the facts, or ``None`` if a later attempt may yield them."""
+    try:
+        return await context.access.inspect_for_gate()
+    except ClientError as error:
+        if not is_worth_waiting(error):
+            raise
+        return None
+
+
 def _is_network_failure(error: ClientError) -> bool:
     """Return whether not even the host was reached, which is no evidence that its node is down."""
     cause = error.last if isinstance(error, DeadlineError) else error
-    return type(cause) is NodeUnreachableError and not _was_refused(cause)
-
-
-def _was_refused(error: BaseException | None) -> bool:
-    if isinstance(error, BaseExceptionGroup):
-        # trio collects one failure for each address of a host.
-        return any(map(_was_refused, error.exceptions))
-    return error is not None and (isinstance(error, ConnectionRefusedError) or _was_refused(error.__cause__))
+    return type(cause) is NodeUnreachableError and not was_refused(cause)
 
 
 def is_down(context: RunContext, facts: ClusterFacts | None, pending: PendingRestart) -> bool:

@@ -42,7 +42,11 @@ class OperatorCheck:
         self._context = context
         self._has_run = False
         self._is_failing = False
-        self._pass_count = 0
+        self._has_passed_in_batch = False
+
+    def begin_batch(self) -> None:
+        """Prepare for the checks of the nodes that have restarted together, which run in any order."""
+        self._has_passed_in_batch = False
 
     async def run_before_first_restart(self, request: NodeRestart) -> None:
         """Run the check unless this run has already, since one that fails anyway would blame the first node."""
@@ -63,7 +67,8 @@ class OperatorCheck:
                 f"Your check fails after the restart of node {node_id}.",
                 result.reasons,
                 node_id=node_id,
-                remedy=f"Repair the cause, and {RESUME}. To go on until the check passes again, add:",
+                remedy=f"Repair the cause, and {RESUME}.",
+                condition="To go on until the check passes again",
                 accept=[f"{VERIFY}={node_id}"],
             )
         return not result.reasons
@@ -75,7 +80,8 @@ class OperatorCheck:
             raise StepError(
                 "Your check fails, so the next step was not taken.",
                 result.reasons,
-                remedy=f"Repair the cause, and {RESUME}. To take the step nevertheless, add:",
+                remedy=f"Repair the cause, and {RESUME}.",
+                condition="To take the step nevertheless",
                 accept=[f"{VERIFY}={IRREVERSIBLE}"],
             )
 
@@ -91,6 +97,8 @@ class OperatorCheck:
         if verifier is None:
             return _Result([])
         self._has_run = True
+        if node_id is None:
+            self.begin_batch()
         deadline = trio.current_time() + context.options.wait_s
 
         async def attempt() -> list[str]:
@@ -98,7 +106,7 @@ class OperatorCheck:
             with trio.move_on_after(limit_s):
                 reasons = await verifier.verify(request)
                 if not reasons:
-                    self._pass_count += 1
+                    self._has_passed_in_batch = True
                 return reasons
             return [f"The check of --verify did not end within {limit_s:.0f} s."]
 
@@ -108,10 +116,9 @@ class OperatorCheck:
             return _Result(await retry_check(context, attempt, _ACTIVITY, node_id, on_round))
         # A restart that has repaired the check must be noticed, although its clients need a moment.
         limit_s = 0 if node_id is None else min(context.options.wait_s, _SHORTEST_ATTEMPT_S)
-        earlier_pass_count = self._pass_count
         reasons = await retry_check(context, attempt, _ACTIVITY, node_id, on_round, limit_s=limit_s)
         # A pass ends the excuse, even one for another node of the batch.
-        self._is_failing = self._pass_count == earlier_pass_count
+        self._is_failing = not self._has_passed_in_batch
         is_excused = bool(reasons) and (is_accepted or self._is_failing)
         if is_excused:
             context.emit(EventKind.NOTICE, f"Warning: {reasons[0]} That was accepted.", node_id)

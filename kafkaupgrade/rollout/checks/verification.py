@@ -13,22 +13,24 @@ from dataclasses import replace
 from kafkaproto.client import ClientError
 from kafkaproto.config import node_listeners
 from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.facts.processes import ProcessIdentity
 from kafkaupgrade.facts.roles import Broker
 from kafkaupgrade.rollout.checks.change_check import find_deviation
 from kafkaupgrade.rollout.checks.concurrency import run_for_each
 from kafkaupgrade.rollout.checks.config_check import ConfigCheck
 from kafkaupgrade.rollout.checks.coordinator_check import CoordinatorCheck, record_coordinators
 from kafkaupgrade.rollout.checks.coverage import Coverage
-from kafkaupgrade.rollout.checks.data_check import DataCheck, record_data
+from kafkaupgrade.rollout.checks.data_check import DataCheck, record_data, record_directories
 from kafkaupgrade.rollout.checks.gates import pass_start_gate
 from kafkaupgrade.rollout.checks.leadership import LeadershipCheck, list_led_partitions
 from kafkaupgrade.rollout.checks.listener_check import ListenerCheck
 from kafkaupgrade.rollout.checks.node_requests import build_request
 from kafkaupgrade.rollout.checks.operator_check import OperatorCheck
 from kafkaupgrade.rollout.checks.process_watch import ProcessWatch
+from kafkaupgrade.rollout.checks.release_check import ReleaseCheck
 from kafkaupgrade.rollout.cluster.partition_requests import read_partitions
 from kafkaupgrade.rollout.context import RunContext
-from kafkaupgrade.rollout.state.records import Evidence, PendingRestart
+from kafkaupgrade.rollout.state.records import Evidence, NodeAccount, PendingRestart
 
 
 async def record_broker(context: RunContext, facts: ClusterFacts, broker: Broker, evidence: Evidence) -> Evidence:
@@ -44,6 +46,17 @@ async def record_broker(context: RunContext, facts: ClusterFacts, broker: Broker
         evidence = replace(evidence, offsets_gap="some topics may be hidden from this principal")
     evidence = await record_data(context, broker, partitions, evidence)
     return await record_coordinators(context, broker, evidence)
+
+
+def open_account(
+    context: RunContext, facts: ClusterFacts, node_id: int, process: ProcessIdentity, listeners: ListenerCheck
+) -> NodeAccount:
+    """Return the account of a process that has passed its checks, with what a later process is compared with."""
+    member = context.find_member(facts, node_id)
+    evidence = Evidence(listeners=listeners.passed_stages)
+    if member is not None and member.broker is not None:
+        evidence = record_directories(member.broker, evidence)
+    return NodeAccount(process=process, release=context.identify_process(facts, node_id).release, evidence=evidence)
 
 
 async def verify_together(
@@ -70,6 +83,7 @@ async def verify_together(
     if any(await run_for_each(lambda node: node.finish_leading(facts), nodes)):
         # A broker that has yet to learn of its partitions would have no coordinator to fail.
         facts = await pass_gate()
+    operator_check.begin_batch()
     await run_for_each(lambda node: node.check_service(facts, operator_check), nodes)
 
 
@@ -90,10 +104,21 @@ class Verification:
         self._listeners = ListenerCheck(context, node_id, evidence.listeners, self.coverage)
         self._coordinators = CoordinatorCheck(context, node_id, evidence, self.coverage)
         self._leadership = LeadershipCheck(context, node_id, evidence.led_partitions, self.coverage)
+        self._release = ReleaseCheck(context, pending)
+        self._compared_facts: ClusterFacts | None = None
+
+    def build_account(self) -> NodeAccount:
+        """Return the account of a node that has passed all checks."""
+        assert self._compared_facts is not None
+        node_id = self.pending.node_id
+        process = self._watch.get_process(node_id)
+        account = open_account(self._context, self._compared_facts, node_id, process, self._listeners)
+        return account.add_gaps(*self.coverage.gaps)
 
     async def compare_with_evidence(self, facts: ClusterFacts) -> None:
         """Compare the configs, data and listeners of a node that has passed its gate."""
         self._watch.add_returned(facts, self.pending.node_id)
+        self._compared_facts = facts
         self.coverage.add("health")
         await self.compare_configs(facts)
         if deviation := find_deviation(self._context, facts, self.pending):
@@ -145,6 +170,7 @@ class Verification:
         if self._is_new_process(facts):
             await self._data.compare_early(facts)
         self._watch.check(facts)
+        self._release.check(facts)
         await self._leadership.check_probe(facts)
 
     def _is_new_process(self, facts: ClusterFacts) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from contextlib import aclosing, asynccontextmanager
 from dataclasses import replace
 
@@ -23,10 +23,13 @@ from kafkaupgrade.inspection.command_options import add_connection, tools_need_b
 from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.inspection.live import ClusterInspector
 from kafkaupgrade.inspection.partial_client import is_transient
+from kafkaupgrade.inspection.shutdowns import Shutdown, read_shutdowns
 from kafkaupgrade.rollout.cluster.config_comparison import record_settings
-from kafkaupgrade.rollout.cluster.roll_call import call_roll
+from kafkaupgrade.rollout.cluster.roll_call import call_roll, find_closed_ports
 from kafkaupgrade.rollout.state.records import Approval, Contact, Setting
 from kafkaupgrade.text import remedies
+
+FactsListener = Callable[[ClusterFacts], Awaitable[None]]
 
 
 def get_bootstrap(inputs: Inputs) -> str:
@@ -57,12 +60,18 @@ def list_contacts(members: Iterable[Member]) -> dict[int, Contact | None]:
 
 
 class ClusterAccess:
-    """Reaches only the cluster with this id. It reads the log once for the gates and once for the plans."""
+    """Reaches only the cluster with this id. It reads the log once for the gates and once for the plans.
 
-    def __init__(self, inputs: Inputs, cluster_id: str, approval: Approval) -> None:
-        self.has_approved_bootstrap = get_bootstrap(inputs) == approval.bootstrap
+    ``on_facts`` gets the result of each inspection before its caller does, and may raise in its place.
+    """
+
+    def __init__(
+        self, inputs: Inputs, cluster_id: str, approval: Approval | None, on_facts: FactsListener | None = None
+    ) -> None:
+        self._on_facts = on_facts
+        self.has_approved_bootstrap = approval is not None and get_bootstrap(inputs) == approval.bootstrap
         # Other addresses may be meant for another cluster, and the spare ones would hide that.
-        spare_addresses = approval.spare_addresses if self.has_approved_bootstrap else []
+        spare_addresses = approval.spare_addresses if approval is not None and self.has_approved_bootstrap else []
         bootstrap = ",".join([get_bootstrap(inputs), *spare_addresses])
         self._inputs = replace(
             inputs,
@@ -111,6 +120,12 @@ class ClusterAccess:
         return await self._inspect(self._plan_inspector)
 
     async def _inspect(self, inspector: ClusterInspector) -> ClusterFacts:
+        facts = await self._inspect_or_share(inspector)
+        if self._on_facts is not None:
+            await self._on_facts(facts)
+        return facts
+
+    async def _inspect_or_share(self, inspector: ClusterInspector) -> ClusterFacts:
         """Inspect, or share the result of another task's inspection that has begun since this call."""
         earlier_count = self._begun_count
         async with self._inspection_lock:
@@ -133,6 +148,16 @@ class ClusterAccess:
     async def call_roll(self, contacts: Mapping[int, Contact]) -> dict[int, str]:
         """Return the reason for each of these nodes that does not respond."""
         return await call_roll(self._inputs, contacts)
+
+    async def find_closed_ports(self, contacts: Mapping[int, Contact]) -> list[int]:
+        """Return those of these nodes whose hosts refuse a connection."""
+        return await find_closed_ports(self._inputs, contacts) if contacts else []
+
+    async def read_shutdowns(self, facts: ClusterFacts, epochs: Mapping[int, int]) -> dict[int, Shutdown | Unknown]:
+        """Return how these brokers have ended, if a gate has read the log. Raises ``ClientError``."""
+        async with self._inspection_lock:
+            history = self._gate_inspector.log_history
+            return {} if history is None else await read_shutdowns(history, facts, epochs)
 
     def describe_connection(self) -> remedies.Connection:
         """Return the options by which printed commands reach the cluster, even if no node has responded."""

@@ -17,6 +17,7 @@ from kafkaupgrade.facts.goal import GoalError
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.rollout.checks.lost_followers import describe_repair, find_lost_followers
 from kafkaupgrade.rollout.checks.process_watch import ProcessWatch
+from kafkaupgrade.rollout.checks.verified_watch import SILENT, IncidentError
 from kafkaupgrade.rollout.cluster.roll_call import ROLL_CALL_S
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import REPAIR, RESUME, CommandError, StepError
@@ -29,8 +30,11 @@ _UNCHECKED = "The other nodes could not be checked"
 _MAX_PRINTED_ADDRESSES = 5
 
 
-async def diagnose(context: RunContext, watch: ProcessWatch, failure: StepError) -> None:
-    """Add to the failure what the cluster shows now. It keeps its own reasons, even if this is cancelled."""
+async def diagnose(context: RunContext, watch: ProcessWatch, failure: StepError) -> StepError:
+    """Add to the failure what the cluster shows now. It keeps its own reasons, even if this is cancelled.
+
+    Returns the failure to report, which begins with any verified node that has ended.
+    """
     if isinstance(failure, CommandError):
         failure.seen.append(f"{_UNCHECKED}, since the run was interrupted.")
         failure.seen[-1:] = await _list_effects_of_command(context, watch, failure.node_id)
@@ -38,11 +42,30 @@ async def diagnose(context: RunContext, watch: ProcessWatch, failure: StepError)
     facts = context.last_facts
     contacts = context.list_contacts()
     if context.access.is_unreachable or (facts is not None and facts.quorum.has_leader is not True):
-        _report_outage(context, failure, contacts, await _call_roll(context, contacts))
+        silent = await _call_roll(context, contacts)
+        _report_outage(context, failure, contacts, silent)
+        # If nothing responds, the network from here is as likely a cause.
+        if any(contact and node_id not in silent for node_id, contact in contacts.items()):
+            _record_silence(watch, silent)
     elif facts is not None:
+        _record_silence(watch, watch.verified.down_ids)
         await _examine_suspects(context, failure, facts, contacts)
         for node_id in context.state.begun_ids:
             await _examine_leader(context, failure, facts, node_id)
+
+    incident = watch.verified.find_incidents()
+    if incident is None or any(isinstance(error, IncidentError) for error in (failure, *failure.others)):
+        return failure
+    incident.seen += [str(failure), *failure.seen]
+    incident.others = [failure, *failure.others]
+    incident.suspect_ids = list(dict.fromkeys([*incident.suspect_ids, *failure.blamed_ids]))
+    return incident
+
+
+def _record_silence(watch: ProcessWatch, node_ids: Collection[int]) -> None:
+    """Make the next run stop at these verified nodes, unless it finds that they were only slow."""
+    for node_id in watch.verified.accounts.keys() & node_ids:
+        watch.verified.record(node_id, SILENT)
 
 
 async def _examine_leader(context: RunContext, failure: StepError, facts: ClusterFacts, node_id: int) -> None:
@@ -66,6 +89,9 @@ async def _list_effects_of_command(context: RunContext, watch: ProcessWatch, nod
         ):
             facts = await context.access.inspect_for_gate()
         watch.check(facts)
+    except IncidentError:
+        # The watch has recorded that.
+        return []
     except StepError as error:
         return error.seen
     except trio.TooSlowError:

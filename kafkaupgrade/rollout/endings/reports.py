@@ -6,7 +6,6 @@ command, its cause and the host to look at.
 
 from __future__ import annotations
 
-import shlex
 import textwrap
 from collections.abc import Sequence
 from typing import Any
@@ -21,9 +20,11 @@ from kafkaupgrade.rollout.actions import Action
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.endings import rollback_script
 from kafkaupgrade.rollout.endings.balance import Imbalance
+from kafkaupgrade.rollout.endings.next_commands import list_missing_acceptances, list_remedies, offer_command
 from kafkaupgrade.rollout.endings.rollback import Rollback, plan_rollback
 from kafkaupgrade.rollout.errors import RESUME, CommandError, RefusalError, RolloutError, StepError
 from kafkaupgrade.rollout.events import Event, EventKind
+from kafkaupgrade.rollout.state.accounts import list_doubts
 from kafkaupgrade.text.document import Detail, Item, Section
 from kafkaupgrade.text.wording import capitalize, format_all_nodes, format_count, format_names
 
@@ -74,7 +75,10 @@ def report_hold(context: RunContext, action: Action, imbalance: Imbalance | Unkn
     step = action.step
     effect = "ends the chance to roll back the binaries" if step.has_way_back else "is irreversible"
     message = f"The next step {effect} ({action.hold})."
-    go_on = [Item(text), Item(f"That takes this step: {step.headline or step.about}", details=step.effects)]
+    go_on = [
+        offer_command(context, text, "--finalize"),
+        Item(f"That takes this step: {step.headline or step.about}", details=step.effects),
+    ]
     return _build(
         context, EventKind.HELD, message, go_on=go_on, imbalance=imbalance, hold=str(action.hold), step=step.as_json()
     )
@@ -84,7 +88,7 @@ def report_pause(context: RunContext, limit: str, actions: Sequence[Action]) -> 
     """Report that this limit has ended the run before these actions."""
     node_ids = list(dict.fromkeys(action.restart.node_id for action in actions if action.restart is not None))
     message = f"The run has reached --{limit}, with {format_count(len(node_ids), 'node')} still to restart."
-    go_on = [Item(f"{capitalize(RESUME)}."), *_show_command(context)]
+    go_on = [offer_command(context, f"{capitalize(RESUME)}.")]
     return _build(context, EventKind.PAUSED, message, go_on=go_on, limit=limit, remainingNodeIds=node_ids)
 
 
@@ -92,16 +96,19 @@ def report_manual_step(context: RunContext, step: Step) -> Event:
     """Report a step that the operator must take."""
     # The plan may end at such a step, so what follows has not been approved.
     ends_plan = context.state.approval is not None and (step.needs_decision or step.open_question)
-    go_on = [build_step_item(step), Item(f"Then {RESUME}{' with --replan' if ends_plan else ''}.")]
+    flag = "--replan" if ends_plan else None
+    text = f"Then {RESUME} with {flag}." if flag else f"Then {RESUME}."
+    go_on = [build_step_item(step), offer_command(context, text, flag)]
     return _build(context, EventKind.MANUAL, "The next step is yours to take.", go_on=go_on, step=step.as_json())
 
 
 def report_missing_snapshots(context: RunContext, step: Step | None) -> Event:
     """Ask for the snapshots. ``step`` is ``None`` once a plan no longer shows the need."""
     node_ids = sorted(context.state.snapshot_node_ids)
+    flag = "--confirm-snapshots"
     go_on = [
         Item(NEEDS_SNAPSHOT) if step is None else build_step_item(step),
-        Item(f"Undo any edit that forced a snapshot. Then {RESUME} with --confirm-snapshots."),
+        offer_command(context, f"Undo any edit that forced a snapshot. Then {RESUME} with {flag}.", flag),
     ]
     message = f"Check the metadata snapshots of {format_all_nodes(node_ids)}."
     step_json = None if step is None else step.as_json()
@@ -116,8 +123,8 @@ def is_refusal(context: RunContext, error: StepError) -> bool:
 def report_failure(context: RunContext, error: StepError) -> Event:
     """Report a refusal or a failure."""
     failures = [error, *error.others]
-    accept = list(dict.fromkeys(value for failure in failures for value in failure.accept))
-    go_on = _list_remedies(failures)
+    accept = list_missing_acceptances(failures)
+    go_on = list_remedies(context, failures)
     message = str(error)
     if is_refusal(context, error):
         kind = EventKind.REFUSED
@@ -139,31 +146,18 @@ def report_failure(context: RunContext, error: StepError) -> Event:
         message,
         error.node_id,
         seen=[*error.seen, *unsaved],
-        go_on=[*go_on, *_show_command(context)],
+        go_on=go_on,
         closing=Section("Cause", cause),
         shows_seen=not is_whole,
         accept=accept,
     )
 
 
-def _list_remedies(failures: Sequence[StepError]) -> list[Item]:
-    """Return the preparations, and then each distinct remedy with the options that it offers."""
-    values_by_remedy: dict[str, dict[str, None]] = {}
-    for failure in failures:
-        if failure.remedy:
-            values_by_remedy.setdefault(failure.remedy, {}).update(dict.fromkeys(failure.accept))
-    items = [failure.preparation for failure in failures if failure.preparation is not None]
-    for remedy, values in values_by_remedy.items():
-        options = [argument for value in values for argument in ("--accept", value)]
-        items.append(Item(remedy, [shlex.join(options)] if options else []))
-    return items
-
-
 def report_interruption(context: RunContext) -> Event:
     """Report that the operator has ended the run."""
     seen = [] if context.awaited is None else [context.awaited]
     seen += _describe_unsaved_state(context)
-    go_on = [Item(f"{capitalize(RESUME)}."), *_show_command(context)]
+    go_on = [offer_command(context, f"{capitalize(RESUME)}.")]
     closing = Section("Seen", list(map(Item, seen)))
     message = "The run was ended early."
     return _build(context, EventKind.INTERRUPTED, message, seen=seen, go_on=go_on, closing=closing, shows_seen=False)
@@ -180,10 +174,6 @@ def _describe_unsaved_state(context: RunContext, reported: Sequence[str] = ()) -
 
 def _shorten(reason: str) -> str:
     return reason if len(reason) <= _MAX_CLOSING_CHARACTERS else textwrap.shorten(reason, _MAX_CLOSING_CHARACTERS)
-
-
-def _show_command(context: RunContext) -> list[Item]:
-    return [] if context.command_line is None else [Item("The same command is:", [context.command_line])]
 
 
 def _point_to_hosts(context: RunContext, error: StepError) -> list[str]:
@@ -237,13 +227,13 @@ def _build(
         script = rollback_script.format_script(context, rollback) if rollback.nodes else None
         go_back = _offer_rollback(context, rollback, script)
 
-    gaps = _list_gaps(context) if has_begun else []
+    gaps = _list_gaps(context)
     reasons = list(map(Item, seen[:_MAX_PRINTED_REASONS]))
     if len(seen) > len(reasons):
         reasons.append(Item(f"There are {len(seen) - len(reasons)} more."))
     sections = [
         Section("Restarts", list(map(Item, describe_progress(context))) if has_begun else []),
-        Section("Not verified", list(map(Item, gaps))),
+        Section("Not verified", list(map(Item, gaps)) if has_begun else []),
         Section("Leaders", _describe_imbalance(imbalance, has_restarted=bool(state.restarted))),
         Section("To go back", go_back),
         Section("Reasons" if kind is EventKind.REFUSED else "Seen", reasons if shows_seen else []),
@@ -270,10 +260,10 @@ def _build(
 def _list_gaps(context: RunContext) -> list[str]:
     """Return one sentence on each thing that was not verified after the restarts of this rollout, with its nodes."""
     ids_by_gap: dict[str, list[int]] = {}
-    for node_id in sorted(context.state.restarted_ids):
-        for gap in context.state.gaps.get(node_id, ()):
+    for node_id, gaps in list_doubts(context.state).items():
+        for gap in gaps:
             ids_by_gap.setdefault(gap, []).append(node_id)
-    return [f"On {format_names('node', node_ids)}, {gap}." for gap, node_ids in ids_by_gap.items()]
+    return [f"On {format_all_nodes(node_ids)}, {gap}." for gap, node_ids in ids_by_gap.items()]
 
 
 def _describe_imbalance(imbalance: Imbalance | Unknown | None, *, has_restarted: bool) -> list[Item]:

@@ -7,28 +7,34 @@ from functools import partial
 
 import trio
 
+from kafkaproto.client import ClientError
 from kafkaproto.event_loops import unwrap_exception_group
 from kafkaupgrade.rollout.actions import Hold, describe_restart
 from kafkaupgrade.rollout.checks.node_requests import build_request
+from kafkaupgrade.rollout.checks.process_watch import ProcessWatch
 from kafkaupgrade.rollout.context import RunContext, get_only_id
 from kafkaupgrade.rollout.endings.rollback_script import delete_script, update_script
 from kafkaupgrade.rollout.errors import LaunchError, RolloutError, StepError, merge_failures
 from kafkaupgrade.rollout.events import EventKind
+from kafkaupgrade.rollout.loop.clearance import Clearance
 from kafkaupgrade.rollout.loop.order import RestartOrder
+from kafkaupgrade.rollout.processes.command_template import NodeRestart
+from kafkaupgrade.rollout.processes.restarters import Restarter
 from kafkaupgrade.rollout.state.records import PendingRestart
 
 
 class Launcher:
     """The calls of COMMAND in one run."""
 
-    def __init__(self, context: RunContext, order: RestartOrder) -> None:
+    def __init__(self, context: RunContext, order: RestartOrder, watch: ProcessWatch) -> None:
         self._context = context
         self._order = order
+        self._watch = watch
 
     async def launch(
-        self, batch: Sequence[PendingRestart], *, hold: Hold | None = None, queue: Sequence[PendingRestart] = ()
+        self, clearance: Clearance, *, hold: Hold | None = None, queue: Sequence[PendingRestart] = ()
     ) -> None:
-        """Run COMMAND for all these nodes at once. Raises ``StepError`` once each that has begun has ended.
+        """Run COMMAND for all cleared nodes at once. Raises ``StepError`` once each that has begun has ended.
 
         A failure cancels no other COMMAND, since that could leave its node down. ``hold`` is the one that the restart
         passes, and ``queue`` has the nodes that must start after it.
@@ -36,64 +42,64 @@ class Launcher:
         context = self._context
         restarter = context.restarter
         assert restarter is not None
-        failures: list[StepError | RolloutError] = []
-        node_ids = [pending.node_id for pending in batch]
+        failures: list[StepError] = []
+        node_ids = clearance.node_ids
+        repeated_ids = context.state.begun_ids
 
         await trio.lowlevel.checkpoint_if_cancelled()
+        self._watch.check_others()
+        self._watch.expect([*clearance.restarts, *queue])
         with context.interruption.defer(partial(context.emit_for, node_ids, EventKind.NOTICE, restarter.stop_notice)):
+            requests = []
+            try:
+                for pending in clearance.restarts:
+                    requests.append(self._announce(restarter, pending, hold, queue))
+                    hold = None
+                    queue = ()
+                await clearance.confirm(context)
+            except (ClientError, RolloutError, StepError):
+                for request in requests:
+                    self._record_failure(request.node_id, may_have_run=request.node_id in repeated_ids)
+                raise
+
+            async def run(request: NodeRestart, task_status: trio.TaskStatus[None]) -> None:
+                task_status.started()
+                try:
+                    await restarter.restart(request)
+                except StepError as error:
+                    may_have_run = request.node_id in repeated_ids or not isinstance(error, LaunchError)
+                    self._record_failure(request.node_id, may_have_run=may_have_run)
+                    failures.append(error)
+                else:
+                    context.journal.record_return(request.node_id)
+
             try:
                 with context.clock.wait("COMMAND is running.", get_only_id(node_ids)), unwrap_exception_group():
                     async with trio.open_nursery() as nursery:
-                        for pending in batch:
-                            await nursery.start(self._run, pending, hold, queue, failures)
-                            if failures or context.interruption.is_requested:
-                                break
-                            hold = None
-                            queue = ()
+                        for request in requests:
+                            await nursery.start(run, request)
             finally:
                 if restarter.cancellations:
                     context.awaited = " ".join(restarter.cancellations)
-            if step_failures := [failure for failure in failures if isinstance(failure, StepError)]:
-                raise merge_failures(step_failures)
             if failures:
-                raise failures[0]
+                raise merge_failures(failures)
 
-    async def _run(
-        self,
-        pending: PendingRestart,
-        hold: Hold | None,
-        queue: Sequence[PendingRestart],
-        failures: list[StepError | RolloutError],
-        *,
-        task_status: trio.TaskStatus[None],
-    ) -> None:
-        """Run COMMAND for a node, after storing that it may be down from now on. Any failure is added to the list."""
+    def _announce(
+        self, restarter: Restarter, pending: PendingRestart, hold: Hold | None, queue: Sequence[PendingRestart]
+    ) -> NodeRestart:
+        """Store and report that a node may be down from now on, and return its request. Raises ``RolloutError``."""
         context = self._context
-        restarter = context.restarter
-        assert restarter is not None
-        node_id = pending.node_id
-        is_first_attempt = node_id not in context.state.begun_ids
         request = build_request(context, pending.planned, pending.roles)
-        message = f"{describe_restart(pending.planned)} {self._order.format_position(node_id)}".rstrip()
-        try:
-            arguments = restarter.list_arguments(request)
-            delete_script(context)
-            context.journal.launch(pending, hold=hold, queue=queue)
-        except RolloutError as error:
-            failures.append(error)
-            task_status.started()
-            return
+        message = f"{describe_restart(pending.planned)} {self._order.format_position(pending.node_id)}".rstrip()
+        arguments = restarter.list_arguments(request)
+        delete_script(context)
+        context.journal.launch(pending, hold=hold, queue=queue, command_options=restarter.restraining_options)
         update_script(context)
-        context.emit(EventKind.RESTARTING, message, node_id, command=arguments, restart=request.as_json())
+        context.emit(EventKind.RESTARTING, message, pending.node_id, command=arguments, restart=request.as_json())
+        return request
 
-        task_status.started()
-        try:
-            await restarter.restart(request)
-        except StepError as error:
-            if isinstance(error, LaunchError) and is_first_attempt:
-                context.journal.cancel_launch(node_id)
-            else:
-                context.journal.record_failure(node_id)
-            failures.append(error)
+    def _record_failure(self, node_id: int, *, may_have_run: bool) -> None:
+        if may_have_run:
+            self._context.journal.record_failure(node_id)
         else:
-            context.journal.record_return(node_id)
+            self._context.journal.cancel_launch(node_id)

@@ -27,7 +27,7 @@ from kafkaupgrade.rollout.actions import Action, Hold, list_actions
 from kafkaupgrade.rollout.approval.approvals import iter_deviations, iter_obstacles, list_additions
 from kafkaupgrade.rollout.checks.gates import pass_health_gate
 from kafkaupgrade.rollout.context import RunContext
-from kafkaupgrade.rollout.errors import REPAIR, StepError
+from kafkaupgrade.rollout.errors import StepError
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.state.records import ChangedNode, State
 
@@ -92,8 +92,12 @@ async def observe(context: RunContext) -> Observation:
     with context.clock.wait(result[0], limit_s=min(context.options.wait_s, _SETTLING_S)) as wait:
         while not isinstance(result := await try_observation(context), Observation):
             if trio.current_time() >= wait.deadline:
-                remedy = f"{REPAIR} To approve a new plan instead, add --replan."
-                raise StepError("The approved plan no longer fits the cluster.", result, remedy=remedy)
+                raise StepError(
+                    "The approved plan no longer fits the cluster.",
+                    result,
+                    condition="To approve a new plan instead",
+                    options=["--replan"],
+                )
             if result[0] != reported_reason:
                 wait.reason = reported_reason = result[0]
                 context.emit(EventKind.WAITING, reported_reason)

@@ -15,6 +15,7 @@ from kafkaupgrade.rendering.headlines import describe_readiness
 from kafkaupgrade.rollout.actions import SNAPSHOTS_PERMIT, Action, Hold, describe_restart
 from kafkaupgrade.rollout.approval.approvals import build_approval, carry_over, format_goal, iter_obstacles
 from kafkaupgrade.rollout.checks.node_requests import (
+    COMMAND_WAITS,
     build_request,
     format_roles,
     iter_missing_options,
@@ -101,7 +102,8 @@ def review_plan(context: RunContext, observation: Observation, *, is_approved: b
     missing = [] if is_approved else list(context.acceptances.iter_missing(plan, actions))
     reasons = [*iter_missing_options(context, requests, plan.situation), *(entry.reason for entry in missing)]
     if reasons:
-        raise RefusalError(reasons, accept=dict.fromkeys(entry.value for entry in missing))
+        options = [COMMAND_WAITS] if any(COMMAND_WAITS in reason for reason in reasons) else []
+        raise RefusalError(reasons, accept=dict.fromkeys(entry.value for entry in missing), options=options)
 
 
 def review_pending(context: RunContext) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 
 import trio
 
@@ -17,10 +18,9 @@ from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.actions import Action, Hold, name_start_permit
 from kafkaupgrade.rollout.checks.concurrency import run_for_each
 from kafkaupgrade.rollout.checks.config_check import ConfigCheck
-from kafkaupgrade.rollout.checks.coverage import Coverage
-from kafkaupgrade.rollout.checks.gates import pass_batch_gate
-from kafkaupgrade.rollout.checks.listener_check import PassedStages, record_listeners
+from kafkaupgrade.rollout.checks.listener_check import record_listeners
 from kafkaupgrade.rollout.checks.node_requests import (
+    COMMAND_WAITS,
     can_show_restart,
     describe_unseen_restarts,
     format_roles,
@@ -28,14 +28,18 @@ from kafkaupgrade.rollout.checks.node_requests import (
 from kafkaupgrade.rollout.checks.operator_check import OperatorCheck
 from kafkaupgrade.rollout.checks.process_watch import ProcessWatch
 from kafkaupgrade.rollout.checks.verification import Verification, record_broker, verify_together
+from kafkaupgrade.rollout.checks.verified_watch import IncidentError
 from kafkaupgrade.rollout.cluster.config_comparison import record_announcements
 from kafkaupgrade.rollout.context import RunContext
-from kafkaupgrade.rollout.errors import RolloutError, StepError, merge_failures
+from kafkaupgrade.rollout.errors import StepError, merge_failures
 from kafkaupgrade.rollout.events import EventKind
+from kafkaupgrade.rollout.loop.clearance import Clearance, clear_stop
 from kafkaupgrade.rollout.loop.launches import Launcher
 from kafkaupgrade.rollout.loop.limits import count_permitted_nodes, enforce_limits
 from kafkaupgrade.rollout.loop.observation import Observation
 from kafkaupgrade.rollout.loop.order import RestartOrder
+from kafkaupgrade.rollout.loop.review import Review
+from kafkaupgrade.rollout.state.accounts import UNVERIFIED
 from kafkaupgrade.rollout.state.records import Evidence, PendingRestart, RestartStage
 from kafkaupgrade.text.wording import format_all_nodes
 
@@ -47,9 +51,10 @@ class Restarts:
         self._context = context
         self._config_check = ConfigCheck(context)
         self.watch = ProcessWatch(context)
+        self.review = Review(context, self.watch.verified)
         self.operator_check = OperatorCheck(context)
         self.order = RestartOrder(context)
-        self.launcher = Launcher(context, self.order)
+        self.launcher = Launcher(context, self.order, self.watch)
 
     async def take_next(self, observation: Observation, hold: Hold | None) -> None:
         """Restart the first node or batch of the plan, or start the nodes that are down. Raises ``PauseError`` too.
@@ -77,16 +82,19 @@ class Restarts:
 
     async def _start_together(self, observation: Observation, actions: Sequence[Action], hold: Hold | None) -> None:
         """Start all these nodes before any is verified, since one may need another."""
-        records = [_describe_restart(observation, action) for action in actions]
+        accounts = self._context.state.accounts
+        leading, *queue = (
+            # A verified node that has stopped must return with what it had.
+            replace(_describe_restart(observation, action), evidence=accounts.get(action.node_id, UNVERIFIED).evidence)
+            for action in actions
+        )
         await trio.lowlevel.checkpoint()
-        self.watch.begin(records)
-        leading, *queue = records
-        await self.launcher.launch([leading], hold=hold, queue=queue)
+        await self.launcher.launch(Clearance.for_start(leading), hold=hold, queue=queue)
         for node_id in [queued.node_id for queued in queue]:
             if await self._is_still_down(observation.plan.situation.members[node_id]):
-                await self.launcher.launch([self._context.state.pending[node_id]])
+                await self.launcher.launch(Clearance.for_start(self._context.state.pending[node_id]))
             else:
-                self.withdraw(node_id)
+                self._context.journal.withdraw(node_id)
         await self.verify_pending()
 
     async def _restart_batch(self, observation: Observation, actions: Sequence[Action], hold: Hold | None) -> None:
@@ -94,48 +102,39 @@ class Restarts:
         situation = observation.plan.situation
         node_ids = [action.node_id for action in actions]
 
-        async def try_listeners(node_id: int) -> PassedStages:
-            return await record_listeners(context, situation.members[node_id], situation.members.values())
+        async def record(facts: ClusterFacts, batch_ids: Sequence[int]) -> list[PendingRestart]:
+            batch = [action for action in actions if action.node_id in batch_ids]
+            return await run_for_each(partial(self._record, observation, facts), batch)
 
-        # A listener that is out of reach takes seconds, in which the gate's result would grow stale.
-        listeners = dict(zip(node_ids, await run_for_each(try_listeners, node_ids), strict=True))
-        facts, batch_ids = await pass_batch_gate(context, node_ids)
+        clearance = await clear_stop(context, node_ids, record)
         # The gate may have waited for minutes.
         enforce_limits(context)
-        if postponed_ids := [node_id for node_id in node_ids if node_id not in batch_ids]:
+        if postponed_ids := [node_id for node_id in node_ids if node_id not in clearance.node_ids]:
             cause = "since a partition is now shared or a broker is no longer healthy"
             context.emit(EventKind.NOTICE, f"Left for a later batch, {cause}: {format_all_nodes(postponed_ids)}.")
 
-        async def record(action: Action) -> PendingRestart:
-            member = situation.members[action.node_id]
-            pending = _describe_restart(observation, action)
-            return await self._add_evidence(facts, member, pending, listeners[action.node_id])
-
-        records = await run_for_each(record, [action for action in actions if action.node_id in batch_ids])
         await trio.lowlevel.checkpoint()
-        self.watch.begin(records)
         try:
-            await self.launcher.launch(records, hold=hold)
-        except (RolloutError, StepError) as error:
+            await self.launcher.launch(clearance, hold=hold)
+        except StepError as error:
             await self._verify_despite(error)
             raise
         await self.verify_pending()
+        records = clearance.restarts
         context.largest_batches = add_batch(context.largest_batches, situation, records[0].planned, len(records))
 
-    async def _verify_despite(self, error: RolloutError | StepError) -> None:
+    async def _verify_despite(self, error: StepError) -> None:
         """Verify the nodes that a failed batch has restarted. One of them may be deleting records by now."""
         context = self._context
         node_ids = [pending.node_id for pending in self._list_returned()]
         if not node_ids or context.interruption.is_requested:
             return
         # The operator may interrupt the verification, and must still learn the cause.
-        cause = " ".join([str(error), *(error.seen if isinstance(error, StepError) else ())])
+        cause = " ".join([str(error), *error.seen])
         context.emit(EventKind.NOTICE, f"{cause} The run ends once it has verified {format_all_nodes(node_ids)}.")
         try:
             await self.verify_pending()
         except StepError as failure:
-            if not isinstance(error, StepError):
-                raise
             raise merge_failures([error, failure]) from None
         except ClientError as failure:
             # The first error must remain the cause.
@@ -158,11 +157,13 @@ class Restarts:
             return False
         return now.is_starting_broker == before.is_starting_broker
 
-    async def _add_evidence(
-        self, facts: ClusterFacts, member: Member, pending: PendingRestart, listeners: PassedStages
-    ) -> PendingRestart:
+    async def _record(self, observation: Observation, facts: ClusterFacts, action: Action) -> PendingRestart:
         """Record a node that has passed its gate with these facts, as it is."""
-        node_id = pending.node_id
+        node_id = action.node_id
+        pending = _describe_restart(observation, action)
+        members = observation.plan.situation.members
+        member = members[node_id]
+        listeners = await record_listeners(self._context, member, members.values())
         old_process = self.identify_old_process(facts, pending.planned)
         settings = await self._config_check.read(facts, node_id)
         announced = {} if settings is None else record_announcements(member.config, settings)
@@ -178,19 +179,19 @@ class Restarts:
             return process
         if not self._context.options.command_waits:
             reason = describe_unseen_restarts([planned.node_id])
-            raise StepError(f"Node {planned.node_id} cannot be restarted.", [reason], node_id=planned.node_id)
+            raise StepError(
+                f"Node {planned.node_id} cannot be restarted.",
+                [reason],
+                node_id=planned.node_id,
+                condition="To confirm that",
+                options=[COMMAND_WAITS],
+            )
         return None
-
-    def withdraw(self, node_id: int) -> None:
-        """Leave a queued node to the next plan, since it may be running by now."""
-        self._context.journal.withdraw(node_id)
-        self.watch.add_withdrawn(node_id)
 
     async def postpone(self, facts: ClusterFacts, pending: PendingRestart) -> None:
         """Leave a node that serves to the order of the plan, unless its failed restart has lost something."""
         await Verification(self._context, pending, self.watch, self._config_check).compare_once(facts)
         self._context.journal.set_aside(pending.node_id)
-        self.watch.add_withdrawn(pending.node_id)
 
     async def verify_pending(self) -> None:
         """Verify each node whose COMMAND has run, and record it as done. Up to a batch's size, they share a watch."""
@@ -205,7 +206,7 @@ class Restarts:
             await trio.sleep(DETECTION_S)
         await trio.lowlevel.checkpoint()
         try:
-            coverages = await self.verify(batch, context.options.stable_for_s)
+            verifications = await self.verify(batch, context.options.stable_for_s)
         except StepError as error:
             self._record_failure(batch, error)
             raise
@@ -215,9 +216,12 @@ class Restarts:
                 context.emit(EventKind.WAITING, message)
                 await trio.sleep(pause_s)
 
-        for pending, coverage in zip(batch, coverages, strict=True):
+        for verification in verifications:
+            pending = verification.pending
+            coverage = verification.coverage
             node_id = pending.node_id
-            context.journal.record_verification(node_id, self.watch.get_process(node_id), coverage.gaps)
+            context.journal.record_verification(node_id, verification.build_account())
+            self.watch.add_verified(node_id)
             context.spent_permits |= pending.permits
             context.progress.verified_count += 1
             message = f"Done. {coverage.describe()} {self._config_check.summarize(pending)}".rstrip()
@@ -232,7 +236,8 @@ class Restarts:
         facts = context.last_facts
         returned = self._list_returned()
         blamed_ids = {pending.node_id for pending in returned}.intersection(error.blamed_ids)
-        blamed_ids = blamed_ids or {pending.node_id for pending in batch}
+        if not blamed_ids and not isinstance(error, IncidentError):
+            blamed_ids = {pending.node_id for pending in batch}
         for pending in returned:
             node_id = pending.node_id
             member = None if facts is None else context.find_member(facts, node_id)
@@ -243,11 +248,11 @@ class Restarts:
             process = None if facts is None else context.identify_process(facts, node_id)
             context.journal.record_failure(node_id, process)
 
-    async def verify(self, batch: Sequence[PendingRestart], stable_for_s: float = 0) -> list[Coverage]:
+    async def verify(self, batch: Sequence[PendingRestart], stable_for_s: float = 0) -> list[Verification]:
         """Verify these nodes together, without recording the result."""
         nodes = [Verification(self._context, pending, self.watch, self._config_check) for pending in batch]
         await verify_together(self._context, nodes, self.operator_check, stable_for_s)
-        return [node.coverage for node in nodes]
+        return nodes
 
 
 def _describe_restart(observation: Observation, action: Action) -> PendingRestart:

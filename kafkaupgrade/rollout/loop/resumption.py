@@ -14,6 +14,7 @@ If the node still serves on its old release, any step that the plan now puts bef
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from enum import Enum, auto
 
@@ -27,10 +28,10 @@ from kafkaupgrade.inspection import waiting
 from kafkaupgrade.planning.batches import BatchRules
 from kafkaupgrade.rollout.actions import Action
 from kafkaupgrade.rollout.checks.change_check import find_deviation
-from kafkaupgrade.rollout.checks.gates import pass_stop_gate
 from kafkaupgrade.rollout.checks.node_states import is_down, is_serving, is_unseen, try_inspection
 from kafkaupgrade.rollout.context import RunContext, get_only_id
 from kafkaupgrade.rollout.events import EventKind
+from kafkaupgrade.rollout.loop.clearance import Clearance, clear_stop
 from kafkaupgrade.rollout.loop.observation import Observation, observe
 from kafkaupgrade.rollout.loop.restarts import Restarts
 from kafkaupgrade.rollout.state.records import PendingRestart, RestartStage
@@ -48,20 +49,20 @@ class _Need(Enum):
 
 async def finish_pending(context: RunContext, restarts: Restarts) -> None:
     """Run COMMAND again where it has not had its effect, and verify the nodes. Raises ``StepError``."""
-    restarts.watch.begin(context.state.pending.values())
+    restarts.watch.resume()
     await _wait_for_effects(context)
     running_ids = []
     for node_id in list(context.state.pending):
-        match await _examine(context, restarts, context.state.pending[node_id]):
+        match await _examine(context, context.state.pending[node_id]):
             case _Need.START:
-                await _repeat(context, restarts, context.state.pending[node_id])
+                await restarts.launcher.launch(Clearance.for_start(context.state.pending[node_id]))
             case _Need.RESTART:
                 running_ids.append(node_id)
     await restarts.verify_pending()
 
     for node_id in _put_broken_first(context, running_ids):
-        if pending := await _pass_gate(context, restarts, context.state.pending[node_id]):
-            await _repeat(context, restarts, pending)
+        if clearance := await _pass_gate(context, restarts, context.state.pending[node_id]):
+            await restarts.launcher.launch(clearance)
             await restarts.verify_pending()
 
 
@@ -76,15 +77,10 @@ def _do_pending_nodes_serve(context: RunContext) -> bool:
     return all(is_serving(context, context.last_facts, node_id) for node_id in context.state.pending)
 
 
-async def _repeat(context: RunContext, restarts: Restarts, pending: PendingRestart) -> None:
-    restarts.watch.begin({**context.state.pending, pending.node_id: pending}.values())
-    await restarts.launcher.launch([pending])
-
-
 async def check_pending(context: RunContext, restarts: Restarts) -> bool:
     """Raise ``StepError`` unless `finish_pending` could begin now. Returns whether all its nodes serve."""
     await _wait_for_effects(context)
-    needs = {pending.node_id: await _examine(context, restarts, pending) for pending in context.state.pending.values()}
+    needs = {pending.node_id: await _examine(context, pending) for pending in context.state.pending.values()}
     repeats_command = _Need.START in needs.values()
     running_ids = [node_id for node_id, need in needs.items() if need is _Need.RESTART]
     # Only the first gate can pass now, since the others wait for the restarts before them.
@@ -110,7 +106,7 @@ async def can_replan_first(context: RunContext) -> bool:
     return all(is_serving(context, facts, node_id) for node_id in node_ids - gone_ids)
 
 
-async def _examine(context: RunContext, restarts: Restarts, pending: PendingRestart) -> _Need | None:
+async def _examine(context: RunContext, pending: PendingRestart) -> _Need | None:
     """Return what COMMAND must do for a node, or else record why it must not run."""
     if pending.stage is RestartStage.RETURNED:
         return None
@@ -118,7 +114,7 @@ async def _examine(context: RunContext, restarts: Restarts, pending: PendingRest
     if pending.stage is RestartStage.QUEUED:
         if is_down(context, facts, pending):
             return _Need.START
-        restarts.withdraw(pending.node_id)
+        context.journal.withdraw(pending.node_id)
         return None
     if _has_taken_effect(context, facts, pending):
         context.journal.record_return(pending.node_id)
@@ -127,8 +123,8 @@ async def _examine(context: RunContext, restarts: Restarts, pending: PendingRest
     return _Need.START if is_down(context, facts, pending) else _Need.RESTART
 
 
-async def _pass_gate(context: RunContext, restarts: Restarts, pending: PendingRestart) -> PendingRestart | None:
-    """Return the restart of a running node once it may be stopped, or ``None`` if it is left to the plan."""
+async def _pass_gate(context: RunContext, restarts: Restarts, pending: PendingRestart) -> Clearance | None:
+    """Clear the stop of a running node, or return ``None`` if it is left to the plan."""
     # No plan fits while another node of the batch is broken.
     if _do_pending_nodes_serve(context):
         # Days may have passed since the plan.
@@ -136,8 +132,14 @@ async def _pass_gate(context: RunContext, restarts: Restarts, pending: PendingRe
         if _is_superseded(context, pending, observation):
             await restarts.postpone(observation.plan.situation.facts, pending)
             return None
-    facts = await pass_stop_gate(context, pending.node_id)
-    return replace(pending, old_process=restarts.identify_old_process(facts, pending.planned))
+
+    async def record(facts: ClusterFacts, _node_ids: Sequence[int]) -> list[PendingRestart]:
+        # The gate may have waited for a verified node.
+        await restarts.review.examine(facts, has_passed_gate=True)
+        # The evidence remains that from before the first attempt, which may have done the damage.
+        return [replace(pending, old_process=restarts.identify_old_process(facts, pending.planned))]
+
+    return await clear_stop(context, [pending.node_id], record)
 
 
 def _is_superseded(context: RunContext, pending: PendingRestart, observation: Observation) -> bool:

@@ -16,12 +16,19 @@ from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import is_since
 from kafkaupgrade.facts.goal import GoalError
+from kafkaupgrade.facts.outcome import Outcome
 from kafkaupgrade.inspection import waiting
 from kafkaupgrade.inspection.liveness import WATCH_S
 from kafkaupgrade.rollout.actions import SNAPSHOTS_PERMIT, Action, Hold
 from kafkaupgrade.rollout.approval.approvals import list_unfinished_goals
-from kafkaupgrade.rollout.checks.gates import pass_batch_gate, pass_health_gate, pass_irreversible_gate
+from kafkaupgrade.rollout.checks.gates import (
+    check_irreversible_step,
+    pass_health_gate,
+    pass_irreversible_gate,
+    pass_stop_gate,
+)
 from kafkaupgrade.rollout.checks.node_requests import build_last_request
+from kafkaupgrade.rollout.checks.node_states import inspect_if_reachable
 from kafkaupgrade.rollout.cluster import admin_steps
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.endings import reports
@@ -32,6 +39,7 @@ from kafkaupgrade.rollout.errors import PauseError, RolloutError, StepError
 from kafkaupgrade.rollout.events import Event, EventKind
 from kafkaupgrade.rollout.loop import opening
 from kafkaupgrade.rollout.loop.limits import enforce_limits
+from kafkaupgrade.rollout.loop.misplaced_options import review_command
 from kafkaupgrade.rollout.loop.observation import Observation, observe, try_observation
 from kafkaupgrade.rollout.loop.restarts import Restarts
 from kafkaupgrade.rollout.loop.resumption import can_replan_first, check_pending, finish_pending
@@ -44,6 +52,7 @@ class Run:
         self._context = context
         self._confirm = confirm
         self._restarts = Restarts(context)
+        context.on_facts = self._restarts.watch.follow
         self._may_have_changed_cluster = False
         self._unfinished_goals: list[str] = []
 
@@ -59,7 +68,7 @@ class Run:
                     # An interruption of the diagnosis must not hide the failure.
                     failure = error
                     if context.state.approval is not None and not reports.is_refusal(context, failure):
-                        await diagnose(context, self._restarts.watch, failure)
+                        failure = await diagnose(context, self._restarts.watch, failure)
         if failure is not None:
             ending = reports.report_failure(context, failure)
         ending = ending or reports.report_interruption(context)
@@ -80,7 +89,7 @@ class Run:
         try:
             return await self._take_actions()
         except (ClientError, DirectoryError, GoalError, RolloutError) as error:
-            if isinstance(error, ClusterIdError) and context.state.approval and context.last_facts is None:
+            if isinstance(error, ClusterIdError) and context.state.cluster_id and context.last_facts is None:
                 raise RolloutError(
                     f"--state-file {context.options.state_file} is for another cluster: {error}"
                 ) from None
@@ -97,16 +106,22 @@ class Run:
             await finish_pending(context, self._restarts)
         while ending is None:
             context.journal.save_outcomes()
-            observation = await observe(context)
+            observation = await self._observe()
             try:
                 ending = await self._take_first_action(observation)
             except PauseError as pause:
                 ending = reports.report_pause(context, pause.limit, observation.actions)
         return ending
 
+    async def _observe(self) -> Observation:
+        """Plan again, once no node of an earlier run is left to review."""
+        await self._restarts.review.finish()
+        return await observe(self._context)
+
     async def _open(self) -> Event | None:
         """Finish a pending restart, and get an approved plan. Returns the last event if the run ends here."""
         context = self._context
+        review_command(context)
         opening.validate_resumption(context)
         if not context.state.begun_ids:
             # These waited for a restart that has not happened, so a new plan decides about them.
@@ -114,6 +129,7 @@ class Run:
                 context.journal.withdraw(node_id)
         if context.state.approval is not None:
             self._report_resumption()
+        await self._restarts.review.begin()
         if context.options.confirm_snapshots:
             context.journal.confirm_snapshots()
 
@@ -149,7 +165,7 @@ class Run:
         context.emit(EventKind.RESUMED, message, doneNodeIds=state.restarted_ids, pendingNodeIds=state.begun_ids)
 
     async def _review_approved_plan(self) -> Observation:
-        observation = await observe(self._context)
+        observation = await self._observe()
         opening.show_plan(self._context, observation)
         opening.review_plan(self._context, observation, is_approved=True)
         await self._try_operator_check(self._context, observation)
@@ -194,7 +210,7 @@ class Run:
         if first is not None and (ending := self._stop_for_manual_work(first)):
             return ending
         if first is not None and first.restart is not None and first.restart.ok_to_stop is not None:
-            await pass_batch_gate(context, [action.node_id for action in self._restarts.list_next_batch(observation)])
+            await pass_stop_gate(context, [action.node_id for action in self._restarts.list_next_batch(observation)])
         elif first is None or first.hold is not None:
             await pass_health_gate(context)
         return reports.report_readiness(context, opening.describe_outlook(context, observation.actions))
@@ -243,9 +259,10 @@ class Run:
         """Wait until the gate, a new plan and Kafka's dry run agree to an irreversible step in direct succession."""
         context = self._context
         deadline = trio.current_time() + context.options.wait_s
+        release = context.goal.release if action.hold is Hold.FINALIZATION else None
         while True:
-            await pass_irreversible_gate(context, context.goal.release if action.hold is Hold.FINALIZATION else None)
-            result = await self._recheck(action)
+            await pass_irreversible_gate(context, release)
+            result = await self._recheck(action, release)
             if isinstance(result, Observation):
                 return result
             if trio.current_time() >= deadline:
@@ -254,7 +271,7 @@ class Run:
                 context.emit(EventKind.WAITING, result[0])
                 await trio.sleep(waiting.ROUND_PAUSE_S)
 
-    async def _recheck(self, action: Action) -> Observation | list[str]:
+    async def _recheck(self, action: Action, release: str | None) -> Observation | list[str]:
         """Return a new plan that begins with this irreversible step, or the reasons against the step."""
         result = await try_observation(self._context)
         if not isinstance(result, Observation):
@@ -269,7 +286,13 @@ class Run:
             if error.code != ErrorCode.INVALID_UPDATE_VERSION:
                 raise
             return [f"Kafka rejects the dry run: {error}"]
-        return result
+
+        # The plan and the dry run may have waited for a timeout.
+        facts = await inspect_if_reachable(self._context)
+        if facts is None:
+            return ["The cluster has stopped responding."]
+        health = check_irreversible_step(self._context, release, facts)
+        return result if health.outcome is Outcome.PASSED else waiting.list_failures(health)
 
     async def _take_step(self, observation: Observation) -> None:
         """Run the first step's command. The next plan verifies its effect."""

@@ -111,6 +111,11 @@ class CommandTemplate:
             )
 
 
+def has_placeholder(argument: str) -> bool:
+    """Return whether a run fills a value into this argument."""
+    return any(name in COMMAND_PLACEHOLDERS for name in _PLACEHOLDER_PATTERN.findall(argument))
+
+
 def describe_exit(subject: str, exit_code: int) -> str:
     """Return a sentence on a program that has failed."""
     return f"{subject} was ended by signal {-exit_code}." if exit_code < 0 else f"{subject} exited with {exit_code}."

@@ -15,12 +15,15 @@ from kafkaupgrade.rollout.processes.command_output import CommandOutput, LinePre
 from kafkaupgrade.rollout.processes.command_template import CommandTemplate, NodeRestart, describe_exit
 from kafkaupgrade.rollout.processes.locks import CommandLock, StateLocks
 from kafkaupgrade.rollout.processes.process_groups import end_group
+from kafkaupgrade.rollout.processes.trailing_options import list_restraining_names
 
 
 class Restarter(Protocol):
     """Restarts nodes."""
 
     uses_host: bool
+    restraining_options: frozenset[str]
+    """The options of COMMAND that would restrain a run if they preceded ``--``."""
     stop_notice: str
     """What a first and a second interruption do during a restart."""
     cancellations: list[str]
@@ -37,6 +40,7 @@ class FunctionRestarter:
     """Calls a function, in a thread unless it is async. Any exception of it is a failed restart."""
 
     uses_host = False
+    restraining_options: frozenset[str] = frozenset()
 
     def __init__(self, function: Callable[[NodeRestart], object]) -> None:
         self._function = function
@@ -86,6 +90,7 @@ class CommandRestarter:
         self.cancellations: list[str] = []
         self.template = CommandTemplate(arguments, "COMMAND")
         self.uses_host = self.template.uses_host
+        self.restraining_options = list_restraining_names(arguments)
         self._on_output = on_output
         self._locks = locks
         self._names_nodes = names_nodes

@@ -11,7 +11,12 @@ from functools import cache
 from types import NoneType, UnionType
 from typing import Any, Literal, NewType, TypedDict, Union, cast, get_args, get_origin, get_type_hints, is_typeddict
 
-VERSION = 3
+VERSION = 4
+
+_GAP_OF_VERSION_1 = (
+    "its data, listeners, leadership, coordinators and harmful configs: an earlier release of this tool has finished "
+    "it without those checks"
+)
 
 NodeKey = NewType("NodeKey", str)
 """A node id as the key of an object."""
@@ -118,6 +123,14 @@ class StoredChangedNode(TypedDict):
     process: StoredProcess | None
 
 
+class StoredAccount(TypedDict):
+    gaps: list[str]
+    process: StoredProcess | None
+    release: str | None
+    evidence: StoredEvidence | None
+    incident: str | None
+
+
 class StoredStep(TypedDict):
     headline: str
     is_taken: bool
@@ -129,7 +142,8 @@ class StoredProgress(TypedDict):
     restarted: list[StoredChangedNode]
     other_changes: list[StoredChangedNode]
     replaced_goals: list[str]
-    gaps: dict[NodeKey, list[str]]
+    accounts: dict[NodeKey, StoredAccount]
+    command_options: list[str] | None
     steps: list[StoredStep]
     must_hold: bool
     passed_holds: list[str]
@@ -151,7 +165,7 @@ def parse_document(document: object) -> StoredState:
     version = document["version"]
     if type(version) is not int or not 1 <= version <= VERSION:
         raise ValueError(f"it has version {version!r:.20}, and this release reads versions 1 to {VERSION}")
-    for migrate in (_migrate_version_1, _migrate_version_2)[version - 1 :]:
+    for migrate in (_migrate_version_1, _migrate_version_2, _migrate_version_3)[version - 1 :]:
         migrate(document)
     _validate(document, StoredState, "")
     stored = cast("StoredState", document)
@@ -189,6 +203,37 @@ def _migrate_version_2(document: dict[str, Any]) -> None:
         for pending in progress["pending"]:
             if isinstance(pending, dict):
                 pending["evidence"] = None
+
+
+def _migrate_version_3(document: dict[str, Any]) -> None:
+    """Bring a document to version 4, which has an account of each verified node in place of its gaps.
+
+    A done node without an entry in the gaps was finished under version 1.
+    """
+    progress = document.get("progress")
+    if not isinstance(progress, dict):
+        return
+    nodes_type = list[StoredChangedNode]
+    types = {"restarted": nodes_type, "other_changes": nodes_type, "gaps": dict[NodeKey, list[str]]}
+    for name, expected in types.items():
+        if name not in progress:
+            raise ValueError(f".progress.{name} is missing")
+        _validate(progress[name], expected, f".progress.{name}")
+
+    gaps = progress.pop("gaps")
+    last_changes = {str(node["node_id"]): node for node in [*progress["other_changes"], *progress["restarted"]]}
+    progress["accounts"] = {
+        key: StoredAccount(
+            gaps=gaps.get(key, [_GAP_OF_VERSION_1]),
+            process=node["process"],
+            release=node["process"]["release"] or node["release"] or node["previous_release"],
+            evidence=None,
+            incident=None,
+        )
+        for key, node in last_changes.items()
+        if node["process"] is not None
+    }
+    progress["command_options"] = None
 
 
 def _validate_pending(stored: StoredState) -> None:

@@ -12,6 +12,7 @@ These rules let a run be killed at any moment:
    command pass the hold, or restart all nodes again.
 5. Another goal resets only what was permitted and done for the earlier one. The owed hold and all that a rollback
    must undo remain, until the upgrade that they belong to is finalized.
+6. Only the completion forgets a changed node, as ``accounts`` explains.
 
 The records are immutable, and only this module may import ``state_file``. ``make lint`` checks both.
 ``kafkaupgrade.rollout`` defines the terms *rollout*, *permit*, *approval* and *hold*.
@@ -29,9 +30,11 @@ from typing import Any, NamedTuple, TypeVar, cast
 from kafkaupgrade.facts.processes import ProcessIdentity
 from kafkaupgrade.rollout.actions import SNAPSHOTS_PERMIT, Hold, name_start_permit
 from kafkaupgrade.rollout.errors import RolloutError
+from kafkaupgrade.rollout.state import accounts
 from kafkaupgrade.rollout.state.records import (
     Approval,
     ChangedNode,
+    NodeAccount,
     PendingRestart,
     RestartStage,
     RolloutStage,
@@ -99,7 +102,7 @@ class Journal:
         return draft.state
 
     def approve(self, proposal: Proposal) -> None:
-        """Intent: APPROVE. It may SET_ASIDE a gone node, WITHDRAW others, and NEED_SNAPSHOTS."""
+        """Intent: APPROVE. It may SET_ASIDE a gone node, WITHDRAW queued ones, and NEED_SNAPSHOTS."""
         # A run that has nothing to do must leave no file that binds the next run to its goal.
         with self._intent(is_saved=proposal.has_work):
             self._adopt_goal(proposal.approval.goal_options, proposal.approval.tolerances.gone)
@@ -111,9 +114,11 @@ class Journal:
 
     def _adopt_goal(self, goal_options: str, gone_ids: AbstractSet[int]) -> None:
         if not gone_ids.isdisjoint(self._state.pending):
-            # Any other pending node was down, so the new plan starts it if that is still needed.
             for pending in list(self._state.pending.values()):
-                self._drop(pending)
+                # The new plan starts a queued node if that is still needed. Any other has yet to be verified.
+                if pending.node_id in gone_ids or pending.stage is RestartStage.QUEUED:
+                    self._drop(pending)
+        self._set_accounts(gone_ids & self._state.accounts.keys(), accounts.GONE)
         approval = self._state.approval
         if approval is not None and approval.goal_options != goal_options:
             if self._state.changes:
@@ -164,12 +169,26 @@ class Journal:
                 restarted=tuple(node for node in self._state.restarted if node not in undone),
                 other_changes=tuple(node for node in self._state.other_changes if node not in undone),
             )
+            # A node may have been verified on its old release since, for another goal.
+            self._set_accounts(
+                {node.node_id for node in undone}.difference(self._state.restarted_ids), accounts.ROLLED_BACK
+            )
 
-    def record_ungated_restarts(self, nodes: Iterable[ChangedNode]) -> None:
+    def record_ungated_restarts(self, nodes: Collection[ChangedNode]) -> None:
         """Outcome: SEE_UNGATED_RESTART. COMMAND or a crash has restarted other nodes than the pending ones."""
         with self._outcome():
             self._move_rollout(Trigger.SEE_UNGATED_RESTART)
             self._change(other_changes=(*self._state.other_changes, *nodes))
+            self._set_accounts([node.node_id for node in nodes], accounts.UNGATED)
+
+    def record_account(self, node_id: int, account: NodeAccount) -> None:
+        """Outcome, which changes no stage. A run has learnt more about a node that is not pending."""
+        if account != self._state.accounts.get(node_id):
+            with self._outcome():
+                self._set_accounts([node_id], account)
+
+    def _set_accounts(self, node_ids: Iterable[int], account: NodeAccount) -> None:
+        self._change(accounts={**self._state.accounts, **dict.fromkeys(node_ids, account)})
 
     def _end_tolerance(self, node_id: int) -> None:
         """Stop excusing a node that was down at the approval. If it is down again, that is a failure."""
@@ -186,19 +205,25 @@ class Journal:
     # The restart of one node
 
     def launch(
-        self, restart: PendingRestart, *, hold: Hold | None = None, queue: Sequence[PendingRestart] = ()
+        self,
+        restart: PendingRestart,
+        *,
+        hold: Hold | None = None,
+        queue: Sequence[PendingRestart] = (),
+        command_options: frozenset[str] = frozenset(),
     ) -> None:
         """Intent: LAUNCH, before COMMAND runs. It may PASS_HOLD, and QUEUE the nodes that start with this one."""
         with self._intent():
             if hold is not None:
                 self._pass_hold(hold)
             self._move_rollout(Trigger.LAUNCH)
+            self._change(command_options=command_options)
             self._move_restart(replace(restart, failed_process=None), Trigger.LAUNCH)
             for queued in queue:
                 self._move_restart(queued, Trigger.QUEUE)
 
     def cancel_launch(self, node_id: int) -> None:
-        """Outcome: CANCEL_LAUNCH. The node's first COMMAND could not even be started."""
+        """Outcome: CANCEL_LAUNCH. The node's first COMMAND has not been started after all."""
         with self._outcome():
             self._move_restart(self._state.pending[node_id], Trigger.CANCEL_LAUNCH)
 
@@ -235,16 +260,18 @@ class Journal:
             self._move_restart(pending, Trigger.SET_ASIDE)
             self._change(other_changes=(*self._state.other_changes, pending.summarize()))
 
-    def record_verification(self, node_id: int, process: ProcessIdentity, gaps: Sequence[str]) -> None:
-        """Outcome: VERIFY. The node is done, and ``gaps`` say what could not be verified."""
+    def record_verification(self, node_id: int, account: NodeAccount) -> None:
+        """Outcome: VERIFY. The node is done."""
         with self._outcome():
             pending = self._state.pending[node_id]
             self._move_restart(pending, Trigger.VERIFY)
             self._change(
-                restarted=merge_changes([*self._state.restarted, replace(pending.summarize(), process=process)]),
+                restarted=merge_changes(
+                    [*self._state.restarted, replace(pending.summarize(), process=account.process)]
+                ),
                 used_permits=self._state.used_permits | pending.permits,
-                gaps={**self._state.gaps, node_id: tuple(gaps)},
             )
+            self._set_accounts([node_id], account)
             self._end_tolerance(node_id)
 
     # One attempt at a step
@@ -314,7 +341,7 @@ class Journal:
         self._change(snapshot_stage=self._follow(self._state.snapshot_stage, trigger))
 
     def _change(self, **fields: Any) -> None:
-        self._state = replace(self._state, **fields)
+        self._state = accounts.keep_accounts(self._state, replace(self._state, **fields))
 
     @contextmanager
     def _intent(self, *, is_saved: bool = True) -> Iterator[None]:

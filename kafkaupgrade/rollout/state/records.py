@@ -222,6 +222,25 @@ def merge_changes(changes: Iterable[ChangedNode]) -> tuple[ChangedNode, ...]:
     return tuple(nodes_by_id.values())
 
 
+@dataclass(frozen=True, kw_only=True)
+class NodeAccount:
+    """What is verified on a changed node, and what is not."""
+
+    gaps: tuple[str, ...] = ()
+    """What is not verified, each with its reason."""
+    process: ProcessIdentity | None = None
+    """The process for which the verification holds, or ``None`` if there is no verification."""
+    release: str | None = None
+    evidence: Evidence | None = None
+    """The directories and listeners of that process, unless an earlier release of this tool has verified it."""
+    incident: str | None = None
+    """What has become of that process, if the operator has yet to accept it. It completes "Node 1 ..."."""
+
+    def add_gaps(self, *gaps: str) -> NodeAccount:
+        """Return a copy that has these gaps too."""
+        return replace(self, gaps=tuple(dict.fromkeys([*self.gaps, *gaps])))
+
+
 class StepAttempt(NamedTuple):
     """One attempt at a step that reinstalling a node does not undo."""
 
@@ -247,8 +266,10 @@ class State:
     """What else a rollback must undo: the restarts for replaced goals, and those that no run has verified."""
     replaced_goals: frozenset[str] = frozenset()
     """The `Approval.goal_options` of the unfinished plans that had restarted nodes."""
-    gaps: Mapping[int, Sequence[str]] = field(default_factory=dict)
-    """What could not be verified after each node's last restart, by node id."""
+    accounts: Mapping[int, NodeAccount] = field(default_factory=dict)
+    """The result of each node's last restart that is no longer pending, by node id. No goal resets it."""
+    command_options: frozenset[str] | None = frozenset()
+    """The restraining options of ``apply`` that the last COMMAND had, or ``None`` if an earlier release has run it."""
     steps: tuple[StepAttempt, ...] = ()
     snapshot_stage: SnapshotStage = SnapshotStage.UNNEEDED
     snapshot_node_ids: frozenset[int] = frozenset()
@@ -274,6 +295,13 @@ class State:
         """The nodes whose restarts are verified, in order."""
         begun_ids = self.begun_ids
         return [node.node_id for node in self.restarted if node.node_id not in begun_ids]
+
+    @property
+    def verified_accounts(self) -> dict[int, NodeAccount]:
+        """The accounts that have a verified process, which no restart of the plan is replacing."""
+        begun_ids = self.begun_ids
+        accounts = self.accounts.items()
+        return {node_id: account for node_id, account in accounts if account.process and node_id not in begun_ids}
 
     @property
     def changes(self) -> list[ChangedNode]:

@@ -17,6 +17,7 @@ from kafkaupgrade.rollout.errors import RolloutError
 from kafkaupgrade.rollout.state.file_format import (
     VERSION,
     NodeKey,
+    StoredAccount,
     StoredApproval,
     StoredChangedNode,
     StoredContact,
@@ -36,6 +37,7 @@ from kafkaupgrade.rollout.state.records import (
     EndOffset,
     Evidence,
     ListenerStage,
+    NodeAccount,
     Origin,
     PendingRestart,
     RestartStage,
@@ -113,7 +115,8 @@ def _encode_state(state: State) -> StoredState:
             "restarted": list(map(_encode_node, state.restarted)),
             "other_changes": list(map(_encode_node, state.other_changes)),
             "replaced_goals": sorted(state.replaced_goals),
-            "gaps": {_encode_key(node_id): list(gaps) for node_id, gaps in state.gaps.items()},
+            "accounts": {_encode_key(node_id): _encode_account(account) for node_id, account in state.accounts.items()},
+            "command_options": None if state.command_options is None else sorted(state.command_options),
             "steps": [{"headline": step.headline, "is_taken": step.stage is StepStage.TAKEN} for step in state.steps],
             "must_hold": state.owes_hold,
             "passed_holds": sorted(state.passed_holds),
@@ -143,7 +146,8 @@ def _decode_state(stored: StoredState) -> State:
         restarted=tuple(map(_decode_node, progress["restarted"])),
         other_changes=tuple(map(_decode_node, progress["other_changes"])),
         replaced_goals=frozenset(progress["replaced_goals"]),
-        gaps={int(key): tuple(gaps) for key, gaps in progress["gaps"].items()},
+        accounts={int(key): _decode_account(account) for key, account in progress["accounts"].items()},
+        command_options=None if progress["command_options"] is None else frozenset(progress["command_options"]),
         steps=tuple(
             StepAttempt(step["headline"], StepStage.TAKEN if step["is_taken"] else StepStage.BEGUN)
             for step in progress["steps"]
@@ -343,6 +347,26 @@ def _decode_node(stored: StoredChangedNode) -> ChangedNode:
         release=stored["release"],
         edited_configs=frozenset(stored["edited_configs"]),
         process=_decode_process(stored["process"]),
+    )
+
+
+def _encode_account(account: NodeAccount) -> StoredAccount:
+    return {
+        "gaps": list(account.gaps),
+        "process": _encode_process(account.process),
+        "release": account.release,
+        "evidence": None if account.evidence is None else _encode_evidence(account.evidence),
+        "incident": account.incident,
+    }
+
+
+def _decode_account(stored: StoredAccount) -> NodeAccount:
+    return NodeAccount(
+        gaps=tuple(stored["gaps"]),
+        process=_decode_process(stored["process"]),
+        release=stored["release"],
+        evidence=None if stored["evidence"] is None else _decode_evidence(stored["evidence"]),
+        incident=stored["incident"],
     )
 
 

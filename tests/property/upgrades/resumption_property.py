@@ -95,7 +95,8 @@ async def _verify_rollout(
             # A script may always pass --finalize, and must still get the hold.
             rollout.set_options(finalize=True)
             killer = Killer(rollout, fatal_numbers)
-            while await _advance(killer, rollout, counts) is None and not _has_ended(rollout):
+            dead_ids = []
+            while await _advance(killer, rollout, dead_ids, counts) is None and not _has_ended(rollout):
                 counts[f"killed at {killer.points[-1]}"] += 1
                 allowed_launches.update(_list_unverifiable_restarts(rollout))
                 await trio.sleep(rng.choice(_PAUSES_S))
@@ -103,6 +104,7 @@ async def _verify_rollout(
                 if was_last_kill and rollout.state_file.exists() and rng.random() < _DEATH_CHANCE:
                     counts["a node died before the resumption"] += 1
                     dead_id = await _verify_death_stops_run(rollout, rng)
+                    dead_ids.append(dead_id)
                     # Its start may have been a rollback.
                     allowed_launches[dead_id] += scenario.restarts_all
                     allowed_launches.update(_list_unverifiable_restarts(rollout))
@@ -116,9 +118,14 @@ async def _verify_rollout(
     return killer.points
 
 
-async def _advance(killer: Killer, rollout: Rollout, counts: Counter[str]) -> Event | None:
+async def _advance(killer: Killer, rollout: Rollout, dead_ids: list[int], counts: Counter[str]) -> Event | None:
     """Advance the rollout, and start its unfinished node by hand if no run can tell that it is down."""
     ending = await killer.advance()
+    if ending is not None and (accept := ending.fields.get("accept")):
+        assert accept == [f"restarted={node_id}" for node_id in dead_ids], "a node was accused of a crash"
+        counts["the operator accepted a crash"] += 1
+        rollout.add_acceptances(accept)
+        ending = await killer.advance()
     if ending is None or "start each node that is down" not in (ending.fields.get("goOn") or ""):
         return ending
     spec = rollout.hosts.cluster.spec

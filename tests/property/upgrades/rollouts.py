@@ -48,6 +48,9 @@ class Rollout:
     def set_options(self, **options: object) -> None:
         self._options = replace(self._options, **options)
 
+    def add_acceptances(self, values: list[str]) -> None:
+        self.set_options(accept=[*self._options.accept, *values])
+
     def log(self, text: str) -> None:
         self.transcript.append(f"{trio.current_time():7.2f} {text}")
 
@@ -98,7 +101,8 @@ class Rollout:
             return False
         must_wait = any("--command-waits" in reason for reason in ending.fields["seen"])
         self.command.waits |= must_wait
-        self.set_options(accept=[*self._options.accept, *ending.fields["accept"]], command_waits=self.command.waits)
+        self.add_acceptances(ending.fields["accept"])
+        self.set_options(command_waits=self.command.waits)
         return must_wait or bool(ending.fields["accept"])
 
     def _publish(self, event: Event) -> None:

@@ -6,6 +6,9 @@ from itertools import combinations, pairwise, product
 import pytest
 
 from kafkaupgrade import Goal, GoalError, Unknown, check_stop, render_text
+from kafkaupgrade.facts.cluster import Gap
+from kafkaupgrade.facts.situation import Situation
+from kafkaupgrade.planning.batches import BatchRules
 from tests.unit.kafkaupgrade.clusters import Topic, build_cluster, plan, stop, with_topics
 
 
@@ -138,3 +141,23 @@ def test_plan_says_why_no_batch_is_possible(facts, reason):
 def test_invalid_batch_size_is_rejected(batch_size):
     with pytest.raises(GoalError, match="batch_size: expected a positive integer"):
         Goal(batch_size=batch_size)
+
+
+def select_batch(facts):
+    return BatchRules(Situation(facts, Goal())).select(10, [3, 11], limit=3)
+
+
+def test_combined_node_goes_alone_if_the_voters_are_unknown():
+    facts = build_cluster(brokers=(3, 10, 11, 12))
+    facts = with_topics(replace(facts, quorum=replace(facts.quorum, voters=Unknown("no permission"))))
+
+    assert select_batch(facts) == [10, 11]
+
+
+def test_no_batch_forms_if_any_partition_could_not_be_read():
+    facts = with_topics(build_cluster(brokers=(10, 11, 12)))
+    unread = Unknown("no permission")
+
+    assert select_batch(facts) == [10, 11]
+    assert select_batch(replace(facts, partitions=unread)) == [10]
+    assert select_batch(replace(facts, gaps=(Gap("some topics", unread, affects_stop_safety=True),))) == [10]

@@ -26,6 +26,8 @@ class ModelledCluster:
         self.facts = build_cluster("4.1")
         self.state_file = state_file
         self.connection = {"bootstrap_controllers": "c1:9093"}
+        # The hosts are invented, so the probes of their listeners must not reach the network.
+        self.connection["connect"] = AsyncMock(side_effect=OSError("no such host"))
         self.requests = []
         self.steps = []
         self.events = []

@@ -6,6 +6,8 @@ from dataclasses import replace
 from functools import wraps
 from unittest import mock
 
+import trio
+
 from kafkaproto.client import AdminClient
 from kafkaproto.messages import PartitionChangeRecord
 from kafkaproto.protocol.api_keys import ApiKey
@@ -13,7 +15,7 @@ from kafkaupgrade import Goal, RunOptions, apply_plan_async
 from mockcontroller.controller.combined_nodes import reconcile
 from mockcontroller.decisions.configs import static_configs
 from tests.property.upgrades.reports import choose_connection
-from tests.property.upgrades.simulation import run_virtually
+from tests.property.upgrades.simulation import BROKER_PORT, run_virtually
 from tests.property.upgrades.specs import ClusterSpec, NodeSpec, TopicSpec
 from tests.property.upgrades.startup import simulate
 
@@ -94,7 +96,11 @@ class ServingCluster:
         if node_id in self.simulated.processes:
             await self.simulated.stop(node_id)
         self.restarted_ids.append(node_id)
+        self.simulated.install(node_id, request.planned.release, drop_voters=(), properties={})
         self.on_start(node_id)
+        await self.start(node_id)
+
+    async def start(self, node_id):
         await self.simulated.start(node_id)
         await self.simulated.settle()
         await reconcile(self.simulated.raft)
@@ -118,6 +124,19 @@ async def serve(directory, *topics, properties=SHORT_LAG_TIME, **fields):
     with mock.patch.object(static_configs, "list_controller_settings", return_value=properties):
         async with simulate(spec) as simulated:
             yield ServingCluster(simulated, directory / "state.json")
+
+
+def block_listener(cluster, is_blocked):
+    """Reject each probe of the broker listener of a node while ``is_blocked(node_id)``."""
+    connect = cluster.connection["connect"]
+
+    async def connect_unless_blocked(address):
+        is_probe = "probe_listeners" in trio.lowlevel.current_task().name
+        if is_probe and address.port == BROKER_PORT and is_blocked(int(address.host[len("node-")])):
+            raise ConnectionRefusedError(111, "")
+        return await connect(address)
+
+    cluster.connection["connect"] = connect_unless_blocked
 
 
 def check_stopped_at_first(cluster, ending, *accept):

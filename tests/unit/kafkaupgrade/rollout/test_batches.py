@@ -5,9 +5,11 @@ Brokers 10 and 13, 11 and 14, and 12 and 15 share no partition. So the order is 
 
 import uuid
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from itertools import product
 from unittest import mock
 
+import pytest
 import trio
 
 from kafkaproto.messages import PartitionChangeRecord
@@ -28,10 +30,10 @@ _ASSIGNMENTS = [
 
 
 @asynccontextmanager
-async def serve_brokers(directory):
+async def serve_brokers(directory, assignments=_ASSIGNMENTS):
     roles = {1: "controller", **dict.fromkeys(range(10, 16), "broker")}
     nodes = tuple(NodeSpec(node_id, "4.2", role, voter_list=(1,)) for node_id, role in roles.items())
-    topics = (TopicSpec("orders", tuple(_ASSIGNMENTS), min_isr=2),)
+    topics = (TopicSpec("orders", tuple(assignments), min_isr=2),)
     spec = ClusterSpec(nodes=nodes, voters=(1,), is_dynamic=False, metadata_version="4.2", topics=topics)
     with mock.patch.object(static_configs, "list_controller_settings", return_value=SHORT_LAG_TIME):
         async with simulate(spec) as simulated:
@@ -186,3 +188,39 @@ async def test_broker_that_breaks_before_the_gate_is_not_excused_by_its_batch(tm
         ending = await cluster.apply(goal=GOAL, **QUICK)
 
         assert (ending.kind, ending.node_id, cluster.restarted_ids) == ("failed", 14, [10])
+
+
+@virtually
+async def test_replica_that_moves_at_the_gate_splits_the_batch(tmp_path):
+    async with serve_brokers(tmp_path) as cluster, trio.open_nursery() as nursery:
+        topic = cluster.simulated.image.topics.find("orders")
+        # Two other replicas remain, so only the rule for batches keeps these brokers apart.
+        replicas = [10, 11, 12, 14]
+        directories = [cluster.simulated.image.brokers[node_id].log_dirs[0] for node_id in replicas]
+        move = PartitionChangeRecord(
+            topic_id=topic.topic_id, partition_id=0, replicas=replicas, isr=replicas, directories=directories
+        )
+        cluster.on_event = lambda event: (
+            "together" in event.message and nursery.start_soon(cluster.simulated.write, move)
+        )
+
+        await cluster.apply(goal=GOAL, max_nodes=3, **QUICK)
+
+    assert list_gates(cluster, BATCH) == ["Checking that they can be stopped together."]
+
+
+@pytest.mark.parametrize("is_down", [False, True])
+@virtually
+async def test_gone_node_takes_no_other_node_of_its_batch_out_of_the_verification(tmp_path, is_down):
+    async with serve_brokers(tmp_path, assignments=[(10, 12, 13)]) as cluster:
+        cluster.on_start = lambda node_id: node_id == 12 and replace_directory(cluster, node_id)
+        assert (await fail_commands(cluster, 11)).fields["pendingNodeIds"] == [11, 12]
+        for node_id in [11, 12] if is_down else [11]:
+            await cluster.simulated.stop(node_id)
+        await cluster.simulated.settle()
+
+        ending = await cluster.apply(goal=replace(GOAL, gone={11}), replan=True, accept=["quorum"], **QUICK)
+
+    assert (ending.fields["accept"], ending.fields["pendingNodeIds"]) == (["new-directory=12"], [12])
+    assert set(cluster.restarted_ids) == {10, 12}
+    assert "On node 11, its restart: it was declared gone." in ending.fields["notVerified"]

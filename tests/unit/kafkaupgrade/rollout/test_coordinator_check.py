@@ -64,7 +64,6 @@ async def test_a_coordinator_that_leads_nothing_is_not_called_verified(tmp_path)
     ("error", "reason"),
     [(ErrorCode.NOT_COORDINATOR, "before the restart either"), (ErrorCode.GROUP_AUTHORIZATION_FAILED, "permission")],
 )
-@pytest.mark.extended
 @virtually
 async def test_an_earlier_failure_or_a_missing_permission_of_the_groups_stops_nothing(tmp_path, error, reason):
     async with serve(tmp_path, ORDERS, OFFSETS) as cluster:
@@ -78,7 +77,6 @@ async def test_an_earlier_failure_or_a_missing_permission_of_the_groups_stops_no
 @pytest.mark.parametrize(
     ("api_key", "name"), [(ApiKey.LIST_GROUPS, "group"), (ApiKey.LIST_TRANSACTIONS, "transaction")]
 )
-@pytest.mark.extended
 @virtually
 async def test_a_coordinator_that_is_loading_is_waited_for(tmp_path, api_key, name):
     def load(_, response):

@@ -10,6 +10,7 @@ from kafkaproto.messages import DeleteTopicsRequest, DeleteTopicsResponse
 from kafkaproto.messages.delete_topics_request import DeleteTopicState
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaupgrade.rollout.checks import data_check
 from kafkaupgrade.rollout.state.state_file import read_state, write_state
 from mockcontroller.state.broker_state import LogDirectory
 from tests.property.upgrades.specs import TopicSpec
@@ -68,7 +69,6 @@ async def test_a_new_directory_is_accepted_for_one_node_at_a_time(tmp_path):
 
 @pytest.mark.parametrize("access", [{}, HIDDEN_LOG])
 @pytest.mark.parametrize(("after", "end_of_epoch"), [(0, 0), (99, -1), (500, 0)])
-@pytest.mark.extended
 @virtually
 async def test_an_accepted_outage_accepts_no_loss_even_if_a_producer_hides_it(tmp_path, access, after, end_of_epoch):
     async with serve(tmp_path, SINGLE, **access) as cluster:
@@ -82,7 +82,6 @@ async def test_an_accepted_outage_accepts_no_loss_even_if_a_producer_hides_it(tm
 
 
 @pytest.mark.parametrize(("after", "end_of_epoch"), [(100, 100), (500, 120), (100, -1)])
-@pytest.mark.extended
 @virtually
 async def test_an_end_offset_that_stays_or_grows_is_verified(tmp_path, after, end_of_epoch):
     async with serve(tmp_path, SINGLE) as cluster:
@@ -138,7 +137,6 @@ async def test_a_volume_that_has_become_full_stops_the_run_without_waiting(tmp_p
 
 
 @pytest.mark.parametrize("is_repaired", [False, True])
-@pytest.mark.extended
 @virtually
 async def test_a_volume_that_was_full_before_blocks_no_restart(tmp_path, is_repaired):
     async with serve(tmp_path) as cluster:
@@ -166,7 +164,6 @@ async def test_the_evidence_survives_the_state_file(tmp_path):
     assert json.loads(cluster.state_file.read_text()) == json.loads(text)
 
 
-@pytest.mark.extended
 @virtually
 async def test_directory_ids_that_can_no_longer_be_read_stop_the_run(tmp_path):
     async with serve(tmp_path, **HIDDEN_LOG) as cluster:
@@ -180,3 +177,17 @@ async def test_directory_ids_that_can_no_longer_be_read_stop_the_run(tmp_path):
         ending = await cluster.apply(**options)
         assert (ending.kind, ending.fields["accept"]) == ("failed", [f"new-directory={FIRST}"])
         assert (await cluster.apply(accept=ending.fields["accept"], **options)).kind == "completed"
+
+
+@virtually
+async def test_a_partition_without_a_leader_is_not_taken_for_one_that_has_moved(tmp_path, monkeypatch):
+    read_partitions = data_check.read_partitions
+
+    async def read_without_leaders(*arguments):
+        return [state._replace(leader=-1) for state in await read_partitions(*arguments)]
+
+    monkeypatch.setattr(data_check, "read_partitions", read_without_leaders)
+    async with serve(tmp_path, SINGLE) as cluster:
+        serve_offsets(cluster, before=100, after=0)
+
+        check_stopped_at_first(cluster, await cluster.apply(accept=[OUTAGE], **QUICK), f"data-loss={FIRST}")

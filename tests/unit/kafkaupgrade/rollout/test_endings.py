@@ -13,12 +13,13 @@ from kafkaupgrade.commands.apply_output import EventPrinter
 from kafkaupgrade.facts.members import find_release_ranges
 from kafkaupgrade.inspection.live import ClusterInspector
 from kafkaupgrade.rollout.cluster.access import ClusterAccess
+from kafkaupgrade.rollout.command_line import CommandLine
 from kafkaupgrade.rollout.entry_points import Console
 from kafkaupgrade.rollout.state.records import Origin, Setting
 from mockcontroller import running_cluster
 from tests.unit.kafkaupgrade.clusters import build_cluster, change_controller, stop, with_topic_configs
 
-COMMAND_LINE = "kafka-upgrade apply --bootstrap-controller c1:9093 --release-version 4.2 -- ./restart {host}"
+COMMAND_LINE = CommandLine(["kafka-upgrade", "apply", "-C", "c1:9093", "--release-version", "4.2"], ["./restart"])
 
 
 def after_first_node(cluster, change):
@@ -48,7 +49,13 @@ def test_the_last_screen_after_a_failure_at_node_30_of_40_has_the_node_the_cause
     output = capsys.readouterr().out
     assert "(30 of 40)" in output
     screen = output.splitlines()[-24:]
-    for text in ("Node 30 has lost configs", "config.0 has fallen back", '"Seen" above', "Act now", COMMAND_LINE):
+    for text in (
+        "Node 30 has lost configs",
+        "config.0 has fallen back",
+        '"Seen" above',
+        "Act now",
+        COMMAND_LINE.format(),
+    ):
         assert text in "\n".join(screen)
     assert "node 30 on kafka30" in screen[-1]
 

@@ -126,7 +126,8 @@ def test_a_node_that_was_down_at_first_is_started_only_once(cluster):
     cluster.facts = stop(cluster.facts, 3)
     change_after_first_node(cluster, lambda facts: stop(facts, 3))
 
-    assert cluster.apply().fields["seen"] == cluster.apply().fields["seen"] == ["Down: node 3."]
+    assert "Down: node 3." in cluster.apply().fields["seen"]
+    assert cluster.apply(accept=["restarted=3"]).fields["seen"] == ["Down: node 3."]
     assert cluster.restarted_ids == [3]
 
 
@@ -253,7 +254,7 @@ def test_a_new_approval_does_not_forget_a_broker_that_is_no_longer_listed(cluste
     change_after_first_node(cluster, lambda facts: replace(facts, brokers={4: facts.brokers[4]}))
     cluster.apply(accept=["incomplete"])
 
-    assert "--gone ID --replan" in cluster.apply(replan=True, accept=["incomplete"]).fields["goOn"]
+    assert "--gone 5 --replan" in cluster.apply(replan=True, accept=["incomplete"]).fields["goOn"]
     assert cluster.restarted_ids == [2]
     assert cluster.apply(Goal(release_version="4.2", gone={5}), replan=True, accept=["incomplete"]).kind == "held"
 
@@ -290,7 +291,7 @@ def test_the_only_voter_is_started_without_a_gate_only_if_its_host_responds(clus
 
 @pytest.mark.parametrize(("broker_id", "call_count"), [(3, 2), (4, 1)], ids=["combined", "separate"])
 def test_a_silent_broker_shows_that_the_only_voter_is_down_only_if_it_is_that_node(cluster, broker_id, call_count):
-    cluster.connection = {"bootstrap_servers": "b:9092"}
+    cluster.connection |= {"bootstrap_controllers": None, "bootstrap_servers": "b:9092"}
     cluster.facts = build_cluster("4.1", voters=(3,), brokers=(broker_id,))
     fail_at_node_3(cluster, accept=["quorum"])
     cluster.error = DeadlineError(10, NodeUnreachableError(Address("b", 9092), "no connection"))
@@ -355,7 +356,7 @@ def test_a_voter_that_was_added_and_runs_is_not_offered_as_gone(cluster):
 
 def test_an_open_question_needs_a_new_approval_afterwards(cluster):
     cluster.apply()
-    context = Mock(state=read_state(cluster.state_file))
+    context = Mock(command_line=None, state=read_state(cluster.state_file))
     context.options.dry_run = True
 
     ending = report_manual_step(context, Step(command="", about="Set a config.", open_question="Choose a value."))

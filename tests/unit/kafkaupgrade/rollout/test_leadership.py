@@ -73,7 +73,6 @@ async def test_a_leader_is_not_blamed_for_a_follower_that_other_leaders_have_los
         ({"leaders": "keep"}, "true", "--leaders keep"),
     ],
 )
-@pytest.mark.extended
 @virtually
 async def test_leaders_are_elected_only_where_kafka_or_the_operator_wants_that(tmp_path, options, rebalances, reason):
     async with serve(tmp_path, properties={**SHORT_LAG_TIME, "auto.leader.rebalance.enable": rebalances}) as cluster:
@@ -87,19 +86,18 @@ async def test_leaders_are_elected_only_where_kafka_or_the_operator_wants_that(t
         assert ending.fields["electLeaders"].endswith("--election-type preferred --all-topic-partitions")
 
 
-@pytest.mark.extended
+@pytest.mark.parametrize("stable_for_s", [RunOptions.stable_for_s, 31])
 @virtually
-async def test_by_default_the_probe_is_watched_for_50_seconds_which_include_the_stable_time(tmp_path):
+async def test_the_probe_is_watched_for_50_seconds_unless_the_stable_time_is_below_its_default(tmp_path, stable_for_s):
     times = {}
     async with serve(tmp_path, properties={}) as cluster:
         cluster.on_event = lambda event: times.setdefault((event.kind, event.node_id), trio.current_time())
-        await cluster.apply(stable_for_s=RunOptions.stable_for_s)
+        await cluster.apply(stable_for_s=stable_for_s, max_nodes=1)
 
     assert 50 <= times["restarted", FIRST] - times["notice", FIRST] < 60
 
 
 @pytest.mark.parametrize("topic", [OFFSETS, TopicSpec("followed", ((1, 2, 3),))])
-@pytest.mark.extended
 @virtually
 async def test_a_broker_without_a_suitable_partition_is_not_elected(tmp_path, topic):
     async with serve(tmp_path, topic) as cluster:
@@ -109,7 +107,6 @@ async def test_a_broker_without_a_suitable_partition_is_not_elected(tmp_path, to
     assert gap == "leadership: it led no partition that has a follower and is not internal"
 
 
-@pytest.mark.extended
 @virtually
 async def test_a_denied_election_stops_nothing(tmp_path):
     async with serve(tmp_path) as cluster:
@@ -130,7 +127,6 @@ async def test_a_dry_run_elects_no_leader_for_a_pending_node(tmp_path):
         assert FIRST not in cluster.list_leaders()
 
 
-@pytest.mark.extended
 @virtually
 async def test_leadership_is_not_called_verified_without_the_lag_time(tmp_path):
     def hide_lag_time(_, response):
@@ -160,3 +156,18 @@ async def test_an_ending_that_cannot_read_the_leaders_says_so(tmp_path, monkeypa
     [leaders] = [section for section in ending.sections if section.title == "Leaders"]
     assert [item.text for item in leaders.items] == ["Their balance is unknown: no broker responds."]
     assert (ending.kind, ending.fields["misplacedLeaders"]) == ("completed", None)
+
+
+@virtually
+async def test_a_node_is_not_done_if_followers_drop_out_once_its_other_partitions_return(tmp_path):
+    async with serve(tmp_path) as cluster, trio.open_nursery() as nursery:
+
+        def drop_followers(*_):
+            if cluster.list_leaders()[3] == FIRST:
+                nursery.start_soon(cluster.shrink_isr, "orders", 3)
+
+        cluster.edit(ApiKey.ELECT_LEADERS, drop_followers)
+
+        ending = await cluster.apply()
+
+    assert (ending.kind, ending.fields["pendingNodeIds"]) == ("failed", [FIRST])

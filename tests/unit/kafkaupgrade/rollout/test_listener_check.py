@@ -1,24 +1,17 @@
 """A run stops at the first node with a listener that responds worse than before."""
 
-import pytest
 import trio
 
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from tests.property.upgrades.simulation import BROKER_PORT
-from tests.unit.kafkaupgrade.rollout.serving_cluster import FIRST, QUICK, check_stopped_at_first, serve, virtually
-
-
-def block_listener(cluster, is_blocked):
-    """Reject each probe of the broker listener of a node while ``is_blocked(node_id)``."""
-    connect = cluster.connection["connect"]
-
-    async def connect_unless_blocked(address):
-        is_probe = "probe_listeners" in trio.lowlevel.current_task().name
-        if is_probe and address.port == BROKER_PORT and is_blocked(int(address.host[len("node-")])):
-            raise ConnectionRefusedError(111, "")
-        return await connect(address)
-
-    cluster.connection["connect"] = connect_unless_blocked
+from tests.unit.kafkaupgrade.rollout.serving_cluster import (
+    FIRST,
+    QUICK,
+    block_listener,
+    check_stopped_at_first,
+    serve,
+    virtually,
+)
 
 
 @virtually
@@ -42,7 +35,6 @@ async def test_a_load_balancer_that_lags_is_waited_for(tmp_path):
     assert "Listener PLAINTEXT fails" in cluster.list_events("waiting")[0].message
 
 
-@pytest.mark.extended
 @virtually
 async def test_a_listener_that_was_out_of_reach_is_named_by_the_ending_of_a_later_run_too(tmp_path):
     async with serve(tmp_path) as cluster:

@@ -4,6 +4,7 @@ import json
 import os
 import re
 from pathlib import Path
+from unittest.mock import ANY
 
 import pytest
 
@@ -30,12 +31,14 @@ def test_version_1_is_migrated_whole_and_written_only_for_its_owner(tmp_path):
 
     write_state(path, read_state(VERSION_1))
 
-    expected = json.loads(VERSION_1.read_text()) | {"version": 3}
+    expected = json.loads(VERSION_1.read_text()) | {"version": 4}
     expected["approval"]["contacts"] = {}
     progress = expected["progress"]
     progress["restarted"][0]["roles"] = None
     progress["pending"][0]["evidence"] = None
-    progress["gaps"] = {}
+    process = progress["restarted"][0]["process"]
+    account = {"gaps": [ANY], "process": process, "release": "4.2", "evidence": None, "incident": None}
+    progress.update(accounts={"2": account}, command_options=None)
     progress.update(other_changes=progress.pop("unverified"), steps=progress.pop("taken_steps"), replaced_goals=[])
     assert json.loads(path.read_text()) == expected
     assert read_state(path) == read_state(VERSION_1)
@@ -71,7 +74,7 @@ def test_a_named_pipe_is_rejected_instead_of_awaited(cluster):
     [
         (r"(?s).+", "", "Expecting value"),
         (r"(?s).+", "[]", "not a state file"),
-        (r'"version": 1', '"version": 4', "version 4"),
+        (r'"version": 1', '"version": 5', "version 5"),
         (r'"must_hold": true', '"must_hold": false', "although a restart is pending"),
         (r'"unverified": \[\]', '"unverified": [1]', ".progress.unverified has an invalid value"),
         (r'"must_hold": true,', "", ".progress.must_hold is missing"),

@@ -225,3 +225,11 @@ def test_an_edit_that_only_an_outdated_copy_of_the_file_lacks_is_not_repeated(cl
 
     assert cluster.apply(accept=["edit=log.segment.bytes", "incomplete"]).kind == "held"
     assert cluster.restarted_ids == [2, 3, 1]
+
+
+def test_a_config_that_is_lost_during_the_stable_time_stops_the_run(cluster):
+    cluster.settings[2] = {"num.io.threads": Setting(Origin.STATIC, "16")}
+    loss = {2: {"num.io.threads": Setting(Origin.DEFAULT, "8")}}
+    cluster.on_event = lambda event: begins_stable_time(event) and cluster.settings.update(loss)
+
+    assert cluster.apply(stable_for_s=2).fields["accept"] == ["change=num.io.threads"]

@@ -1,0 +1,55 @@
+"""Words the ways to go on after an ending. Each command is printed whole, so that nobody has to place an option."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Sequence
+
+from kafkaupgrade.rollout.command_line import ACCEPT
+from kafkaupgrade.rollout.context import RunContext
+from kafkaupgrade.rollout.errors import StepError
+from kafkaupgrade.text.document import Item
+
+
+def offer_command(context: RunContext, text: str, flag: str | None = None) -> Item:
+    """Return a paragraph that is followed by the run's command, if it has one, with the flag that the text names."""
+    line = context.command_line
+    if line is None:
+        return Item(text)
+    return Item(text, [line.format([] if flag is None or flag in line.arguments else [flag])])
+
+
+def list_missing_acceptances(failures: Sequence[StepError]) -> list[str]:
+    """Return the values of ``--accept`` with which a run would go on despite all these failures."""
+    return list(dict.fromkeys(value for failure in failures for value in failure.accept))
+
+
+def list_remedies(context: RunContext, failures: Sequence[StepError]) -> list[Item]:
+    """Return the preparations, the repairs with their command, and apart from them the command that does without."""
+    items = []
+    for failure in failures:
+        if failure.preparation is not None and failure.preparation not in items:
+            items.append(failure.preparation)
+    if remedies := list(dict.fromkeys(failure.remedy for failure in failures if failure.remedy)):
+        items += map(Item, remedies[:-1])
+        flag = next((failure.remedy_flag for failure in failures if failure.remedy_flag), None)
+        items.append(offer_command(context, remedies[-1], flag))
+    return [*items, *_offer_alternative(context, failures)]
+
+
+def _offer_alternative(context: RunContext, failures: Sequence[StepError]) -> list[Item]:
+    """Return one command for all failures, since a run would stop again at any that it does not cover."""
+    options_by_condition: dict[str, list[str]] = {}
+    for condition in dict.fromkeys(failure.condition for failure in failures if failure.accept or failure.options):
+        alike = [failure for failure in failures if failure.condition == condition]
+        acceptances = [argument for value in list_missing_acceptances(alike) for argument in (ACCEPT, value)]
+        options_by_condition[condition] = [*alike[0].options, *acceptances]
+
+    if context.command_line is None:
+        return [Item(f"{text}, add:", [shlex.join(options)]) for text, options in options_by_condition.items()]
+    if not options_by_condition:
+        return []
+    # A long command would hide what is new in it.
+    sentences = [f"{text}, add {shlex.join(options)}." for text, options in options_by_condition.items()]
+    all_options = [option for options in options_by_condition.values() for option in options]
+    return [Item(" ".join(sentences), [context.command_line.format(all_options)])]
