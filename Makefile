@@ -37,6 +37,7 @@ SHARED  := --numprocesses auto --maxprocesses 4 --dist loadfile --no-loadscope-r
 # Long forms draw a seed unless one is given, and have no per-test timeout. make prints the seed with the command.
 KAFKAPROTO_SEED ?= $(strip $(shell od -An -N4 -tu4 /dev/urandom))
 LONG     = KAFKAPROTO_SEED=$(KAFKAPROTO_SEED) KAFKAPROTO_ROUNDS=$(ROUNDS) PYTEST_TIMEOUT=0
+UPGRADE_PROPERTIES := plan-test replan-test gate-test resume-test batch-test account-test
 NATIVE  := kafkaproto/native/_native.abi3.so
 
 # Empty where no interpreter is new enough. Each is run, since a name on the path need not work.
@@ -51,8 +52,8 @@ unexport PYTHONDONTWRITEBYTECODE
 
 # The groups of `make help`. Each target's text is the comment after its ##.
 DAILY_WORK := setup serve check test lint fmt generate docs clean help
-LONG_TESTS := test-core test-debian test-nightly test-extended sanitize lowest-test fuzz differential histories plan-test \
-	replan-test gate-test resume-test batch-test upgrade-test hosts-test kubernetes-test tools-test live-test nodes-test \
+LONG_TESTS := test-apply test-core test-debian test-nightly test-extended sanitize lowest-test fuzz differential histories plan-test \
+	replan-test gate-test resume-test batch-test account-test upgrade-test hosts-test kubernetes-test tools-test live-test nodes-test \
 	follow-test clients-test suites-test failure-points delivery-test wireshark-test \
 	capture-test handshake-test kill-test power-test disk-test bench
 RELEASING  := wheel dist workflows pictures schemas lock
@@ -131,6 +132,9 @@ kerberos: setup
 		echo "make: compiling the extra kerberos"; export CFLAGS="-O0 -g0"; \
 		$(call install,"$$($(BIN)/python -c 'import site; print(site.getsitepackages()[0])')",$(KERBEROS)); }
 
+test-apply: setup ## run the extended tests of apply that need only mocks, with the properties at a small size
+	$(BIN)/pytest $(SHARED) --dist worksteal -m apply
+
 test-core: kerberos ## run the extended tests that each change must pass: one for each outside system
 	$(BIN)/pytest $(SHARED) -m core
 
@@ -141,7 +145,7 @@ test-debian: setup ## run the tests of text parsers, SASL, TLS errors and argpar
 	KAFKAPROTO_PURE=1 $(MAKE) --no-print-directory test VENV=$(VENV)/for$(subst /,-,$(DEBIAN_PYTHON)) PYTHON=$(DEBIAN_PYTHON) \
 		$(if $(TESTS),,TESTS='$(SHARED) -m "not extended" $(DEBIAN_TESTS)')
 
-test-nightly: workflows sanitize test-extended ## the second tier: workflows, sanitize and test-extended
+test-nightly: workflows sanitize test-extended $(UPGRADE_PROPERTIES) ## the second tier: workflows, sanitize, test-extended, and the properties of upgrades on a new seed
 
 test-extended: kerberos ## run all tests that make test omits: real nodes, other languages, docs, and the codec without its C extension
 	$(BIN)/pytest $(SHARED) -m extended
@@ -210,6 +214,10 @@ resume-test: setup ## kill apply at each of its steps on mock clusters, and resu
 batch-test: setup ## roll mock clusters in batches, with wrong racks, moving replicas, failures and kills (CLUSTERS=50, FIRST=0, KAFKAPROTO_SEED=n)
 	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),50) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -rfEP \
 		--numprocesses auto --maxprocesses 4 tests/property/upgrades/test_batches.py
+
+account-test: setup ## judge apply from outside, with lost hosts, crashes, hanging requests and kills (CLUSTERS=200, FIRST=0, KAFKAPROTO_SEED=n)
+	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),200) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -rfEP \
+		--numprocesses auto --maxprocesses 4 tests/property/upgrades/test_accounts.py
 
 tools-test: setup ## our tools under every fault, and on real clusters of each release (RELEASES="x.y.z ...")
 	$(LONG) KAFKAPROTO_RELEASES="$(RELEASES)" $(BIN)/pytest -q tests/soak/test_tool_faults.py \

@@ -1,29 +1,37 @@
-"""The pytest plugin that divides the tests among `make test`, `make test-core` and `make test-extended`.
+"""The pytest plugin that divides the tests among `make test` and the targets for extended tests.
 
-A test is quick unless it is marked ``extended``, which this plugin also does by its id. The core is a part of the
-extended tests.
+A test is quick unless it is marked ``extended``, which this plugin also does by its id. Two parts of the
+extended tests run before each change lands too: the core, and the tests of ``apply`` that need only mocks.
 """
 
 import pytest
 
 QUICK_EXPRESSION = "not extended"
 CORE_EXPRESSION = "core"
+APPLY_EXPRESSION = "apply"
 
-EXTENDED = (
-    "tests/differential/",
-    "tests/interop/",
+APPLY = (
+    "tests/compatibility/test_state_files.py",
+    "tests/property/upgrades/test_accounts.py",
     "tests/property/upgrades/test_batches.py",
     "tests/property/upgrades/test_repairs.py",
     "tests/property/upgrades/test_resumption.py",
     "tests/property/upgrades/test_transitions.py",
+    "tests/unit/demo/",
+    "tests/unit/kafkaupgrade/commands/test_kafka_upgrade_apply.py",
+)
+"""The paths of `make test-apply`."""
+
+EXTENDED = (
+    *APPLY,
+    "tests/differential/",
+    "tests/interop/",
     "tests/soak/",
     "tests/unit/docs/test_pages.py",
     "tests/unit/client/test_item_calls_under_every_fault.py",
     "tests/unit/command/test_every_fault.py",
-    "tests/unit/kafkaupgrade/commands/test_kafka_upgrade_apply.py",
     "tests/unit/config/test_canary_cluster.py",
     "tests/unit/config/test_canary_errors.py",
-    "tests/unit/demo/",
     "tests/unit/docs/test_scenarios.py",
     "tests/unit/failure_points/test_plugin.py",
     "tests/unit/test_native_build.py",
@@ -66,20 +74,26 @@ _CORE_PREFIXES = tuple(prefix for prefixes in CORE.values() for prefix in prefix
 def pytest_configure(config):
     config.addinivalue_line("markers", "extended: runs in `make test-extended` instead of `make test`")
     config.addinivalue_line("markers", "core: an extended test that `make test-core` runs too")
+    config.addinivalue_line("markers", "apply: an extended test that `make test-apply` runs too")
 
 
 @pytest.hookimpl(wrapper=True, optionalhook=True)
 def pytest_xdist_auto_num_workers(config):
-    """Give `make test` a further worker, which uses the time that the others wait for timers and the disk."""
+    """Give tests on mocks a further worker, which uses the time that the others wait for timers and the disk."""
     processor_count = yield
-    return processor_count + 1 if config.getoption("markexpr") == QUICK_EXPRESSION else processor_count
+    return (
+        processor_count + 1 if config.getoption("markexpr") in (QUICK_EXPRESSION, APPLY_EXPRESSION) else processor_count
+    )
 
 
 def pytest_ignore_collect(collection_path, config):
-    """Save `make test` the time that importing the modules of extended tests takes."""
-    if config.getoption("markexpr") == QUICK_EXPRESSION and collection_path.is_file():
+    """Save the time that importing the modules of other targets takes."""
+    expression = config.getoption("markexpr")
+    if expression in (QUICK_EXPRESSION, APPLY_EXPRESSION) and collection_path.is_file():
         path = collection_path.relative_to(config.rootpath).as_posix()
-        if path.startswith(EXTENDED) and path not in QUICK_INTEROP:
+        if expression == APPLY_EXPRESSION and not path.startswith(APPLY):
+            return True
+        if expression == QUICK_EXPRESSION and path.startswith(EXTENDED) and path not in QUICK_INTEROP:
             return True
     return None
 
@@ -94,6 +108,8 @@ def pytest_collection_modifyitems(config, items):
             item.add_marker("extended")
         if item.nodeid.startswith(_CORE_PREFIXES):
             item.add_marker("core")
+        if item.nodeid.startswith(APPLY):
+            item.add_marker("apply")
 
     collects_whole_core = config.getoption("markexpr") == CORE_EXPRESSION and not config.getoption("file_or_dir")
     if collects_whole_core:

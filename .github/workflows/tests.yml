@@ -15,7 +15,7 @@ jobs:
   tests:
     name: Both tiers
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 360
     container:
       # The tests are to run on the Python that Debian 12 ships today, so the image has no digest.
       image: debian:12 # zizmor: ignore[unpinned-images]

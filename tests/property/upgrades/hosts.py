@@ -137,13 +137,13 @@ class Hosts:
         api_key = context.request.header.request_api_key
         self.on_request(controller, api_key)
         if api_key in FORWARDED and controller.node_id in self.cluster.isolated_ids:
-            return _hold_request()
+            return hold_request()
         if api_key == ApiKey.DESCRIBE_LOG_DIRS and controller.node_id in self.failed_directory_ids:
             return Reply(_describe_failed_directory(), context.request.api_version)
         return self.respond(controller, context)
 
 
-async def _hold_request() -> Reply:
+async def hold_request() -> Reply:
     """Never respond, like a broker that finds no controller to forward a request to."""
     await trio.sleep_forever()
 
