@@ -104,8 +104,8 @@ def _add_restart_options(group: argparse._ActionsContainer) -> None:
         "--leaders",
         choices=LEADER_CHOICES,
         help="whether a restarted broker gets back the partitions that it led, after proving with one that it can "
-        "lead, which usually takes 50 seconds; default: restore if Kafka rebalances by itself, unless --stable-for is "
-        f"below both that time and {RunOptions.stable_for_s}",
+        "lead, which usually takes 50 seconds; default: restore if Kafka rebalances by itself. A --stable-for "
+        f"under {RunOptions.stable_for_s} seconds makes it keep, unless the proof fits into that time",
     )
     group.add_argument(
         "--verify",

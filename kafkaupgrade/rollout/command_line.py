@@ -24,6 +24,10 @@ class CommandLine:
         command = ["--", *self.command] if self.command else []
         return shlex.join([*self.arguments, *options, *command])
 
+    def drop_flag(self, flag: str) -> CommandLine:
+        """Return the line without this option, which has no value."""
+        return replace(self, arguments=[argument for argument in self.arguments if argument != flag])
+
     def drop_acceptances(self, kind: str, names: Collection[str]) -> CommandLine:
         """Return the line without these names in the values of ``--accept KIND=NAME,...``."""
         arguments: list[str] = []

@@ -52,6 +52,11 @@ class StepError(Exception):
         self.others: list[StepError] = []
         """The further failures of the same batch."""
 
+    def offer_removal(self, node_ids: Sequence[int]) -> None:
+        """Offer to go on without these nodes, which may have left for good."""
+        self.condition = f"To declare {format_all_nodes(node_ids)} permanently gone"
+        self.options = ["--gone", ",".join(map(str, node_ids)), "--replan"]
+
     @property
     def blamed_ids(self) -> list[int]:
         """The suspects, or else the node of the failure."""
@@ -59,7 +64,7 @@ class StepError(Exception):
 
 
 def merge_failures(failures: Sequence[StepError]) -> StepError:
-    """Return the first failure in a batch, with the others and their reasons."""
+    """Add the other failures of a batch and their reasons to the first, and return that."""
     # A failure of the whole cluster reaches each node's check.
     first, *others = {(str(failure), *failure.seen): failure for failure in failures}.values()
     if not others:

@@ -219,8 +219,7 @@ def _choose_remedy(context: RunContext, result: Assessment, failure: StepError) 
     missing_ids = (blocking_ids & approval.expected_ids).difference(members, context.state.pending)
     starting_ids = sorted(node_id for node_id in blocking_ids & members.keys() if members[node_id].is_starting_broker)
     if lost_ids := sorted(unknown_ids or missing_ids):
-        failure.condition = f"To declare {format_all_nodes(lost_ids)} permanently gone"
-        failure.options = ["--gone", ",".join(map(str, lost_ids)), "--replan"]
+        failure.offer_removal(lost_ids)
     if unknown_ids:
         failure.remedy = (
             f"The approved plan did not count {format_all_nodes(lost_ids)} among the voters. "

@@ -5,8 +5,6 @@ Its configs are not compared, since the operator may have restarted it in order 
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from kafkaproto.protocol.releases import is_since
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.rollout.checks.change_check import find_later_release
@@ -74,4 +72,4 @@ class Recheck:
             self._context.emit(EventKind.NOTICE, message, self.node_id)
 
         account = open_account(self._context, self.facts, self.node_id, self._process.narrow(), self._listeners)
-        return replace(account, incident=earlier.incident).add_gaps(*earlier.gaps, *coverage.gaps)
+        return account.add_gaps(*earlier.gaps, *coverage.gaps)

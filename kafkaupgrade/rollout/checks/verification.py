@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from kafkaproto.client import ClientError
+from kafkaproto.client.address_book import BROKER
 from kafkaproto.config import node_listeners
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.processes import ProcessIdentity
@@ -166,12 +167,24 @@ class Verification:
 
     async def check_round(self, facts: ClusterFacts) -> None:
         """Stop at each failure that a gate would wait out."""
-        await self._config_check.compare_early(facts, self.pending)
-        if self._is_new_process(facts):
-            await self._data.compare_early(facts)
+        await self.compare_early(facts)
         self._watch.check(facts)
         self._release.check(facts)
         await self._leadership.check_probe(facts)
+
+    async def compare_early(self, facts: ClusterFacts) -> None:
+        """Look for the losses that cannot wait until the cluster is healthy."""
+        await self._config_check.compare_early(facts, self.pending)
+        if self._is_new_process(facts):
+            await self._data.compare_early(facts)
+
+    def is_broker_awaited(self, facts: ClusterFacts) -> bool:
+        """Return whether `compare_early` has yet to see the node's new broker."""
+        if BROKER not in self.pending.roles.split(","):
+            return False
+        broker = facts.brokers.get(self.pending.node_id)
+        is_old = self.pending.old_process is not None and not self._is_new_process(facts)
+        return is_old or broker is None or broker.running is not True
 
     def _is_new_process(self, facts: ClusterFacts) -> bool:
         """COMMAND may return before it has stopped the old process, whose disk may be the full one."""

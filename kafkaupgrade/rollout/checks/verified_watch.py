@@ -12,12 +12,13 @@ from dataclasses import replace
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.processes import identify_process
-from kafkaupgrade.rollout.approval.acceptances import RESTARTED
+from kafkaupgrade.rollout.approval.acceptances import DATA_LOSS, NEW_DIRECTORY, RESTARTED
 from kafkaupgrade.rollout.cluster.access import list_contacts
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import StepError
 from kafkaupgrade.rollout.state.records import Contact, NodeAccount
 from kafkaupgrade.text.document import Item
+from kafkaupgrade.text.wording import format_all_nodes
 
 STOPPED = "has stopped since its restart"
 SILENT = "has stopped responding since its restart"
@@ -28,7 +29,7 @@ _INVESTIGATION = Item(
     "Find the cause in the node's log, and start the node if it is down. "
     "If this rollout is the cause, the other nodes may fail too."
 )
-_ABSENCE = "its process: it was down for a while, which cannot be told from a crash"
+_ABSENCE = "its stability: it was down for a while, which cannot be told from a crash"
 
 
 class IncidentError(StepError):
@@ -38,15 +39,12 @@ class IncidentError(StepError):
         node_ids = sorted(incidents)
         super().__init__(
             " ".join(f"Node {node_id} {incidents[node_id]}." for node_id in node_ids),
-            [
-                f"This rollout has restarted node {node_id}, and that verification no longer holds."
-                for node_id in node_ids
-            ],
+            [f"This rollout had restarted and verified node {node_id} before that." for node_id in node_ids],
             node_id=node_ids[0],
             preparation=_INVESTIGATION,
             # The same command must not go on, since a job may repeat it by itself.
             remedy="",
-            condition="To go on with its new process",
+            condition=f"To go on although {format_all_nodes(node_ids)} may fail again",
             accept=[f"{RESTARTED}={node_id}" for node_id in node_ids],
             suspect_ids=node_ids,
         )
@@ -72,9 +70,10 @@ class VerifiedWatch:
     def add(self, facts: ClusterFacts, node_id: int) -> None:
         """Watch the process in this node's account, which runs in these facts."""
         context = self._context
-        if context.command_line is not None and not context.options.dry_run:
-            # In a next command, the acceptance would cover a crash of this process too.
-            context.command_line = context.command_line.drop_acceptances(RESTARTED, [str(node_id)])
+        # In a next command, these would also accept what happens to this process.
+        for kind in (RESTARTED, NEW_DIRECTORY, DATA_LOSS):
+            if context.command_line is not None and not context.options.dry_run:
+                context.command_line = context.command_line.drop_acceptances(kind, [str(node_id)])
         self._node_ids.add(node_id)
         self._contacts.pop(node_id, None)
         if member := context.find_member(facts, node_id):
@@ -129,4 +128,4 @@ class VerifiedWatch:
             account = context.state.accounts[node_id]
             assert account.process is not None
             if not account.process.is_comparable_with(context.identify_process(facts, node_id)):
-                context.journal.record_account(node_id, account.add_gaps(_ABSENCE))
+                context.journal.record_account(node_id, account.add_past_endings(_ABSENCE))

@@ -16,11 +16,13 @@ from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.goal import GoalError
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.rollout.checks.lost_followers import describe_repair, find_lost_followers
+from kafkaupgrade.rollout.checks.node_states import is_serving
 from kafkaupgrade.rollout.checks.process_watch import ProcessWatch
-from kafkaupgrade.rollout.checks.verified_watch import SILENT, IncidentError
+from kafkaupgrade.rollout.checks.verified_watch import SILENT, STOPPED, IncidentError
 from kafkaupgrade.rollout.cluster.roll_call import ROLL_CALL_S
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import REPAIR, RESUME, CommandError, StepError
+from kafkaupgrade.rollout.state.accounts import UNCHECKED_PROCESS
 from kafkaupgrade.rollout.state.records import Contact
 from kafkaupgrade.text.wording import capitalize, format_all_nodes, format_names
 
@@ -49,6 +51,7 @@ async def diagnose(context: RunContext, watch: ProcessWatch, failure: StepError)
             _record_silence(watch, silent)
     elif facts is not None:
         _record_silence(watch, watch.verified.down_ids)
+        _name_stopped_nodes(context, watch, failure, facts)
         await _examine_suspects(context, failure, facts, contacts)
         for node_id in context.state.begun_ids:
             await _examine_leader(context, failure, facts, node_id)
@@ -56,10 +59,26 @@ async def diagnose(context: RunContext, watch: ProcessWatch, failure: StepError)
     incident = watch.verified.find_incidents()
     if incident is None or any(isinstance(error, IncidentError) for error in (failure, *failure.others)):
         return failure
-    incident.seen += [str(failure), *failure.seen]
+    # The closing lines have room for only a few reasons.
+    incident.seen[:0] = [str(failure), *failure.seen]
     incident.others = [failure, *failure.others]
     incident.suspect_ids = list(dict.fromkeys([*incident.suspect_ids, *failure.blamed_ids]))
     return incident
+
+
+def _name_stopped_nodes(context: RunContext, watch: ProcessWatch, failure: StepError, facts: ClusterFacts) -> None:
+    """Put each node into the headline that an earlier run has verified, and that this one has waited for in vain."""
+    accounts = context.state.verified_accounts
+    unwatched_ids = (accounts.keys() - watch.verified.accounts.keys()).intersection(failure.suspect_ids)
+    node_ids = sorted(node_id for node_id in unwatched_ids if not is_serving(context, facts, node_id))
+    if not node_ids or isinstance(failure, IncidentError):
+        return
+    for node_id in node_ids:
+        context.journal.record_account(node_id, accounts[node_id].add_gaps(UNCHECKED_PROCESS))
+    failure.args = (" ".join([*(f"Node {node_id} {STOPPED}." for node_id in node_ids), str(failure)]),)
+    failure.node_id = node_ids[0]
+    if failure.remedy == REPAIR and not failure.options:
+        failure.offer_removal(node_ids)
 
 
 def _record_silence(watch: ProcessWatch, node_ids: Collection[int]) -> None:

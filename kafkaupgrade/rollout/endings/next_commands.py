@@ -11,12 +11,12 @@ from kafkaupgrade.rollout.errors import StepError
 from kafkaupgrade.text.document import Item
 
 
-def offer_command(context: RunContext, text: str, flag: str | None = None) -> Item:
-    """Return a paragraph that is followed by the run's command, if it has one, with the flag that the text names."""
+def offer_command(context: RunContext, text: str, flag: str | None = None, options: Sequence[str] = ()) -> Item:
+    """Return a paragraph with the run's command, if it has one, and in it the additions that the text names."""
     line = context.command_line
     if line is None:
         return Item(text)
-    return Item(text, [line.format([] if flag is None or flag in line.arguments else [flag])])
+    return Item(text, [line.format(options if flag is None or flag in line.arguments else [*options, flag])])
 
 
 def list_missing_acceptances(failures: Sequence[StepError]) -> list[str]:
@@ -30,20 +30,30 @@ def list_remedies(context: RunContext, failures: Sequence[StepError]) -> list[It
     for failure in failures:
         if failure.preparation is not None and failure.preparation not in items:
             items.append(failure.preparation)
-    if remedies := list(dict.fromkeys(failure.remedy for failure in failures if failure.remedy)):
-        items += map(Item, remedies[:-1])
-        flag = next((failure.remedy_flag for failure in failures if failure.remedy_flag), None)
-        items.append(offer_command(context, remedies[-1], flag))
-    return [*items, *_offer_alternative(context, failures)]
+    repairable = [failure for failure in failures if failure.remedy]
+    if not repairable:
+        return [*items, *_offer_alternative(context, failures)]
+
+    *remedies, last_remedy = dict.fromkeys(failure.remedy for failure in repairable)
+    # No repair undoes a crash, so each command needs its acceptance.
+    needed = _format_acceptances([failure for failure in failures if not failure.remedy])
+    if needed:
+        last_remedy += f" It also needs {shlex.join(needed)}."
+    flag = next((failure.remedy_flag for failure in repairable if failure.remedy_flag), None)
+    items += [*map(Item, remedies), offer_command(context, last_remedy, flag, needed)]
+    return [*items, *_offer_alternative(context, repairable, needed)]
 
 
-def _offer_alternative(context: RunContext, failures: Sequence[StepError]) -> list[Item]:
+def _format_acceptances(failures: Sequence[StepError]) -> list[str]:
+    return [argument for value in list_missing_acceptances(failures) for argument in (ACCEPT, value)]
+
+
+def _offer_alternative(context: RunContext, failures: Sequence[StepError], needed: Sequence[str] = ()) -> list[Item]:
     """Return one command for all failures, since a run would stop again at any that it does not cover."""
     options_by_condition: dict[str, list[str]] = {}
     for condition in dict.fromkeys(failure.condition for failure in failures if failure.accept or failure.options):
         alike = [failure for failure in failures if failure.condition == condition]
-        acceptances = [argument for value in list_missing_acceptances(alike) for argument in (ACCEPT, value)]
-        options_by_condition[condition] = [*alike[0].options, *acceptances]
+        options_by_condition[condition] = [*alike[0].options, *_format_acceptances(alike)]
 
     if context.command_line is None:
         return [Item(f"{text}, add:", [shlex.join(options)]) for text, options in options_by_condition.items()]
@@ -52,4 +62,4 @@ def _offer_alternative(context: RunContext, failures: Sequence[StepError]) -> li
     # A long command would hide what is new in it.
     sentences = [f"{text}, add {shlex.join(options)}." for text, options in options_by_condition.items()]
     all_options = [option for options in options_by_condition.values() for option in options]
-    return [Item(" ".join(sentences), [context.command_line.format(all_options)])]
+    return [Item(" ".join(sentences), [context.command_line.format([*needed, *all_options])])]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
@@ -27,6 +28,7 @@ from kafkaupgrade.rollout.checks.node_requests import (
 )
 from kafkaupgrade.rollout.checks.operator_check import OperatorCheck
 from kafkaupgrade.rollout.checks.process_watch import ProcessWatch
+from kafkaupgrade.rollout.checks.retries import retry_check
 from kafkaupgrade.rollout.checks.verification import Verification, record_broker, verify_together
 from kafkaupgrade.rollout.checks.verified_watch import IncidentError
 from kafkaupgrade.rollout.cluster.config_comparison import record_announcements
@@ -42,6 +44,9 @@ from kafkaupgrade.rollout.loop.review import Review
 from kafkaupgrade.rollout.state.accounts import UNVERIFIED
 from kafkaupgrade.rollout.state.records import Evidence, PendingRestart, RestartStage
 from kafkaupgrade.text.wording import format_all_nodes
+
+_RETURN_S = 60
+"""How long a run that must end waits for a restarted broker. The operator has another node to attend to."""
 
 
 class Restarts:
@@ -140,6 +145,26 @@ class Restarts:
             # The first error must remain the cause.
             context.emit(EventKind.NOTICE, f"The verification has ended early: {failure}")
 
+    async def add_damage(self, incident: IncidentError, *, limit_s: float) -> None:
+        """Add the losses of the pending brokers, which may delete records while the operator looks at the incident."""
+        context = self._context
+        nodes = [Verification(context, pending, self.watch, self._config_check) for pending in context.state.begun]
+
+        async def compare() -> list[str]:
+            with suppress(ClientError, IncidentError):
+                await context.access.inspect_for_gate()
+            facts = context.last_facts
+            assert facts is not None
+            await run_for_each(lambda node: node.compare_early(facts), nodes)
+            node_ids = [node.pending.node_id for node in nodes if node.is_broker_awaited(facts)]
+            return [f"{incident} The run ends once it has looked at {format_all_nodes(node_ids)}."] if node_ids else []
+
+        if nodes and context.last_facts is not None:
+            try:
+                await retry_check(context, compare, str(incident), node_id=None, limit_s=limit_s)
+            except StepError as damage:
+                merge_failures([incident, damage])
+
     def _list_returned(self) -> list[PendingRestart]:
         return [pending for pending in self._context.state.begun if pending.stage is RestartStage.RETURNED]
 
@@ -208,6 +233,8 @@ class Restarts:
         try:
             verifications = await self.verify(batch, context.options.stable_for_s)
         except StepError as error:
+            if isinstance(error, IncidentError):
+                await self.add_damage(error, limit_s=min(context.options.wait_s, _RETURN_S))
             self._record_failure(batch, error)
             raise
         if pause_s := sum(pending.pause_s for pending in batch):

@@ -22,16 +22,15 @@ from kafkaupgrade.inspection.shutdowns import Shutdown
 from kafkaupgrade.rollout.approval.acceptances import RESTARTED
 from kafkaupgrade.rollout.checks.concurrency import run_for_each
 from kafkaupgrade.rollout.checks.gates import pass_health_gate
-from kafkaupgrade.rollout.checks.node_states import inspect_if_reachable
+from kafkaupgrade.rollout.checks.node_states import inspect_if_reachable, is_serving
 from kafkaupgrade.rollout.checks.recheck import Recheck
 from kafkaupgrade.rollout.checks.verified_watch import CRASHED, IncidentError, VerifiedWatch
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import StepError, merge_failures
 from kafkaupgrade.rollout.events import EventKind
-from kafkaupgrade.rollout.state.accounts import UNSEEN_PROCESS
+from kafkaupgrade.rollout.state.accounts import UNCHECKED_PROCESS, UNSEEN_PROCESS
 from kafkaupgrade.rollout.state.records import NodeAccount
 
-_UNCHECKED = "its process: the verified one has ended, and no other has been checked"
 _NO_TRACE = Unknown("the metadata log shows that only for brokers")
 _NO_LOG = Unknown("that needs the metadata log")
 
@@ -43,7 +42,8 @@ class Review:
         self._context = context
         self._watch = watch
         self._notices: set[str] = set()
-        self._is_finished = False
+        self._absent_ids: set[int] = set()
+        """The nodes that a gate has not waited for, such as one that was unregistered."""
 
     @property
     def _open_accounts(self) -> dict[int, NodeAccount]:
@@ -61,17 +61,25 @@ class Review:
     async def finish(self) -> None:
         """Wait for the remaining nodes, unless the plan starts them, and review them."""
         context = self._context
-        if not self._is_finished and self._open_accounts.keys() - context.approval.tolerances.awaiting_repair:
+        awaited_ids = self._open_accounts.keys() - context.approval.tolerances.awaiting_repair - self._absent_ids
+        if awaited_ids or self.has_running_node():
             await self.examine(await pass_health_gate(context), has_passed_gate=True)
-        self._is_finished = True
+            self._absent_ids.update(self._open_accounts)
+
+    def has_running_node(self) -> bool:
+        """Return whether a node has yet to be reviewed that ran at the last inspection."""
+        context = self._context
+        return any(is_serving(context, context.last_facts, node_id) for node_id in self._open_accounts)
 
     async def examine(self, facts: ClusterFacts | None, *, has_passed_gate: bool = False) -> None:
         """Review the nodes whose state these facts show. Those of a gate that has passed show all that can be seen."""
         if not self._open_accounts:
             return
-        rechecks = []
+        ended_ids: list[int] = []
+        rechecks: list[Recheck] = []
         if facts is not None and facts.quorum.has_leader is True:
-            rechecks = await self._compare_processes(facts, has_passed_gate=has_passed_gate)
+            ended_ids, rechecks = self._compare_processes(facts, has_passed_gate=has_passed_gate)
+            await self._name_ended_processes(facts, ended_ids)
 
         failures: list[StepError] = []
         if incidents := self._list_unaccepted_incidents():
@@ -83,10 +91,12 @@ class Review:
             failures.append(error)
         if failures:
             raise merge_failures(failures)
+        for node_id in {*ended_ids, *(recheck.node_id for recheck in rechecks)}:
+            self._record_acceptance(node_id)
         await run_for_each(self._verify_again, rechecks)
 
-    async def _compare_processes(self, facts: ClusterFacts, *, has_passed_gate: bool) -> list[Recheck]:
-        """Name the nodes whose processes have ended, and return the checks of those that serve again."""
+    def _compare_processes(self, facts: ClusterFacts, *, has_passed_gate: bool) -> tuple[list[int], list[Recheck]]:
+        """Hand over the unchanged nodes. Returns the ended ones, and the checks of those that serve again."""
         context = self._context
         members = context.list_members(facts)
         ended_ids = []
@@ -111,8 +121,7 @@ class Review:
                 rechecks.append(Recheck(context, facts, node_id))
             elif has_passed_gate or not account.process.changes_at_each_start:
                 self._hand_over(facts, node_id, account.add_gaps(UNSEEN_PROCESS))
-        await self._name_ended_processes(facts, ended_ids)
-        return rechecks
+        return ended_ids, rechecks
 
     def _is_seen_to_serve(self, member: Member) -> bool:
         approval = self._context.state.approval
@@ -122,10 +131,10 @@ class Review:
     async def _name_ended_processes(self, facts: ClusterFacts, node_ids: Sequence[int]) -> None:
         context = self._context
         for node_id, shutdown in (await self._read_shutdowns(facts, node_ids)).items():
-            account = context.state.accounts[node_id].add_gaps(_UNCHECKED)
+            account = context.state.accounts[node_id].add_gaps(UNCHECKED_PROCESS)
             if isinstance(shutdown, Unknown):
                 cause = f"That cannot be told from a crash: {shutdown.reason}."
-                account = account.add_gaps(f"whether it has crashed or was stopped since: {shutdown.reason}")
+                account = account.add_past_endings(f"whether it has crashed or was stopped since: {shutdown.reason}")
             elif shutdown is Shutdown.CONTROLLED:
                 cause = "The metadata log shows a controlled shutdown."
             else:
@@ -162,14 +171,18 @@ class Review:
             if account.incident is not None and not self._context.acceptances.includes(RESTARTED, node_id)
         }
 
+    def _record_acceptance(self, node_id: int) -> None:
+        account = self._context.state.accounts[node_id]
+        if account.incident is not None:
+            gap = f"its stability: it {account.incident}, which was accepted"
+            self._context.journal.record_account(node_id, account.add_past_endings(gap))
+
     async def _verify_again(self, recheck: Recheck) -> None:
         account = await recheck.finish()
-        if account.incident is not None:
-            account = account.add_gaps(f"its stability: it {account.incident}, which was accepted")
-        self._hand_over(recheck.facts, recheck.node_id, replace(account, incident=None))
+        self._hand_over(recheck.facts, recheck.node_id, account)
 
     def _hand_over(self, facts: ClusterFacts, node_id: int, account: NodeAccount) -> None:
-        gaps = tuple(gap for gap in account.gaps if gap != _UNCHECKED)
+        gaps = tuple(gap for gap in account.gaps if gap != UNCHECKED_PROCESS)
         self._context.journal.record_account(node_id, replace(account, gaps=gaps))
         self._watch.add(facts, node_id)
 

@@ -29,6 +29,7 @@ from kafkaupgrade.rollout.checks.gates import (
 )
 from kafkaupgrade.rollout.checks.node_requests import build_last_request
 from kafkaupgrade.rollout.checks.node_states import inspect_if_reachable
+from kafkaupgrade.rollout.checks.verified_watch import IncidentError
 from kafkaupgrade.rollout.cluster import admin_steps
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.endings import reports
@@ -115,8 +116,13 @@ class Run:
 
     async def _observe(self) -> Observation:
         """Plan again, once no node of an earlier run is left to review."""
-        await self._restarts.review.finish()
-        return await observe(self._context)
+        review = self._restarts.review
+        while True:
+            await review.finish()
+            observation = await observe(self._context)
+            # A node that the plan was to start may have returned by itself.
+            if not review.has_running_node():
+                return observation
 
     async def _open(self) -> Event | None:
         """Finish a pending restart, and get an approved plan. Returns the last event if the run ends here."""
@@ -129,7 +135,11 @@ class Run:
                 context.journal.withdraw(node_id)
         if context.state.approval is not None:
             self._report_resumption()
-        await self._restarts.review.begin()
+        try:
+            await self._restarts.review.begin()
+        except IncidentError as incident:
+            await self._restarts.add_damage(incident, limit_s=0)
+            raise
         if context.options.confirm_snapshots:
             context.journal.confirm_snapshots()
 
@@ -195,6 +205,9 @@ class Run:
         await context.aclose()
         context.journal.approve(proposal)
         context.spent_permits.clear()
+        if context.command_line is not None and not context.options.dry_run and proposal.has_work:
+            # In a next command, it would approve whatever the plan has become by then.
+            context.command_line = context.command_line.drop_flag("--replan")
         if context.options.dry_run:
             await check_pending(context, self._restarts)
         return await self._begin(observation)

@@ -13,8 +13,9 @@ from kafkaupgrade.rollout.state.records import NodeAccount, State
 UNVERIFIED = NodeAccount(gaps=("its restart: no run has verified it",))
 UNGATED = NodeAccount(gaps=("its restart: it had no gate, and no run has verified it",))
 ROLLED_BACK = NodeAccount(gaps=("its rollback: no run has verified it",))
-GONE = NodeAccount(gaps=("its restart: it was declared gone",))
+GONE = NodeAccount(gaps=("its restart: the node was declared gone",))
 
+UNCHECKED_PROCESS = "its process: the verified one was not seen to run, and no other has been checked"
 UNSEEN_PROCESS = "whether it has restarted since: that needs the metadata log, and for a controller 3.7-IV0"
 _OTHER_GOAL = "its restart: it was checked only for another goal"
 
@@ -25,7 +26,11 @@ def keep_accounts(before: State, after: State) -> State:
     A restart that leaves the pending ones is not verified, until a further change says otherwise.
     """
     ended_ids = [node_id for node_id in before.begun_ids if node_id not in after.pending]
-    return replace(after, accounts={**before.accounts, **after.accounts, **dict.fromkeys(ended_ids, UNVERIFIED)})
+    accounts = {**before.accounts, **after.accounts, **dict.fromkeys(ended_ids, UNVERIFIED)}
+    for node_id, earlier in before.accounts.items():
+        if earlier.past_endings:
+            accounts[node_id] = accounts[node_id].add_past_endings(*earlier.past_endings)
+    return replace(after, accounts=accounts)
 
 
 def list_doubts(state: State) -> dict[int, list[str]]:
@@ -35,9 +40,9 @@ def list_doubts(state: State) -> dict[int, list[str]]:
     doubts = {}
     for node_id in sorted(changed_ids.difference(state.begun_ids)):
         account = state.accounts.get(node_id, UNVERIFIED)
-        gaps = list(account.gaps)
+        gaps = [*account.past_endings, *account.gaps]
         if account.incident is not None:
-            gaps.insert(0, f"its process: it {account.incident}")
+            gaps = [f"its process: it {account.incident}", *(gap for gap in gaps if gap != UNCHECKED_PROCESS)]
         if account.process is not None and not account.process.changes_at_each_start:
             gaps.append(UNSEEN_PROCESS)
         if account.process is not None and node_id not in done_ids:

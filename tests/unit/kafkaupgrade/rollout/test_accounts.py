@@ -57,4 +57,4 @@ def test_done_node_that_is_declared_gone_needs_no_acceptance(cluster):
     ending = cluster.apply(Goal(release_version="4.2", gone={4}), replan=True, dry_run=True)
 
     assert ending.kind == "ready"
-    assert "On node 4, its restart: it was declared gone." in ending.fields["notVerified"]
+    assert "On node 4, its restart: the node was declared gone." in ending.fields["notVerified"]

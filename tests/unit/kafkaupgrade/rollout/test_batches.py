@@ -223,4 +223,4 @@ async def test_gone_node_takes_no_other_node_of_its_batch_out_of_the_verificatio
 
     assert (ending.fields["accept"], ending.fields["pendingNodeIds"]) == (["new-directory=12"], [12])
     assert set(cluster.restarted_ids) == {10, 12}
-    assert "On node 11, its restart: it was declared gone." in ending.fields["notVerified"]
+    assert "On node 11, its restart: the node was declared gone." in ending.fields["notVerified"]

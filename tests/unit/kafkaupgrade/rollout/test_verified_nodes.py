@@ -10,8 +10,9 @@ from kafkaupgrade import Goal
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.command_line import CommandLine
 from kafkaupgrade.rollout.entry_points import Console
+from kafkaupgrade.rollout.state.records import Origin, Setting
 from mockcontroller.state.broker_state import LogDirectory
-from tests.unit.kafkaupgrade.clusters import stop
+from tests.unit.kafkaupgrade.clusters import build_cluster, stop
 from tests.unit.kafkaupgrade.rollout.serving_cluster import FIRST, HIDDEN_LOG, QUICK, block_listener, serve, virtually
 
 UPGRADE = {"goal": Goal(release_version="4.4"), **QUICK}
@@ -205,10 +206,61 @@ def test_later_release_after_a_hold_stops_the_run_even_if_another_goal_came_betw
     assert cluster.apply().fields["accept"] == ["risk=later-release"]
 
 
-def test_next_command_lacks_an_acceptance_that_is_used_up(cluster):
+def test_next_command_lacks_the_approvals_that_are_used_up(cluster):
     cluster.show_processes()
     call_at(cluster, "restarted", 2, cluster.start, Restart(2, None))
     cluster.apply()
-    cluster.connection["_console"] = Console(CommandLine(["apply", "--accept", *ACCEPT], ["restart"]))
+    cluster.connection["_console"] = Console(
+        CommandLine(["apply", "--accept", *ACCEPT, "--accept=data-loss=2", "--replan"], ["restart"])
+    )
 
-    assert "apply --finalize -- restart" in cluster.apply(accept=ACCEPT).fields["goOn"].splitlines()
+    assert "apply --finalize -- restart" in cluster.apply(accept=ACCEPT, replan=True).fields["goOn"].splitlines()
+
+
+def test_node_that_returns_by_itself_before_a_new_plan_starts_it_is_checked_again(cluster):
+    cluster.show_processes()
+    cluster.apply()
+    cluster.facts = stop(cluster.facts, 2)
+    call_at(cluster, "plan", None, cluster.start, Restart(2, "4.4"))
+
+    assert cluster.apply(replan=True, finalize=True).fields["accept"] == ["risk=later-release"]
+
+
+def test_resumed_run_names_a_done_node_that_stays_down_and_remembers_that_after_its_start(cluster):
+    cluster.show_processes()
+    cluster.apply(max_nodes=1)
+    cluster.facts = stop(cluster.facts, 2)
+
+    failed = cluster.apply()
+    held = cluster.apply(replan=True)
+
+    assert failed.message.startswith("Node 2 has stopped since its restart.")
+    assert failed.fields["goOn"].endswith("--gone 2 --replan")
+    assert "On node 2, its process" in " ".join(failed.fields["notVerified"])
+    assert (held.kind, cluster.restarted_ids) == ("held", [2, 2, 3, 1])
+    assert "On node 2, whether it has crashed" in " ".join(held.fields["notVerified"])
+
+
+def test_crash_does_not_hide_the_damage_on_the_broker_that_is_restarting(cluster):
+    def restart(request):
+        cluster.start(Restart(2, None))
+        cluster.facts = stop(cluster.facts, 3)
+
+    def start_without_retention():
+        cluster.start(Restart(3, "4.2"))
+        cluster.settings[3] = {"log.retention.ms": Setting(Origin.DEFAULT, "")}
+
+    cluster.facts = build_cluster("4.1", brokers=(1, 2, 3))
+    cluster.show_processes()
+    cluster.settings[3] = {"log.retention.ms": Setting(Origin.STATIC, "-1")}
+    cluster.apply(max_nodes=1)
+    cluster.restart = restart
+    call_at(cluster, "waiting", None, start_without_retention)
+    cluster.connection["_console"] = Console(CommandLine(["apply"]))
+
+    for ending in (cluster.apply(), cluster.apply()):
+        assert ending.message == "Node 2 has a new process since its verification. Also failed: node 3."
+        assert [line for line in ending.fields["goOn"].splitlines() if line.startswith("apply")] == [
+            "apply --accept restarted=2",
+            "apply --accept restarted=2 --accept change=log.retention.ms",
+        ]
