@@ -105,7 +105,7 @@ def _add_restart_options(group: argparse._ActionsContainer) -> None:
         choices=LEADER_CHOICES,
         help="whether a restarted broker gets back the partitions that it led, after proving with one that it can "
         "lead, which usually takes 50 seconds; default: restore if Kafka rebalances by itself. A --stable-for "
-        f"under {RunOptions.stable_for_s} seconds makes it keep, unless the proof fits into that time",
+        f"under {RunOptions.stable_for_s} seconds changes the default to keep, unless the proof fits into that time",
     )
     group.add_argument(
         "--verify",

@@ -6,7 +6,7 @@ Otherwise the gates wait for it, and its registration then shows whether it is t
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 
 from kafkaupgrade.facts.cluster import ClusterFacts
@@ -112,9 +112,13 @@ class VerifiedWatch:
         if account.incident is None:
             self._context.journal.record_account(node_id, replace(account, incident=incident))
 
-    def find_incidents(self) -> IncidentError | None:
-        """Return the failure for the incidents of this run, if there are any."""
-        incidents = {node_id: account.incident for node_id, account in self.accounts.items() if account.incident}
+    def find_incidents(self, reported: Collection[str] = ()) -> IncidentError | None:
+        """Return the failure for the incidents of this run, except those with the ``reported`` acceptances."""
+        incidents = {
+            node_id: account.incident
+            for node_id, account in self.accounts.items()
+            if account.incident and f"{RESTARTED}={node_id}" not in reported
+        }
         return IncidentError(incidents) if incidents else None
 
     def _note_contact(self, member: Member) -> None:
@@ -128,4 +132,4 @@ class VerifiedWatch:
             account = context.state.accounts[node_id]
             assert account.process is not None
             if not account.process.is_comparable_with(context.identify_process(facts, node_id)):
-                context.journal.record_account(node_id, account.add_past_endings(_ABSENCE))
+                context.journal.record_account(node_id, account.add_crash_gaps(_ABSENCE))

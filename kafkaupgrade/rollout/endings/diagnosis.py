@@ -18,10 +18,11 @@ from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.rollout.checks.lost_followers import describe_repair, find_lost_followers
 from kafkaupgrade.rollout.checks.node_states import is_serving
 from kafkaupgrade.rollout.checks.process_watch import ProcessWatch
-from kafkaupgrade.rollout.checks.verified_watch import SILENT, STOPPED, IncidentError
+from kafkaupgrade.rollout.checks.verified_watch import SILENT, IncidentError
 from kafkaupgrade.rollout.cluster.roll_call import ROLL_CALL_S
 from kafkaupgrade.rollout.context import RunContext
-from kafkaupgrade.rollout.errors import REPAIR, RESUME, CommandError, StepError
+from kafkaupgrade.rollout.endings.next_commands import list_missing_acceptances
+from kafkaupgrade.rollout.errors import REPAIR, RESUME, CommandError, StepError, merge_failures
 from kafkaupgrade.rollout.state.accounts import UNCHECKED_PROCESS
 from kafkaupgrade.rollout.state.records import Contact
 from kafkaupgrade.text.wording import capitalize, format_all_nodes, format_names
@@ -49,16 +50,22 @@ async def diagnose(context: RunContext, watch: ProcessWatch, failure: StepError)
         # If nothing responds, the network from here is as likely a cause.
         if any(contact and node_id not in silent for node_id, contact in contacts.items()):
             _record_silence(watch, silent)
+            _name_silent_nodes(context, watch, failure, silent)
     elif facts is not None:
         _record_silence(watch, watch.verified.down_ids)
-        _name_stopped_nodes(context, watch, failure, facts)
+        down_ids = [node_id for node_id in failure.suspect_ids if not is_serving(context, facts, node_id)]
+        silent_ids = _name_silent_nodes(context, watch, failure, down_ids)
+        if silent_ids and failure.remedy == REPAIR and not failure.options:
+            failure.offer_removal(silent_ids)
         await _examine_suspects(context, failure, facts, contacts)
         for node_id in context.state.begun_ids:
             await _examine_leader(context, failure, facts, node_id)
 
-    incident = watch.verified.find_incidents()
-    if incident is None or any(isinstance(error, IncidentError) for error in (failure, *failure.others)):
+    incident = watch.verified.find_incidents(list_missing_acceptances([failure, *failure.others]))
+    if incident is None:
         return failure
+    if isinstance(failure, IncidentError):
+        return merge_failures([failure, incident])
     # The closing lines have room for only a few reasons.
     incident.seen[:0] = [str(failure), *failure.seen]
     incident.others = [failure, *failure.others]
@@ -66,19 +73,19 @@ async def diagnose(context: RunContext, watch: ProcessWatch, failure: StepError)
     return incident
 
 
-def _name_stopped_nodes(context: RunContext, watch: ProcessWatch, failure: StepError, facts: ClusterFacts) -> None:
-    """Put each node into the headline that an earlier run has verified, and that this one has waited for in vain."""
+def _name_silent_nodes(
+    context: RunContext, watch: ProcessWatch, failure: StepError, down_ids: Collection[int]
+) -> list[int]:
+    """Put those of these nodes into the headline that only an earlier run has verified, and return them."""
     accounts = context.state.verified_accounts
-    unwatched_ids = (accounts.keys() - watch.verified.accounts.keys()).intersection(failure.suspect_ids)
-    node_ids = sorted(node_id for node_id in unwatched_ids if not is_serving(context, facts, node_id))
+    node_ids = sorted((accounts.keys() - watch.verified.accounts.keys()).intersection(down_ids))
     if not node_ids or isinstance(failure, IncidentError):
-        return
+        return []
     for node_id in node_ids:
         context.journal.record_account(node_id, accounts[node_id].add_gaps(UNCHECKED_PROCESS))
-    failure.args = (" ".join([*(f"Node {node_id} {STOPPED}." for node_id in node_ids), str(failure)]),)
+    failure.args = (" ".join([*(f"Node {node_id} {SILENT}." for node_id in node_ids), str(failure)]),)
     failure.node_id = node_ids[0]
-    if failure.remedy == REPAIR and not failure.options:
-        failure.offer_removal(node_ids)
+    return node_ids
 
 
 def _record_silence(watch: ProcessWatch, node_ids: Collection[int]) -> None:

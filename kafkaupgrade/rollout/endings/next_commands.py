@@ -38,7 +38,7 @@ def list_remedies(context: RunContext, failures: Sequence[StepError]) -> list[It
     # No repair undoes a crash, so each command needs its acceptance.
     needed = _format_acceptances([failure for failure in failures if not failure.remedy])
     if needed:
-        last_remedy += f" It also needs {shlex.join(needed)}."
+        last_remedy += f" The command also needs {shlex.join(needed)}."
     flag = next((failure.remedy_flag for failure in repairable if failure.remedy_flag), None)
     items += [*map(Item, remedies), offer_command(context, last_remedy, flag, needed)]
     return [*items, *_offer_alternative(context, repairable, needed)]

@@ -145,8 +145,8 @@ class Restarts:
             # The first error must remain the cause.
             context.emit(EventKind.NOTICE, f"The verification has ended early: {failure}")
 
-    async def add_damage(self, incident: IncidentError, *, limit_s: float) -> None:
-        """Add the losses of the pending brokers, which may delete records while the operator looks at the incident."""
+    async def add_damage(self, failure: StepError, *, limit_s: float) -> None:
+        """Add the losses of the pending brokers, which may delete records while the operator repairs another node."""
         context = self._context
         nodes = [Verification(context, pending, self.watch, self._config_check) for pending in context.state.begun]
 
@@ -157,13 +157,13 @@ class Restarts:
             assert facts is not None
             await run_for_each(lambda node: node.compare_early(facts), nodes)
             node_ids = [node.pending.node_id for node in nodes if node.is_broker_awaited(facts)]
-            return [f"{incident} The run ends once it has looked at {format_all_nodes(node_ids)}."] if node_ids else []
+            return [f"{failure} The run ends once it has checked {format_all_nodes(node_ids)}."] if node_ids else []
 
         if nodes and context.last_facts is not None:
             try:
-                await retry_check(context, compare, str(incident), node_id=None, limit_s=limit_s)
+                await retry_check(context, compare, str(failure), node_id=None, limit_s=limit_s)
             except StepError as damage:
-                merge_failures([incident, damage])
+                merge_failures([failure, damage])
 
     def _list_returned(self) -> list[PendingRestart]:
         return [pending for pending in self._context.state.begun if pending.stage is RestartStage.RETURNED]

@@ -29,7 +29,6 @@ from kafkaupgrade.rollout.checks.gates import (
 )
 from kafkaupgrade.rollout.checks.node_requests import build_last_request
 from kafkaupgrade.rollout.checks.node_states import inspect_if_reachable
-from kafkaupgrade.rollout.checks.verified_watch import IncidentError
 from kafkaupgrade.rollout.cluster import admin_steps
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.endings import reports
@@ -70,6 +69,9 @@ class Run:
                     failure = error
                     if context.state.approval is not None and not reports.is_refusal(context, failure):
                         failure = await diagnose(context, self._restarts.watch, failure)
+        if failure is None and ending is None:
+            # An interruption must not hide a crash that the watch has seen.
+            failure = self._restarts.watch.verified.find_incidents()
         if failure is not None:
             ending = reports.report_failure(context, failure)
         ending = ending or reports.report_interruption(context)
@@ -137,8 +139,8 @@ class Run:
             self._report_resumption()
         try:
             await self._restarts.review.begin()
-        except IncidentError as incident:
-            await self._restarts.add_damage(incident, limit_s=0)
+        except StepError as failure:
+            await self._restarts.add_damage(failure, limit_s=0)
             raise
         if context.options.confirm_snapshots:
             context.journal.confirm_snapshots()

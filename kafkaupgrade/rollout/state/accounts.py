@@ -28,8 +28,8 @@ def keep_accounts(before: State, after: State) -> State:
     ended_ids = [node_id for node_id in before.begun_ids if node_id not in after.pending]
     accounts = {**before.accounts, **after.accounts, **dict.fromkeys(ended_ids, UNVERIFIED)}
     for node_id, earlier in before.accounts.items():
-        if earlier.past_endings:
-            accounts[node_id] = accounts[node_id].add_past_endings(*earlier.past_endings)
+        if earlier.crash_gaps:
+            accounts[node_id] = accounts[node_id].add_crash_gaps(*earlier.crash_gaps)
     return replace(after, accounts=accounts)
 
 
@@ -40,7 +40,7 @@ def list_doubts(state: State) -> dict[int, list[str]]:
     doubts = {}
     for node_id in sorted(changed_ids.difference(state.begun_ids)):
         account = state.accounts.get(node_id, UNVERIFIED)
-        gaps = [*account.past_endings, *account.gaps]
+        gaps = [*account.crash_gaps, *account.gaps]
         if account.incident is not None:
             gaps = [f"its process: it {account.incident}", *(gap for gap in gaps if gap != UNCHECKED_PROCESS)]
         if account.process is not None and not account.process.changes_at_each_start:

@@ -129,7 +129,7 @@ class StoredAccount(TypedDict):
     release: str | None
     evidence: StoredEvidence | None
     incident: str | None
-    past_endings: list[str]
+    crash_gaps: list[str]
 
 
 class StoredStep(TypedDict):
@@ -230,7 +230,7 @@ def _migrate_version_3(document: dict[str, Any]) -> None:
             release=node["process"]["release"] or node["release"] or node["previous_release"],
             evidence=None,
             incident=None,
-            past_endings=[],
+            crash_gaps=[],
         )
         for key, node in last_changes.items()
         if node["process"] is not None

@@ -235,12 +235,12 @@ class NodeAccount:
     """The directories and listeners of that process, unless an earlier release of this tool has verified it."""
     incident: str | None = None
     """What has become of that process, if the operator has yet to accept it. It completes "Node 1 ..."."""
-    past_endings: tuple[str, ...] = ()
+    crash_gaps: tuple[str, ...] = ()
     """The gaps for earlier processes that have crashed, or may have. No later verification closes them."""
 
-    def add_past_endings(self, *gaps: str) -> NodeAccount:
-        """Return a copy that has these past endings too."""
-        return replace(self, past_endings=tuple(dict.fromkeys([*self.past_endings, *gaps])))
+    def add_crash_gaps(self, *gaps: str) -> NodeAccount:
+        """Return a copy that has these gaps of crashes too."""
+        return replace(self, crash_gaps=tuple(dict.fromkeys([*self.crash_gaps, *gaps])))
 
     def add_gaps(self, *gaps: str) -> NodeAccount:
         """Return a copy that has these gaps too."""

@@ -357,7 +357,7 @@ def _encode_account(account: NodeAccount) -> StoredAccount:
         "release": account.release,
         "evidence": None if account.evidence is None else _encode_evidence(account.evidence),
         "incident": account.incident,
-        "past_endings": list(account.past_endings),
+        "crash_gaps": list(account.crash_gaps),
     }
 
 
@@ -368,7 +368,7 @@ def _decode_account(stored: StoredAccount) -> NodeAccount:
         release=stored["release"],
         evidence=None if stored["evidence"] is None else _decode_evidence(stored["evidence"]),
         incident=stored["incident"],
-        past_endings=tuple(stored["past_endings"]),
+        crash_gaps=tuple(stored["crash_gaps"]),
     )
 
 

@@ -6,7 +6,7 @@ import pytest
 import trio
 
 from kafkaproto.messages import BrokerRegistrationChangeRecord
-from kafkaupgrade import Goal
+from kafkaupgrade import Goal, Interruption
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.command_line import CommandLine
 from kafkaupgrade.rollout.entry_points import Console
@@ -234,7 +234,7 @@ def test_resumed_run_names_a_done_node_that_stays_down_and_remembers_that_after_
     failed = cluster.apply()
     held = cluster.apply(replan=True)
 
-    assert failed.message.startswith("Node 2 has stopped since its restart.")
+    assert failed.message.startswith("Node 2 has stopped responding since its restart.")
     assert failed.fields["goOn"].endswith("--gone 2 --replan")
     assert "On node 2, its process" in " ".join(failed.fields["notVerified"])
     assert (held.kind, cluster.restarted_ids) == ("held", [2, 2, 3, 1])
@@ -264,3 +264,19 @@ def test_crash_does_not_hide_the_damage_on_the_broker_that_is_restarting(cluster
             "apply --accept restarted=2",
             "apply --accept restarted=2 --accept change=log.retention.ms",
         ]
+
+
+@pytest.mark.parametrize(("interrupts", "accept"), [(True, ACCEPT), (False, [*ACCEPT, "restarted=3"])])
+def test_failure_has_each_crash_whatever_happens_while_the_last_broker_is_awaited(cluster, interrupts, accept):
+    def restart(request):
+        cluster.start(Restart(2, None))
+        cluster.facts = stop(cluster.facts, request.node_id)
+
+    interruption = Interruption()
+    cluster.facts = build_cluster("4.1", brokers=(1, 2, 3))
+    cluster.show_processes()
+    cluster.apply(max_nodes=2)
+    cluster.restart = restart
+    call_at(cluster, "waiting", None, interruption.request if interrupts else lambda: cluster.start(Restart(3, None)))
+
+    assert cluster.apply(interruption=interruption).fields["accept"] == accept
