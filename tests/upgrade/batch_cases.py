@@ -38,7 +38,8 @@ def check_batches(cluster):
         def start_batch(event):
             executor.check_recovery(event)
             if event["event"] == "gate" and stopped:
-                batches.append([node.node_id for node in stopped])
+                # The COMMANDs of a batch call back in any order.
+                batches.append(sorted(node.node_id for node in stopped))
                 cluster.launch(*stopped)
                 stopped.clear()
 
