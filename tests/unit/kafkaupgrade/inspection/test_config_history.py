@@ -14,6 +14,7 @@ from kafkaproto.records.snapshot import SnapshotId
 from kafkaupgrade.facts.dynamic_configs import DynamicConfigs
 from kafkaupgrade.inspection.config_history import add_config_history
 from kafkaupgrade.inspection.inputs import Inputs
+from kafkaupgrade.inspection.log_history import LogHistory
 from tests.unit.client.scripted_cluster import BROKER_ID, EPOCH, LEADER
 from tests.unit.kafkaupgrade.clusters import build_cluster
 
@@ -56,6 +57,8 @@ async def test_age_is_unknown_if_the_leader_has_deleted_the_records():
     facts = replace(build_cluster(brokers=(BROKER_ID,)), dynamic_configs=configs)
     observer = Mock(fetch=AsyncMock(return_value=Fetched(b"", high_watermark=-1, snapshot=SnapshotId(90, EPOCH))))
 
-    result = await add_config_history(facts, observer, Mock(end_offset=100, epoch=EPOCH), Inputs())
+    result = await add_config_history(
+        facts, LogHistory(observer, Mock(end_offset=100, epoch=EPOCH), Inputs()), Inputs()
+    )
 
     assert result.dynamic_configs.unchanged_ms == {}
