@@ -119,6 +119,13 @@ class RunContext:
         self.clock.note_output()
         self.on_event(event)
 
+    def spend_acceptances(self, kinds: Sequence[str], node_id: int) -> None:
+        """Leave these values of ``--accept`` out of the commands that an ending prints."""
+        if self.command_line is None or self.options.dry_run:
+            return
+        for kind in kinds:
+            self.command_line = self.command_line.drop_acceptances(kind, [str(node_id)])
+
     def find_host(self, node_id: int) -> str | None:
         """Return a host for the operator to look at. Unlike that for COMMAND, it may be shared."""
         contact = self.list_contacts().get(node_id)

@@ -13,8 +13,11 @@ from kafkaupgrade.rollout.checks.verified_watch import VerifiedWatch
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.events import EventKind
+from kafkaupgrade.rollout.state.accounts import UNSEEN_PROCESS
 from kafkaupgrade.rollout.state.records import ChangedNode, PendingRestart
 from kafkaupgrade.text.wording import format_all_nodes
+
+_LATE_REGISTRATION = "whether it has restarted since: its registration was seen only after its verification"
 
 
 class ProcessWatch:
@@ -111,12 +114,16 @@ class ProcessWatch:
     def _identify_late_registrations(self, facts: ClusterFacts) -> None:
         """Complete the accounts of the verified nodes whose registrations had not been seen."""
         context = self._context
+        accounts = self.verified.accounts
+        unseen_ids = {node_id for node_id, account in accounts.items() if not account.shows_each_start}
+        if not unseen_ids:
+            return
         members = context.list_members(facts)
-        for node_id, account in self.verified.accounts.items():
-            if node_id not in members or (account.process and account.process.changes_at_each_start):
-                continue
-            process = identify_process(facts, members[node_id]).narrow()
-            if process.changes_at_each_start and self._is_running(members[node_id], process):
+        for node_id in unseen_ids & members.keys():
+            member = members[node_id]
+            process = identify_process(facts, member).narrow()
+            if process.changes_at_each_start and self._is_running(member, process):
+                account = accounts[node_id].drop_gap(UNSEEN_PROCESS).add_gaps(_LATE_REGISTRATION)
                 context.journal.record_account(node_id, replace(account, process=process))
 
     def _is_running(self, member: Member, process: ProcessIdentity) -> bool:

@@ -16,6 +16,7 @@ from kafkaupgrade.rollout.approval.acceptances import DATA_LOSS, NEW_DIRECTORY, 
 from kafkaupgrade.rollout.cluster.access import list_contacts
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import StepError
+from kafkaupgrade.rollout.state.accounts import UNSEEN_PROCESS
 from kafkaupgrade.rollout.state.records import Contact, NodeAccount
 from kafkaupgrade.text.document import Item
 from kafkaupgrade.text.wording import format_all_nodes
@@ -71,9 +72,7 @@ class VerifiedWatch:
         """Watch the process in this node's account, which runs in these facts."""
         context = self._context
         # In a next command, these would also accept what happens to this process.
-        for kind in (RESTARTED, NEW_DIRECTORY, DATA_LOSS):
-            if context.command_line is not None and not context.options.dry_run:
-                context.command_line = context.command_line.drop_acceptances(kind, [str(node_id)])
+        context.spend_acceptances((RESTARTED, NEW_DIRECTORY, DATA_LOSS), node_id)
         self._node_ids.add(node_id)
         self._contacts.pop(node_id, None)
         if member := context.find_member(facts, node_id):
@@ -96,6 +95,8 @@ class VerifiedWatch:
                 down_ids.add(node_id)
             else:
                 self._note_contact(member)
+                if has_leader:
+                    self._note_visibility(facts, member)
         if has_leader:
             self._note_absences(facts, self.down_ids.intersection(accounts) - down_ids)
             self.down_ids = down_ids
@@ -124,6 +125,16 @@ class VerifiedWatch:
     def _note_contact(self, member: Member) -> None:
         if contact := list_contacts([member])[member.node_id]:
             self._contacts[member.node_id] = contact
+
+    def _note_visibility(self, facts: ClusterFacts, member: Member) -> None:
+        """List a node for as long as its restart would not be seen, as when the log can no longer be read."""
+        account = self._context.state.accounts[member.node_id]
+        assert account.process is not None
+        if account.process.is_comparable_with(identify_process(facts, member)):
+            account = account.drop_gap(UNSEEN_PROCESS)
+        elif account.shows_each_start:
+            account = account.add_gaps(UNSEEN_PROCESS)
+        self._context.journal.record_account(member.node_id, account)
 
     def _note_absences(self, facts: ClusterFacts, returned_ids: set[int]) -> None:
         """List each node that is back, unless its registration shows that it was only slow."""

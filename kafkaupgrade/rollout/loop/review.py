@@ -78,7 +78,8 @@ class Review:
         ended_ids: list[int] = []
         rechecks: list[Recheck] = []
         if facts is not None and facts.quorum.has_leader is True:
-            ended_ids, rechecks = self._compare_processes(facts, has_passed_gate=has_passed_gate)
+            ended_ids = self._list_ended(facts, has_passed_gate=has_passed_gate)
+            rechecks = self._hand_over_unchanged(facts, has_passed_gate=has_passed_gate)
             await self._name_ended_processes(facts, ended_ids)
 
         failures: list[StepError] = []
@@ -95,33 +96,43 @@ class Review:
             self._record_acceptance(node_id)
         await run_for_each(self._verify_again, rechecks)
 
-    def _compare_processes(self, facts: ClusterFacts, *, has_passed_gate: bool) -> tuple[list[int], list[Recheck]]:
-        """Hand over the unchanged nodes. Returns the ended ones, and the checks of those that serve again."""
+    def _list_ended(self, facts: ClusterFacts, *, has_passed_gate: bool) -> list[int]:
+        """Return the nodes whose verified processes no longer run."""
+        members = self._context.list_members(facts)
+        # A new plan starts a node that is down, so no gate waits to see whether it was only slow.
+        is_wait_over = has_passed_gate or self._context.options.replan
+        ended_ids = []
+        for node_id, account in self._open_accounts.items():
+            member = members.get(node_id)
+            is_down = member is None or member.has_down_role
+            is_replaced = member is not None and _is_replaced(facts, member, account)
+            if is_replaced or (is_down and is_wait_over):
+                ended_ids.append(node_id)
+        return ended_ids
+
+    def _hand_over_unchanged(self, facts: ClusterFacts, *, has_passed_gate: bool) -> list[Recheck]:
+        """Hand over the nodes that serve as the verified processes. Returns the checks of the others that serve."""
         context = self._context
         members = context.list_members(facts)
-        ended_ids = []
         rechecks = []
         for node_id, account in self._open_accounts.items():
             assert account.process is not None
             member = members.get(node_id)
-            is_down = member is None or member.has_down_role
-            is_replaced = member is not None and _is_replaced(facts, member, account)
-            # A new plan starts a node that is down, so no gate waits to see whether it was only slow.
-            if is_replaced or (is_down and (has_passed_gate or context.options.replan)):
-                ended_ids.append(node_id)
-            if member is None or is_down or not (has_passed_gate or self._is_seen_to_serve(member)):
+            if member is None or member.has_down_role:
+                continue
+            if not has_passed_gate and not self._is_seen_to_serve(member):
                 continue
 
-            if is_replaced:
+            if _is_replaced(facts, member, account):
                 rechecks.append(Recheck(context, facts, node_id))
             elif account.process.is_comparable_with(identify_process(facts, member)):
                 # Whatever an earlier run saw, it was only slow.
                 self._hand_over(facts, node_id, replace(account, incident=None))
             elif account.incident is not None:
                 rechecks.append(Recheck(context, facts, node_id))
-            elif has_passed_gate or not account.process.changes_at_each_start:
+            elif has_passed_gate or not account.shows_each_start:
                 self._hand_over(facts, node_id, account.add_gaps(UNSEEN_PROCESS))
-        return ended_ids, rechecks
+        return rechecks
 
     def _is_seen_to_serve(self, member: Member) -> bool:
         approval = self._context.state.approval
@@ -182,8 +193,7 @@ class Review:
         self._hand_over(recheck.facts, recheck.node_id, account)
 
     def _hand_over(self, facts: ClusterFacts, node_id: int, account: NodeAccount) -> None:
-        gaps = tuple(gap for gap in account.gaps if gap != UNCHECKED_PROCESS)
-        self._context.journal.record_account(node_id, replace(account, gaps=gaps))
+        self._context.journal.record_account(node_id, account.drop_gap(UNCHECKED_PROCESS))
         self._watch.add(facts, node_id)
 
 

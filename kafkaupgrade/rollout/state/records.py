@@ -238,6 +238,15 @@ class NodeAccount:
     crash_gaps: tuple[str, ...] = ()
     """The gaps for earlier processes that have crashed, or may have. No later verification closes them."""
 
+    @property
+    def shows_each_start(self) -> bool:
+        """Whether a later process could be told from the verified one, even with the same release."""
+        return self.process is not None and self.process.changes_at_each_start
+
+    def drop_gap(self, closed_gap: str) -> NodeAccount:
+        """Return a copy without this gap."""
+        return replace(self, gaps=tuple(gap for gap in self.gaps if gap != closed_gap))
+
     def add_crash_gaps(self, *gaps: str) -> NodeAccount:
         """Return a copy that has these gaps of crashes too."""
         return replace(self, crash_gaps=tuple(dict.fromkeys([*self.crash_gaps, *gaps])))

@@ -12,7 +12,7 @@ from kafkaupgrade.rollout.command_line import CommandLine
 from kafkaupgrade.rollout.entry_points import Console
 from kafkaupgrade.rollout.state.records import Origin, Setting
 from mockcontroller.state.broker_state import LogDirectory
-from tests.unit.kafkaupgrade.clusters import build_cluster, stop
+from tests.unit.kafkaupgrade.clusters import build_cluster, change_controller, stop
 from tests.unit.kafkaupgrade.rollout.serving_cluster import FIRST, HIDDEN_LOG, QUICK, block_listener, serve, virtually
 
 UPGRADE = {"goal": Goal(release_version="4.4"), **QUICK}
@@ -184,6 +184,36 @@ def test_node_that_was_only_slow_needs_no_acceptance(cluster, recovery, kinds):
 
     assert [ending.kind for ending in endings] == kinds
     assert "its process" not in " ".join(endings[-1].fields["notVerified"])
+
+
+@pytest.mark.parametrize(
+    ("hidden_at", "shown_at", "gaps"),
+    [
+        (("restarted", 2), None, ["that needs the metadata log, and for a controller 3.7-IV0."]),
+        (("restarted", 2), ("restarted", 3), []),
+        (("restarting", 2), ("restarted", 3), ["its registration was seen only after its verification."]),
+    ],
+    ids=["until the end", "for a while", "at the verification"],
+)
+def test_node_is_listed_if_a_hidden_registration_may_hide_a_restart(cluster, hidden_at, shown_at, gaps):
+    incarnation_ids = []
+
+    def on_event(event):
+        if (event.kind, event.node_id) == hidden_at:
+            incarnation_ids.append(cluster.facts.controllers[2].incarnation_id)
+            cluster.facts = change_controller(cluster.facts, 2, incarnation_id=None)
+        elif (event.kind, event.node_id) == shown_at:
+            shown_id = incarnation_ids[0] if hidden_at[0] == "restarted" else uuid.uuid4()
+            cluster.facts = change_controller(cluster.facts, 2, incarnation_id=shown_id)
+
+    cluster.show_processes()
+    cluster.on_event = on_event
+
+    ending = cluster.apply()
+
+    prefix = "On node 2, whether it has restarted since: "
+    assert ending.kind == "held"
+    assert [gap.removeprefix(prefix) for gap in ending.fields["notVerified"] if gap.startswith(prefix)] == gaps
 
 
 def test_restart_of_a_controller_is_named_before_the_question_and_listed(cluster):
