@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -56,6 +56,7 @@ class RunContext:
     """What an interruption would cut short, if that is worth saying."""
     on_facts: FactsListener | None = None
     """The watch of the processes, which no inspection passes by."""
+    _reported_lines: set[str] = field(default_factory=set)
     _access: ClusterAccess | None = None
 
     @property
@@ -118,6 +119,12 @@ class RunContext:
         """Report an event that is already built."""
         self.clock.note_output()
         self.on_event(event)
+
+    def select_unreported(self, lines: Iterable[str]) -> list[str]:
+        """Return the lines that no earlier call has returned, so that they are not repeated for each node."""
+        new_lines = [line for line in lines if line not in self._reported_lines]
+        self._reported_lines.update(new_lines)
+        return new_lines
 
     def spend_acceptances(self, kinds: Sequence[str], node_id: int) -> None:
         """Leave these values of ``--accept`` out of the commands that an ending prints."""

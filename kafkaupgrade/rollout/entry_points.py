@@ -35,6 +35,7 @@ from kafkaupgrade.rollout.processes.restarters import CommandRestarter, Function
 from kafkaupgrade.rollout.processes.verifiers import CommandVerifier, FunctionVerifier, Verifier
 from kafkaupgrade.rollout.progress import RunProgress
 from kafkaupgrade.rollout.state.journal import Journal
+from kafkaupgrade.rollout.verification.check_table import RECORD_TYPES
 
 RestartMethod = Callable[[NodeRestart], object] | Sequence[str | Path] | None
 _DEFAULT_OPTIONS = RunOptions()
@@ -121,7 +122,7 @@ async def apply_plan_async(
             interruption=interruption or Interruption(),
             on_event=on_event,
             state_file=state_file,
-            journal=Journal.open(state_file, is_dry_run=options.dry_run),
+            journal=Journal.open(state_file, RECORD_TYPES, is_dry_run=options.dry_run),
             clock=_make_clock(on_event, _console, progress),
             progress=progress,
             command_line=_console.command_line,

@@ -19,7 +19,7 @@ from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.planning import transitions
 from kafkaupgrade.planning.steps import Restart
-from kafkaupgrade.rollout.state.records import Origin, Setting
+from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
 from mockcontroller.planner import Goal
 from tests.unit.kafkaupgrade.clusters import (
     Topic,

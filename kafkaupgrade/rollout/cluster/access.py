@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import aclosing, asynccontextmanager
 from dataclasses import replace
 
@@ -14,6 +14,7 @@ from kafkaproto.client.connection import Connection
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.kraft.metadata.image import Image
+from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaupgrade.facts.cluster import ClusterFacts, Quorum
@@ -24,9 +25,8 @@ from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.inspection.live import ClusterInspector
 from kafkaupgrade.inspection.partial_client import is_transient
 from kafkaupgrade.inspection.shutdowns import Shutdown, read_shutdowns
-from kafkaupgrade.rollout.cluster.config_comparison import record_settings
 from kafkaupgrade.rollout.cluster.roll_call import call_roll, find_closed_ports
-from kafkaupgrade.rollout.state.records import Approval, Contact, Setting
+from kafkaupgrade.rollout.state.records import Approval, Contact
 from kafkaupgrade.text import remedies
 
 FactsListener = Callable[[ClusterFacts], Awaitable[None]]
@@ -184,7 +184,7 @@ class ClusterAccess:
             deadline = discovery.pool.make_node_deadline()
             yield await discovery.connect(address, deadline), deadline
 
-    async def read_settings(self, facts: ClusterFacts, member: Member) -> dict[str, Setting] | None:
+    async def read_configs(self, member: Member) -> Sequence[DescribeConfigsResourceResult] | None:
         """Return a node's effective configs, or ``None`` if this access does not show them. Raises ``ClientError``."""
         # The roles of a combined node apply dynamic configs separately, and the broker has the records.
         address = member.roles[-1].address
@@ -193,14 +193,13 @@ class ClusterAccess:
         role = CONTROLLER if member.broker is None else BROKER
         async with self.connect(address, role) as (connection, deadline):
             try:
-                configs = await read_own_configs(connection, [member.node_id], None, deadline, synonyms=True)
+                return await read_own_configs(connection, [member.node_id], None, deadline, synonyms=True)
             except UnsupportedByServerError:
                 return None
             except AdminError as error:
                 if error.code != ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
                     raise
                 return None
-        return record_settings(configs, facts, member.node_id)
 
     def make_admin(self, facts: ClusterFacts, *, needs_controllers: bool = False) -> AdminClient:
         """Create a client of the role that the plan's commands use. Raises ``ClientError`` if none has responded."""

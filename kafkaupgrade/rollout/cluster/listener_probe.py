@@ -5,6 +5,7 @@ from __future__ import annotations
 import ssl
 from collections.abc import Mapping
 from datetime import UTC, datetime
+from enum import StrEnum
 from fnmatch import fnmatchcase
 from functools import cache
 
@@ -19,12 +20,23 @@ from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.addresses import Address, AddressMap
 from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.rollout.cluster.endpoints import TLS_PROTOCOLS, is_address, normalize_host
-from kafkaupgrade.rollout.state.records import ListenerStage
 
 CONNECTION_S = 3
 """A firewall may drop the packets for some listeners, and each restart waits this long for those."""
 _RESPONSE_S = 10
 """A node that has just started is slow at its first handshakes."""
+
+
+class ListenerStage(StrEnum):
+    """What a client without credentials can find out about a listener."""
+
+    OWN_ADDRESS = "own-address"
+    """No other node advertises its endpoint."""
+    CONNECTION = "connection"
+    NAMES = "names"
+    DATES = "dates"
+    API_VERSIONS = "api-versions"
+
 
 StageResults = Mapping[ListenerStage, str | None]
 """The reason why each stage of a listener has failed, or ``None`` if it has passed."""

@@ -15,16 +15,16 @@ from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.goal import GoalError
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.rollout.checks.lost_followers import describe_repair, find_lost_followers
-from kafkaupgrade.rollout.checks.node_states import is_serving
-from kafkaupgrade.rollout.checks.process_watch import ProcessWatch
-from kafkaupgrade.rollout.checks.verified_watch import SILENT, IncidentError
 from kafkaupgrade.rollout.cluster.roll_call import ROLL_CALL_S
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.endings.next_commands import list_missing_acceptances
 from kafkaupgrade.rollout.errors import REPAIR, RESUME, CommandError, StepError, merge_failures
 from kafkaupgrade.rollout.state.accounts import UNCHECKED_PROCESS
 from kafkaupgrade.rollout.state.records import Contact
+from kafkaupgrade.rollout.verification.lost_followers import describe_repair, find_lost_followers
+from kafkaupgrade.rollout.verification.node_states import is_serving
+from kafkaupgrade.rollout.verification.process_watch import ProcessWatch
+from kafkaupgrade.rollout.verification.verified_watch import SILENT, IncidentError
 from kafkaupgrade.text.wording import capitalize, format_all_nodes, format_names
 
 _LAST_INSPECTION_S = 60

@@ -13,9 +13,9 @@ from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.planning.plan_gates import PlanGates
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.actions import Hold
-from kafkaupgrade.rollout.checks.node_states import has_seen_start_fail
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.state.records import ChangedNode, StepStage, merge_changes
+from kafkaupgrade.rollout.verification.node_states import has_seen_start_fail
 from kafkaupgrade.text.document import Item
 
 

@@ -20,13 +20,13 @@ from kafkaproto.records.files import write_atomically
 from kafkaproto.tools.runner import visible
 from kafkaupgrade.inspection.liveness import WATCH_S
 from kafkaupgrade.planning.steps import Restart
-from kafkaupgrade.rollout.checks.node_requests import build_request, format_roles
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.endings.rollback import NodeRollback, Rollback, plan_rollback
 from kafkaupgrade.rollout.processes.command_template import NodeRestart
 from kafkaupgrade.rollout.processes.locks import SCRIPT_SCOPE, name_command_lock, name_run_lock
 from kafkaupgrade.rollout.processes.restarters import CommandRestarter
 from kafkaupgrade.rollout.state.records import ChangedNode
+from kafkaupgrade.rollout.verification.node_requests import build_request, format_roles
 from kafkaupgrade.text.wording import format_all_nodes
 
 _VERSION_MARK = "\N{OBJECT REPLACEMENT CHARACTER}"

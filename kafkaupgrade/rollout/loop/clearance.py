@@ -12,10 +12,10 @@ from dataclasses import dataclass
 import trio
 
 from kafkaupgrade.facts.cluster import ClusterFacts
-from kafkaupgrade.rollout.checks.gates import StopPass, describe_blocked_stop, pass_stop_gate
 from kafkaupgrade.rollout.context import RunContext, get_only_id
 from kafkaupgrade.rollout.errors import StepError
 from kafkaupgrade.rollout.state.records import PendingRestart
+from kafkaupgrade.rollout.verification.gates import StopPass, describe_blocked_stop, pass_stop_gate
 
 Recorder = Callable[[ClusterFacts, Sequence[int]], Awaitable[list[PendingRestart]]]
 """Returns the restarts of the nodes that have passed a gate with these facts."""

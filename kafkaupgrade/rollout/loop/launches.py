@@ -10,8 +10,6 @@ import trio
 from kafkaproto.client import ClientError
 from kafkaproto.event_loops import unwrap_exception_group
 from kafkaupgrade.rollout.actions import Hold, describe_restart
-from kafkaupgrade.rollout.checks.node_requests import build_request
-from kafkaupgrade.rollout.checks.process_watch import ProcessWatch
 from kafkaupgrade.rollout.context import RunContext, get_only_id
 from kafkaupgrade.rollout.endings.rollback_script import delete_script, update_script
 from kafkaupgrade.rollout.errors import LaunchError, RolloutError, StepError, merge_failures
@@ -21,6 +19,8 @@ from kafkaupgrade.rollout.loop.order import RestartOrder
 from kafkaupgrade.rollout.processes.command_template import NodeRestart
 from kafkaupgrade.rollout.processes.restarters import Restarter
 from kafkaupgrade.rollout.state.records import PendingRestart
+from kafkaupgrade.rollout.verification.node_requests import build_request
+from kafkaupgrade.rollout.verification.process_watch import ProcessWatch
 
 
 class Launcher:

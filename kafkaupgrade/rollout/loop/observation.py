@@ -25,11 +25,11 @@ from kafkaupgrade.planning.plan_gates import list_awaiting_repair
 from kafkaupgrade.planning.steps import Step
 from kafkaupgrade.rollout.actions import Action, Hold, list_actions
 from kafkaupgrade.rollout.approval.approvals import iter_deviations, iter_obstacles, list_additions
-from kafkaupgrade.rollout.checks.gates import pass_health_gate
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import StepError
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.state.records import ChangedNode, State
+from kafkaupgrade.rollout.verification.gates import pass_health_gate
 
 _SETTLING_S = 15
 """How long a healthy cluster may take to show the last action, as when a controller registers late."""

@@ -14,13 +14,6 @@ from kafkaupgrade.inspection.live import inspect_cluster_async
 from kafkaupgrade.rendering.headlines import describe_readiness
 from kafkaupgrade.rollout.actions import SNAPSHOTS_PERMIT, Action, Hold, describe_restart
 from kafkaupgrade.rollout.approval.approvals import build_approval, carry_over, format_goal, iter_obstacles
-from kafkaupgrade.rollout.checks.node_requests import (
-    COMMAND_WAITS,
-    build_request,
-    format_roles,
-    iter_missing_options,
-    validate_mapped_nodes,
-)
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RefusalError, RolloutError
 from kafkaupgrade.rollout.events import Event, EventKind
@@ -29,6 +22,13 @@ from kafkaupgrade.rollout.loop.observation import Observation, plan_remainder
 from kafkaupgrade.rollout.processes.command_template import NodeRestart
 from kafkaupgrade.rollout.state.journal import Proposal
 from kafkaupgrade.rollout.state.records import State
+from kafkaupgrade.rollout.verification.node_requests import (
+    COMMAND_WAITS,
+    build_request,
+    format_roles,
+    iter_missing_options,
+    validate_mapped_nodes,
+)
 
 Confirmation = Callable[[str], bool]
 """Receives a sentence on how far the run will go, and returns whether it may."""

@@ -17,21 +17,6 @@ from kafkaupgrade.inspection.liveness import DETECTION_S
 from kafkaupgrade.planning.batches import add_batch
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.actions import Action, Hold, name_start_permit
-from kafkaupgrade.rollout.checks.concurrency import run_for_each
-from kafkaupgrade.rollout.checks.config_check import ConfigCheck
-from kafkaupgrade.rollout.checks.listener_check import record_listeners
-from kafkaupgrade.rollout.checks.node_requests import (
-    COMMAND_WAITS,
-    can_show_restart,
-    describe_unseen_restarts,
-    format_roles,
-)
-from kafkaupgrade.rollout.checks.operator_check import OperatorCheck
-from kafkaupgrade.rollout.checks.process_watch import ProcessWatch
-from kafkaupgrade.rollout.checks.retries import retry_check
-from kafkaupgrade.rollout.checks.verification import Verification, record_broker, verify_together
-from kafkaupgrade.rollout.checks.verified_watch import IncidentError
-from kafkaupgrade.rollout.cluster.config_comparison import record_announcements
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import StepError, merge_failures
 from kafkaupgrade.rollout.events import EventKind
@@ -42,7 +27,20 @@ from kafkaupgrade.rollout.loop.observation import Observation
 from kafkaupgrade.rollout.loop.order import RestartOrder
 from kafkaupgrade.rollout.loop.review import Review
 from kafkaupgrade.rollout.state.accounts import UNVERIFIED
-from kafkaupgrade.rollout.state.records import Evidence, PendingRestart, RestartStage
+from kafkaupgrade.rollout.state.records import PendingRestart, RestartStage
+from kafkaupgrade.rollout.verification.check import StoppingNode
+from kafkaupgrade.rollout.verification.concurrency import run_for_each
+from kafkaupgrade.rollout.verification.node_requests import (
+    COMMAND_WAITS,
+    can_show_restart,
+    describe_unseen_restarts,
+    format_roles,
+)
+from kafkaupgrade.rollout.verification.operator_check import OperatorCheck
+from kafkaupgrade.rollout.verification.process_watch import ProcessWatch
+from kafkaupgrade.rollout.verification.retries import retry_check
+from kafkaupgrade.rollout.verification.sequence import Verification, record_evidence, verify_together
+from kafkaupgrade.rollout.verification.verified_watch import IncidentError
 from kafkaupgrade.text.wording import format_all_nodes
 
 _RETURN_S = 60
@@ -54,7 +52,6 @@ class Restarts:
 
     def __init__(self, context: RunContext) -> None:
         self._context = context
-        self._config_check = ConfigCheck(context)
         self.watch = ProcessWatch(context)
         self.review = Review(context, self.watch.verified)
         self.operator_check = OperatorCheck(context)
@@ -148,7 +145,7 @@ class Restarts:
     async def add_damage(self, failure: StepError, *, limit_s: float) -> None:
         """Add the losses of the pending brokers, which may delete records while the operator repairs another node."""
         context = self._context
-        nodes = [Verification(context, pending, self.watch, self._config_check) for pending in context.state.begun]
+        nodes = [Verification(context, pending, self.watch) for pending in context.state.begun]
 
         async def compare() -> list[str]:
             with suppress(ClientError, IncidentError):
@@ -184,18 +181,10 @@ class Restarts:
 
     async def _record(self, observation: Observation, facts: ClusterFacts, action: Action) -> PendingRestart:
         """Record a node that has passed its gate with these facts, as it is."""
-        node_id = action.node_id
         pending = _describe_restart(observation, action)
-        members = observation.plan.situation.members
-        member = members[node_id]
-        listeners = await record_listeners(self._context, member, members.values())
         old_process = self.identify_old_process(facts, pending.planned)
-        settings = await self._config_check.read(facts, node_id)
-        announced = {} if settings is None else record_announcements(member.config, settings)
-        evidence = Evidence(announced_configs=announced, listeners=listeners)
-        if member.broker is not None and node_id in facts.brokers:
-            evidence = await record_broker(self._context, facts, facts.brokers[node_id], evidence)
-        return replace(pending, settings=settings, evidence=evidence, old_process=old_process)
+        node = StoppingNode(self._context, facts, action.node_id, observation.plan.situation.members)
+        return replace(pending, evidence=await record_evidence(node), old_process=old_process)
 
     def identify_old_process(self, facts: ClusterFacts, planned: Restart) -> ProcessIdentity | None:
         """Return the process that the restart must replace, or ``None`` if the operator vouches for COMMAND."""
@@ -215,7 +204,7 @@ class Restarts:
 
     async def postpone(self, facts: ClusterFacts, pending: PendingRestart) -> None:
         """Leave a node that serves to the order of the plan, unless its failed restart has lost something."""
-        await Verification(self._context, pending, self.watch, self._config_check).compare_once(facts)
+        await Verification(self._context, pending, self.watch).compare_once(facts)
         self._context.journal.set_aside(pending.node_id)
 
     async def verify_pending(self) -> None:
@@ -251,7 +240,7 @@ class Restarts:
             self.watch.add_verified(node_id)
             context.spent_permits |= pending.permits
             context.progress.verified_count += 1
-            message = f"Done. {coverage.describe()} {self._config_check.summarize(pending)}".rstrip()
+            message = f"Done. {coverage.describe()} {verification.configs.summarize()}".rstrip()
             context.emit(EventKind.RESTARTED, message, node_id, verified=coverage.verified, notVerified=coverage.gaps)
 
     def _record_failure(self, batch: Sequence[PendingRestart], error: StepError) -> None:
@@ -277,7 +266,7 @@ class Restarts:
 
     async def verify(self, batch: Sequence[PendingRestart], stable_for_s: float = 0) -> list[Verification]:
         """Verify these nodes together, without recording the result."""
-        nodes = [Verification(self._context, pending, self.watch, self._config_check) for pending in batch]
+        nodes = [Verification(self._context, pending, self.watch) for pending in batch]
         await verify_together(self._context, nodes, self.operator_check, stable_for_s)
         return nodes
 
@@ -294,7 +283,6 @@ def _describe_restart(observation: Observation, action: Action) -> PendingRestar
         permits=action.permits - {name_start_permit(planned.node_id)},
         pause_s=action.step.pause_s if action is last_of_step else 0,
         previous_release=member.release if isinstance(member.release, str) else None,
-        settings=None,
-        evidence=None,
+        evidence={},
         old_process=None,
     )

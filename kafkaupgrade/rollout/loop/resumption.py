@@ -27,14 +27,14 @@ from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.inspection import waiting
 from kafkaupgrade.planning.batches import BatchRules
 from kafkaupgrade.rollout.actions import Action
-from kafkaupgrade.rollout.checks.change_check import find_deviation
-from kafkaupgrade.rollout.checks.node_states import is_down, is_serving, is_unseen, try_inspection
 from kafkaupgrade.rollout.context import RunContext, get_only_id
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.loop.clearance import Clearance, clear_stop
 from kafkaupgrade.rollout.loop.observation import Observation, observe
 from kafkaupgrade.rollout.loop.restarts import Restarts
 from kafkaupgrade.rollout.state.records import PendingRestart, RestartStage
+from kafkaupgrade.rollout.verification.change_check import find_deviation
+from kafkaupgrade.rollout.verification.node_states import is_down, is_serving, is_unseen, try_inspection
 
 _START_S = 60
 """How long to wait for the effect of a COMMAND whose end was not seen. It may have returned before the restart."""

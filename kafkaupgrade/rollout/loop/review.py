@@ -20,16 +20,16 @@ from kafkaupgrade.facts.processes import identify_process
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.shutdowns import Shutdown
 from kafkaupgrade.rollout.approval.acceptances import RESTARTED
-from kafkaupgrade.rollout.checks.concurrency import run_for_each
-from kafkaupgrade.rollout.checks.gates import pass_health_gate
-from kafkaupgrade.rollout.checks.node_states import inspect_if_reachable, is_serving
-from kafkaupgrade.rollout.checks.recheck import Recheck
-from kafkaupgrade.rollout.checks.verified_watch import CRASHED, IncidentError, VerifiedWatch
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import StepError, merge_failures
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.state.accounts import UNCHECKED_PROCESS, UNSEEN_PROCESS
 from kafkaupgrade.rollout.state.records import NodeAccount
+from kafkaupgrade.rollout.verification.concurrency import run_for_each
+from kafkaupgrade.rollout.verification.gates import pass_health_gate
+from kafkaupgrade.rollout.verification.node_states import inspect_if_reachable, is_serving
+from kafkaupgrade.rollout.verification.recheck import Recheck
+from kafkaupgrade.rollout.verification.verified_watch import CRASHED, IncidentError, VerifiedWatch
 
 _NO_TRACE = Unknown("the metadata log shows that only for brokers")
 _NO_LOG = Unknown("that needs the metadata log")

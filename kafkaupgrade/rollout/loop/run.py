@@ -21,14 +21,6 @@ from kafkaupgrade.inspection import waiting
 from kafkaupgrade.inspection.liveness import WATCH_S
 from kafkaupgrade.rollout.actions import SNAPSHOTS_PERMIT, Action, Hold
 from kafkaupgrade.rollout.approval.approvals import list_unfinished_goals
-from kafkaupgrade.rollout.checks.gates import (
-    check_irreversible_step,
-    pass_health_gate,
-    pass_irreversible_gate,
-    pass_stop_gate,
-)
-from kafkaupgrade.rollout.checks.node_requests import build_last_request
-from kafkaupgrade.rollout.checks.node_states import inspect_if_reachable
 from kafkaupgrade.rollout.cluster import admin_steps
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.endings import reports
@@ -43,6 +35,14 @@ from kafkaupgrade.rollout.loop.misplaced_options import review_command
 from kafkaupgrade.rollout.loop.observation import Observation, observe, try_observation
 from kafkaupgrade.rollout.loop.restarts import Restarts
 from kafkaupgrade.rollout.loop.resumption import can_replan_first, check_pending, finish_pending
+from kafkaupgrade.rollout.verification.gates import (
+    check_irreversible_step,
+    pass_health_gate,
+    pass_irreversible_gate,
+    pass_stop_gate,
+)
+from kafkaupgrade.rollout.verification.node_requests import build_last_request
+from kafkaupgrade.rollout.verification.node_states import inspect_if_reachable
 
 
 class Run:

@@ -3,13 +3,31 @@
 These types describe only the file, so that no change of the planner or of ``records`` can make a stored file invalid.
 To change them, raise `VERSION` and add a migration. Every key is required, since a default in place of a lost one
 could forget a node that is down.
+
+The evidence is an exception. Each check defines its own record, and a missing one is reported as not verified. So a new
+check needs no new version.
 """
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from enum import EnumType
 from functools import cache
+from itertools import chain
 from types import NoneType, UnionType
-from typing import Any, Literal, NewType, TypedDict, Union, cast, get_args, get_origin, get_type_hints, is_typeddict
+from typing import (
+    Any,
+    Literal,
+    NewType,
+    NotRequired,
+    TypedDict,
+    Union,
+    cast,
+    get_args,
+    get_origin,
+    get_type_hints,
+    is_typeddict,
+)
 
 VERSION = 4
 
@@ -17,6 +35,15 @@ _GAP_OF_VERSION_1 = (
     "its data, listeners, leadership, coordinators and harmful configs: an earlier release of this tool has finished "
     "it without those checks"
 )
+
+_EVIDENCE_OF_VERSION_3 = {
+    "configs": ("announced_configs",),
+    "data": ("directory_ids", "full_paths", "end_offsets", "offsets_gap"),
+    "listeners": ("listeners",),
+    "leadership": ("led_partitions",),
+    "coordinators": ("served_offsets_partitions", "failed_offsets_partitions"),
+}
+"""Its keys, by the check that has them in its record."""
 
 NodeKey = NewType("NodeKey", str)
 """A node id as the key of an object."""
@@ -62,40 +89,10 @@ class StoredPlannedRestart(TypedDict):
     recommended_version: str | None
 
 
-class StoredSetting(TypedDict):
-    origin: Literal["dynamic", "static", "default"]
-    value: str
-    stored: str | None
-
-
 class StoredProcess(TypedDict):
     broker_epoch: int | None
     incarnation_id: str | None
     release: str | None
-
-
-class StoredEndOffset(TypedDict):
-    partition: int
-    offset: int
-    leader_epoch: int
-
-
-class StoredTopicOffsets(TypedDict):
-    name: str
-    topic_id: str
-    partitions: list[StoredEndOffset]
-
-
-class StoredEvidence(TypedDict):
-    announced_configs: dict[str, str | None]
-    directory_ids: list[str]
-    full_paths: list[str]
-    end_offsets: list[StoredTopicOffsets]
-    offsets_gap: str | None
-    listeners: dict[str, list[Literal["own-address", "connection", "names", "dates", "api-versions"]]]
-    led_partitions: dict[str, list[int]] | None
-    served_offsets_partitions: list[int] | None
-    failed_offsets_partitions: list[int]
 
 
 StoredRestartStage = Literal["queued", "launched", "returned", "failed"]
@@ -107,8 +104,7 @@ class StoredPendingRestart(TypedDict):
     permits: list[str]
     pause_s: int
     previous_release: str | None
-    settings: dict[str, StoredSetting] | None
-    evidence: StoredEvidence | None
+    evidence: dict[str, Any]
     old_process: StoredProcess | None
     failed_process: StoredProcess | None
     stage: StoredRestartStage
@@ -127,7 +123,7 @@ class StoredAccount(TypedDict):
     gaps: list[str]
     process: StoredProcess | None
     release: str | None
-    evidence: StoredEvidence | None
+    evidence: dict[str, Any]
     incident: str | None
     crash_gaps: list[str]
 
@@ -174,6 +170,19 @@ def parse_document(document: object) -> StoredState:
     return stored
 
 
+def validate_evidence(stored: StoredState, record_types: Mapping[str, type]) -> None:
+    """Raise ``ValueError`` at an invalid record, or at that of an unknown check, which no run could compare."""
+    progress = stored["progress"]
+    evidence_by_owner = {f"pending[{index}]": pending["evidence"] for index, pending in enumerate(progress["pending"])}
+    evidence_by_owner |= {f"accounts.{key}": account["evidence"] for key, account in progress["accounts"].items()}
+    for owner, evidence in evidence_by_owner.items():
+        for name, record in evidence.items():
+            path = f".progress.{owner}.evidence.{name:.100}"
+            if name not in record_types:
+                raise ValueError(f"{path} is unknown, as if a later release had written it")
+            _validate(record, record_types[name], path)
+
+
 def _migrate_version_1(document: dict[str, Any]) -> None:
     """Bring a document to version 2. Any other invalid part is left for the validation to name.
 
@@ -207,7 +216,7 @@ def _migrate_version_2(document: dict[str, Any]) -> None:
 
 
 def _migrate_version_3(document: dict[str, Any]) -> None:
-    """Bring a document to version 4, which has an account of each verified node in place of its gaps.
+    """Bring a document to version 4, which has an account of each verified node and a record of each check.
 
     A done node without an entry in the gaps was finished under version 1.
     """
@@ -215,7 +224,12 @@ def _migrate_version_3(document: dict[str, Any]) -> None:
     if not isinstance(progress, dict):
         return
     nodes_type = list[StoredChangedNode]
-    types = {"restarted": nodes_type, "other_changes": nodes_type, "gaps": dict[NodeKey, list[str]]}
+    types = {
+        "restarted": nodes_type,
+        "other_changes": nodes_type,
+        "gaps": dict[NodeKey, list[str]],
+        "pending": list[dict[str, Any]],
+    }
     for name, expected in types.items():
         if name not in progress:
             raise ValueError(f".progress.{name} is missing")
@@ -228,7 +242,7 @@ def _migrate_version_3(document: dict[str, Any]) -> None:
             gaps=gaps.get(key, [_GAP_OF_VERSION_1]),
             process=node["process"],
             release=node["process"]["release"] or node["release"] or node["previous_release"],
-            evidence=None,
+            evidence={},
             incident=None,
             crash_gaps=[],
         )
@@ -236,6 +250,22 @@ def _migrate_version_3(document: dict[str, Any]) -> None:
         if node["process"] is not None
     }
     progress["command_options"] = None
+    for index, pending in enumerate(progress["pending"]):
+        _split_evidence(pending, f".progress.pending[{index}]")
+
+
+def _split_evidence(pending: dict[str, Any], path: str) -> None:
+    """Move the settings and the evidence of a restart of version 3 into the records of their checks."""
+    for name in sorted({"settings", "evidence"} - pending.keys()):
+        raise ValueError(f"{path}.{name} is missing")
+    evidence = pending["evidence"]
+    records: dict[str, dict[str, Any]] = {"configs": {"announced_configs": {}}}
+    if evidence is not None:
+        _validate(evidence, dict[str, Any], f"{path}.evidence")
+        _validate_keys(evidence, set(chain(*_EVIDENCE_OF_VERSION_3.values())), f"{path}.evidence")
+        records = {name: {key: evidence[key] for key in keys} for name, keys in _EVIDENCE_OF_VERSION_3.items()}
+    records["configs"]["settings"] = pending.pop("settings")
+    pending["evidence"] = records
 
 
 def _validate_pending(stored: StoredState) -> None:
@@ -249,16 +279,20 @@ def _validate_pending(stored: StoredState) -> None:
 
 
 def _validate(value: object, expected: Any, path: str) -> None:
+    if expected is Any:
+        return
     container = get_origin(expected)
     parameters = get_args(expected)
-    if container in (UnionType, Union):
+    if container is NotRequired:
+        _validate(value, parameters[0], path)
+    elif container in (UnionType, Union):
         assert parameters[1] is NoneType
         if value is not None:
             _validate(value, parameters[0], path)
     elif is_typeddict(expected) and isinstance(value, dict):
         types = _get_field_types(expected)
-        for name in sorted(types.keys() ^ value.keys()):
-            raise ValueError(f"{path}.{name:.100} is {'unknown' if name in value else 'missing'}")
+        names = {name for name in types if name in value or get_origin(types[name]) is not NotRequired}
+        _validate_keys(value, names, path)
         for name, item in value.items():
             _validate(item, types[name], f"{path}.{name}")
     elif container is dict and isinstance(value, dict):
@@ -269,10 +303,24 @@ def _validate(value: object, expected: Any, path: str) -> None:
     elif container is list and isinstance(value, list):
         for index, item in enumerate(value):
             _validate(item, parameters[0], f"{path}[{index}]")
-    elif not (value in parameters if container is Literal else type(value) is expected):
+    elif not _is_valid_scalar(value, expected):
         raise ValueError(f"{path} has an invalid value")
+
+
+def _is_valid_scalar(value: object, expected: Any) -> bool:
+    if get_origin(expected) is Literal:
+        return value in get_args(expected)
+    if isinstance(expected, EnumType):
+        return value in list(expected)
+    # To Python's types, an int is a float too.
+    return type(value) is expected or (expected is float and type(value) is int)
+
+
+def _validate_keys(value: dict[str, Any], names: set[str], path: str) -> None:
+    for name in sorted(names ^ value.keys()):
+        raise ValueError(f"{path}.{name:.100} is {'unknown' if name in value else 'missing'}")
 
 
 @cache
 def _get_field_types(record_type: type) -> dict[str, Any]:
-    return get_type_hints(record_type)
+    return get_type_hints(record_type, include_extras=True)

@@ -20,7 +20,7 @@ The records are immutable, and only this module may import ``state_file``. ``mak
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from contextlib import contextmanager
 from dataclasses import replace
@@ -75,9 +75,9 @@ class Journal:
         self._write_error: RolloutError | None = None
 
     @classmethod
-    def open(cls, path: Path, *, is_dry_run: bool) -> Journal:
+    def open(cls, path: Path, record_types: Mapping[str, type], *, is_dry_run: bool) -> Journal:
         """Read a state file, which may be missing. Raises ``RolloutError``."""
-        return cls(read_state(path), None if is_dry_run else path)
+        return cls(read_state(path, record_types), None if is_dry_run else path)
 
     @property
     def state(self) -> State:

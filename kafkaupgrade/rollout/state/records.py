@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from enum import Enum, StrEnum, auto
-from typing import NamedTuple
+from enum import Enum, auto
+from typing import Any, NamedTuple
 
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.facts.gate_terms import Tolerances
@@ -61,71 +61,8 @@ class SnapshotStage(Enum):
     REQUESTED = auto()
 
 
-class Origin(StrEnum):
-    """Where a node's value comes from."""
-
-    DYNAMIC = "dynamic"
-    STATIC = "static"
-    DEFAULT = "default"
-
-
-@dataclass(frozen=True)
-class Setting:
-    """One effective config of a node."""
-
-    origin: Origin
-    value: str
-    """``secrets.HIDDEN`` if the node hides it. Most text that is set is a digest, since it may hold a secret."""
-    stored: str | None = None
-    """A digest of the dynamic values in the metadata log, if those were read."""
-
-
-class ListenerStage(StrEnum):
-    """What a client without credentials can find out about a listener."""
-
-    OWN_ADDRESS = "own-address"
-    """No other node advertises its endpoint."""
-    CONNECTION = "connection"
-    NAMES = "names"
-    DATES = "dates"
-    API_VERSIONS = "api-versions"
-
-
-class TopicKey(NamedTuple):
-    """A topic, which its id distinguishes from a later one with the same name."""
-
-    name: str
-    topic_id: str
-
-
-class EndOffset(NamedTuple):
-    """The end of a partition's log, and the leader epoch at that time."""
-
-    partition: int
-    offset: int
-    leader_epoch: int
-
-
-@dataclass(frozen=True, kw_only=True)
-class Evidence:
-    """What a node had and did before its restart, besides its configs."""
-
-    announced_configs: Mapping[str, str | None] = field(default_factory=dict)
-    """The values that differ in its file of ``--server-properties``, in the form of `Setting.value`."""
-    directory_ids: frozenset[str] = frozenset()
-    full_paths: frozenset[str] = frozenset()
-    end_offsets: Mapping[TopicKey, Sequence[EndOffset]] = field(default_factory=dict)
-    """Those of the partitions that have records, and no other replica."""
-    offsets_gap: str | None = None
-    """Why ``end_offsets`` may lack partitions."""
-    listeners: Mapping[str, frozenset[ListenerStage]] = field(default_factory=dict)
-    """The stages that each listener has passed, by its name."""
-    led_partitions: Mapping[str, Sequence[int]] | None = None
-    """The partitions that it led as their preferred replica, by topic, unless they could not be read."""
-    served_offsets_partitions: frozenset[int] | None = frozenset()
-    """The partitions of the offsets topic whose groups it served, unless it could not be asked."""
-    failed_offsets_partitions: frozenset[int] = frozenset()
-    """The partitions of the offsets topic that it led without serving their groups."""
+Evidence = Mapping[str, Any]
+"""What a node had and did: the JSON that each check has recorded, by the check's name."""
 
 
 class Contact(NamedTuple):
@@ -167,10 +104,8 @@ class PendingRestart:
     permits: frozenset[str]
     pause_s: int
     previous_release: str | None
-    settings: Mapping[str, Setting] | None
-    """The node's configs before its first attempt, if it described them."""
-    evidence: Evidence | None
-    """``None`` if the node was down, or if an earlier release of this tool has begun the restart."""
+    evidence: Evidence
+    """That from before its first attempt."""
     old_process: ProcessIdentity | None
     """The process that must be replaced, or ``None`` if the node was down or Kafka cannot show a new one."""
     failed_process: ProcessIdentity | None = None
@@ -231,7 +166,7 @@ class NodeAccount:
     process: ProcessIdentity | None = None
     """The process for which the verification holds, or ``None`` if there is no verification."""
     release: str | None = None
-    evidence: Evidence | None = None
+    evidence: Evidence = field(default_factory=dict)
     """The directories and listeners of that process, unless an earlier release of this tool has verified it."""
     incident: str | None = None
     """What has become of that process, if the operator has yet to accept it. It completes "Node 1 ..."."""

@@ -21,33 +21,25 @@ from kafkaupgrade.rollout.state.file_format import (
     StoredApproval,
     StoredChangedNode,
     StoredContact,
-    StoredEndOffset,
-    StoredEvidence,
     StoredPendingRestart,
     StoredProcess,
     StoredRestartStage,
-    StoredSetting,
     StoredState,
     parse_document,
+    validate_evidence,
 )
 from kafkaupgrade.rollout.state.records import (
     Approval,
     ChangedNode,
     Contact,
-    EndOffset,
-    Evidence,
-    ListenerStage,
     NodeAccount,
-    Origin,
     PendingRestart,
     RestartStage,
     RolloutStage,
-    Setting,
     SnapshotStage,
     State,
     StepAttempt,
     StepStage,
-    TopicKey,
 )
 
 MAX_FILE_BYTES = 64 * 2**20
@@ -63,10 +55,16 @@ _RESTART_STAGES: Mapping[StoredRestartStage, RestartStage] = {
 _RESTART_STAGE_NAMES = {stage: name for name, stage in _RESTART_STAGES.items()}
 
 
-def read_state(path: Path) -> State:
-    """Return the stored state, or an empty one if there is no file. Raises ``RolloutError``."""
+def read_state(path: Path, record_types: Mapping[str, type] | None = None) -> State:
+    """Return the stored state, or an empty one if there is no file. Raises ``RolloutError``.
+
+    Whoever uses the evidence passes the type of each check's record, by which that is validated.
+    """
     try:
-        return _decode_state(parse_document(json.loads(_read_text(path))))
+        stored = parse_document(json.loads(_read_text(path)))
+        if record_types is not None:
+            validate_evidence(stored, record_types)
+        return _decode_state(stored)
     except FileNotFoundError:
         return State()
     except OSError as error:
@@ -223,7 +221,6 @@ def _decode_contact(stored: StoredContact | None) -> Contact | None:
 
 def _encode_pending(pending: PendingRestart) -> StoredPendingRestart:
     planned = pending.planned
-    settings = pending.settings
     return {
         "planned": {
             "node_id": planned.node_id,
@@ -240,8 +237,7 @@ def _encode_pending(pending: PendingRestart) -> StoredPendingRestart:
         "permits": sorted(pending.permits),
         "pause_s": pending.pause_s,
         "previous_release": pending.previous_release,
-        "settings": None if settings is None else {name: _encode_setting(value) for name, value in settings.items()},
-        "evidence": None if pending.evidence is None else _encode_evidence(pending.evidence),
+        "evidence": dict(pending.evidence),
         "old_process": _encode_process(pending.old_process),
         "failed_process": _encode_process(pending.failed_process),
         "stage": _RESTART_STAGE_NAMES[pending.stage],
@@ -250,7 +246,6 @@ def _encode_pending(pending: PendingRestart) -> StoredPendingRestart:
 
 def _decode_pending(stored: StoredPendingRestart) -> PendingRestart:
     planned = stored["planned"]
-    settings = stored["settings"]
     return PendingRestart(
         planned=Restart(
             node_id=planned["node_id"],
@@ -267,65 +262,11 @@ def _decode_pending(stored: StoredPendingRestart) -> PendingRestart:
         permits=frozenset(stored["permits"]),
         pause_s=stored["pause_s"],
         previous_release=stored["previous_release"],
-        settings=None if settings is None else {name: _decode_setting(value) for name, value in settings.items()},
-        evidence=None if stored["evidence"] is None else _decode_evidence(stored["evidence"]),
+        evidence=stored["evidence"],
         old_process=_decode_process(stored["old_process"]),
         failed_process=_decode_process(stored["failed_process"]),
         stage=_RESTART_STAGES[stored["stage"]],
     )
-
-
-def _encode_setting(setting: Setting) -> StoredSetting:
-    return {"origin": setting.origin.value, "value": setting.value, "stored": setting.stored}
-
-
-def _decode_setting(stored: StoredSetting) -> Setting:
-    return Setting(Origin(stored["origin"]), stored["value"], stored["stored"])
-
-
-def _encode_evidence(evidence: Evidence) -> StoredEvidence:
-    led = evidence.led_partitions
-    served = evidence.served_offsets_partitions
-    return {
-        "announced_configs": dict(evidence.announced_configs),
-        "directory_ids": sorted(evidence.directory_ids),
-        "full_paths": sorted(evidence.full_paths),
-        "end_offsets": [
-            {"name": topic.name, "topic_id": topic.topic_id, "partitions": list(map(_encode_end_offset, ends))}
-            for topic, ends in evidence.end_offsets.items()
-        ],
-        "offsets_gap": evidence.offsets_gap,
-        "listeners": {name: [stage.value for stage in sorted(stages)] for name, stages in evidence.listeners.items()},
-        "led_partitions": None if led is None else {topic: list(indexes) for topic, indexes in led.items()},
-        "served_offsets_partitions": None if served is None else sorted(served),
-        "failed_offsets_partitions": sorted(evidence.failed_offsets_partitions),
-    }
-
-
-def _decode_evidence(stored: StoredEvidence) -> Evidence:
-    served = stored["served_offsets_partitions"]
-    return Evidence(
-        announced_configs=stored["announced_configs"],
-        directory_ids=frozenset(stored["directory_ids"]),
-        full_paths=frozenset(stored["full_paths"]),
-        end_offsets={
-            TopicKey(topic["name"], topic["topic_id"]): list(map(_decode_end_offset, topic["partitions"]))
-            for topic in stored["end_offsets"]
-        },
-        offsets_gap=stored["offsets_gap"],
-        listeners={name: frozenset(map(ListenerStage, stages)) for name, stages in stored["listeners"].items()},
-        led_partitions=stored["led_partitions"],
-        served_offsets_partitions=None if served is None else frozenset(served),
-        failed_offsets_partitions=frozenset(stored["failed_offsets_partitions"]),
-    )
-
-
-def _encode_end_offset(end: EndOffset) -> StoredEndOffset:
-    return {"partition": end.partition, "offset": end.offset, "leader_epoch": end.leader_epoch}
-
-
-def _decode_end_offset(stored: StoredEndOffset) -> EndOffset:
-    return EndOffset(stored["partition"], stored["offset"], stored["leader_epoch"])
 
 
 def _encode_node(node: ChangedNode) -> StoredChangedNode:
@@ -355,7 +296,7 @@ def _encode_account(account: NodeAccount) -> StoredAccount:
         "gaps": list(account.gaps),
         "process": _encode_process(account.process),
         "release": account.release,
-        "evidence": None if account.evidence is None else _encode_evidence(account.evidence),
+        "evidence": dict(account.evidence),
         "incident": account.incident,
         "crash_gaps": list(account.crash_gaps),
     }
@@ -366,7 +307,7 @@ def _decode_account(stored: StoredAccount) -> NodeAccount:
         gaps=tuple(stored["gaps"]),
         process=_decode_process(stored["process"]),
         release=stored["release"],
-        evidence=None if stored["evidence"] is None else _decode_evidence(stored["evidence"]),
+        evidence=stored["evidence"],
         incident=stored["incident"],
         crash_gaps=tuple(stored["crash_gaps"]),
     )

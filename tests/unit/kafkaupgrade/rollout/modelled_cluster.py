@@ -15,7 +15,7 @@ from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.inspection.live import ClusterInspector
 from kafkaupgrade.planning import transitions
 from kafkaupgrade.rollout.cluster import admin_steps
-from kafkaupgrade.rollout.cluster.access import ClusterAccess
+from kafkaupgrade.rollout.verification import config_check
 from tests.unit.kafkaupgrade.clusters import build_cluster, change_controller
 
 
@@ -37,7 +37,7 @@ class ModelledCluster:
         """What each inspection raises."""
         self.on_event = lambda event: None
         monkeypatch.setattr(ClusterInspector, "inspect", self._inspect)
-        monkeypatch.setattr(ClusterAccess, "read_settings", self._read_settings)
+        monkeypatch.setattr(config_check, "read_settings", self._read_settings)
         monkeypatch.setattr(admin_steps, "take_step", self._take_step)
         monkeypatch.setattr(admin_steps, "validate_levels", AsyncMock())
 
@@ -95,7 +95,7 @@ class ModelledCluster:
             raise self.error
         return self.facts
 
-    async def _read_settings(self, _facts, member):
+    async def _read_settings(self, _context, _facts, member):
         return self.settings.get(member.node_id, {})
 
     async def _take_step(self, _access, situation, step, _notify):

@@ -9,8 +9,8 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaupgrade import Goal
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.cluster import admin_steps
-from kafkaupgrade.rollout.cluster.access import ClusterAccess
-from kafkaupgrade.rollout.state.records import Origin, Setting
+from kafkaupgrade.rollout.verification import config_check
+from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
 from tests.unit.kafkaupgrade.clusters import stop
 from tests.unit.kafkaupgrade.rollout.serving_cluster import serve, virtually
 
@@ -38,14 +38,14 @@ def disturb_recordings(cluster, monkeypatch, disturb, count):
     """Call ``disturb`` after each of the first reads of a node's configs."""
     reads = []
 
-    async def read_settings(_access, _facts, member):
+    async def read_settings(_context, _facts, member):
         settings = cluster.settings.get(member.node_id, {})
         reads.append(member)
         if len(reads) <= count:
             disturb()
         return settings
 
-    monkeypatch.setattr(ClusterAccess, "read_settings", read_settings)
+    monkeypatch.setattr(config_check, "read_settings", read_settings)
 
 
 @pytest.mark.parametrize(("count", "kind"), [(1, "held"), (100, "failed")])

@@ -11,7 +11,7 @@ from kafkaupgrade.commands.kafka_upgrade import main
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.command_line import CommandLine
 from kafkaupgrade.rollout.entry_points import Console
-from kafkaupgrade.rollout.state.records import Origin, Setting
+from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
 
 APPLY = "kafka-upgrade apply -C 127.0.0.1:1 --release-version 4.2 --format json --wait 0"
 

@@ -8,7 +8,7 @@ from kafkaproto.constants import ConfigSource
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult, DescribeConfigsSynonym
 from kafkaupgrade.facts.dynamic_configs import DynamicConfigs
-from kafkaupgrade.rollout.cluster.config_comparison import compare_settings, list_hidden, record_settings
+from kafkaupgrade.rollout.verification.config_comparison import compare_settings, list_hidden, record_settings
 from tests.unit.kafkaupgrade.clusters import build_cluster
 
 DYNAMIC = ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG

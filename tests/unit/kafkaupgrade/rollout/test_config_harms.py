@@ -9,9 +9,9 @@ from kafkaproto.constants import ConfigSource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult, DescribeConfigsSynonym
 from kafkaproto.protocol.releases import REGISTERING_RELEASES
 from kafkaupgrade.facts.cluster import StaticConfig
-from kafkaupgrade.rollout.cluster.config_comparison import record_announcements, record_settings
-from kafkaupgrade.rollout.cluster.config_harms import ENDPOINT_CONFIGS, RULES
 from kafkaupgrade.rollout.entry_points import Console
+from kafkaupgrade.rollout.verification.config_comparison import record_announcements, record_settings
+from kafkaupgrade.rollout.verification.config_harms import ENDPOINT_CONFIGS, RULES
 from tests.unit.kafkaupgrade.clusters import build_cluster
 
 HOURS = "log.retention.hours"

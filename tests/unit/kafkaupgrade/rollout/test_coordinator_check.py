@@ -6,7 +6,7 @@ from kafkaproto.client import ClientError
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaupgrade.inspection.coordinators import read_coordinators
-from kafkaupgrade.rollout.checks import coordinator_check
+from kafkaupgrade.rollout.verification import coordinator_check
 from tests.unit.kafkaupgrade.rollout.serving_cluster import (
     OFFSETS,
     ORDERS,

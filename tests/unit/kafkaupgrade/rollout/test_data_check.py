@@ -10,8 +10,8 @@ from kafkaproto.messages import DeleteTopicsRequest, DeleteTopicsResponse
 from kafkaproto.messages.delete_topics_request import DeleteTopicState
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaupgrade.rollout.checks import data_check
 from kafkaupgrade.rollout.state.state_file import read_state, write_state
+from kafkaupgrade.rollout.verification import data_check
 from mockcontroller.state.broker_state import LogDirectory
 from tests.property.upgrades.specs import TopicSpec
 from tests.unit.kafkaupgrade.rollout.serving_cluster import (
@@ -159,8 +159,8 @@ async def test_the_evidence_survives_the_state_file(tmp_path):
     write_state(cluster.state_file, state)
 
     evidence = state.pending[FIRST].evidence
-    assert evidence.led_partitions == {"orders": [1, 3], "single": [0]}
-    assert [end.offset for ends in evidence.end_offsets.values() for end in ends] == [100]
+    assert evidence["leadership"]["led_partitions"] == {"orders": [1, 3], "single": [0]}
+    assert [end["offset"] for topic in evidence["data"]["end_offsets"] for end in topic["partitions"]] == [100]
     assert json.loads(cluster.state_file.read_text()) == json.loads(text)
 
 
@@ -171,7 +171,7 @@ async def test_directory_ids_that_can_no_longer_be_read_stop_the_run(tmp_path):
         await cluster.apply(accept=["incomplete"], verify=lambda _: not cluster.restarted_ids, **options)
         # An earlier run could read the log.
         stored = json.loads(cluster.state_file.read_text())
-        stored["progress"]["pending"][0]["evidence"]["directory_ids"] = ["AAAAAAAAAAAAAAAAAAAAZA"]
+        stored["progress"]["pending"][0]["evidence"]["data"]["directory_ids"] = ["AAAAAAAAAAAAAAAAAAAAZA"]
         cluster.state_file.write_text(json.dumps(stored))
 
         ending = await cluster.apply(**options)

@@ -15,7 +15,7 @@ from kafkaupgrade.inspection.live import ClusterInspector
 from kafkaupgrade.rollout.cluster.access import ClusterAccess
 from kafkaupgrade.rollout.command_line import CommandLine
 from kafkaupgrade.rollout.entry_points import Console
-from kafkaupgrade.rollout.state.records import Origin, Setting
+from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
 from mockcontroller import running_cluster
 from tests.unit.kafkaupgrade.clusters import build_cluster, change_controller, stop, with_topic_configs
 

@@ -11,8 +11,8 @@ from kafkaupgrade import Goal, Interruption, RolloutError, Unknown
 from kafkaupgrade.facts.cluster import Gap
 from kafkaupgrade.planning.steps import Restart, Step
 from kafkaupgrade.rollout.endings.reports import report_manual_step
-from kafkaupgrade.rollout.state.records import Origin, Setting
 from kafkaupgrade.rollout.state.state_file import read_state
+from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
 from tests.unit.kafkaupgrade.clusters import (
     VOTERS,
     Topic,

@@ -12,8 +12,7 @@ from kafkaproto.constants import SecurityProtocol
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.inspection.inputs import Inputs
-from kafkaupgrade.rollout.cluster.listener_probe import check_certificate, probe_listeners
-from kafkaupgrade.rollout.state.records import ListenerStage
+from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, check_certificate, probe_listeners
 from mockcontroller import running
 from tests.certificates import Certificates
 

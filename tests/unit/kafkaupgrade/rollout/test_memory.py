@@ -13,7 +13,8 @@ from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.cluster import admin_steps
 from kafkaupgrade.rollout.state import state_file
 from kafkaupgrade.rollout.state.journal import Journal, TransitionError
-from kafkaupgrade.rollout.state.records import Origin, RolloutStage, Setting, State
+from kafkaupgrade.rollout.state.records import RolloutStage, State
+from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
 from tests.unit.kafkaupgrade.clusters import build_cluster, stop, with_topic_configs
 
 RESTART_ALL = Goal(restart_all=True)

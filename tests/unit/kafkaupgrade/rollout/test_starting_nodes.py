@@ -7,7 +7,7 @@ import pytest
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS
 from kafkaupgrade import Goal
 from kafkaupgrade.facts.dynamic_configs import DynamicConfigs
-from kafkaupgrade.rollout.state.records import Origin, Setting
+from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
 from tests.unit.kafkaupgrade.clusters import build_cluster, configure, stop
 from tests.unit.kafkaupgrade.situations import change_broker
 

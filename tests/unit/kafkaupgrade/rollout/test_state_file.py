@@ -35,9 +35,10 @@ def test_version_1_is_migrated_whole_and_written_only_for_its_owner(tmp_path):
     expected["approval"]["contacts"] = {}
     progress = expected["progress"]
     progress["restarted"][0]["roles"] = None
-    progress["pending"][0]["evidence"] = None
+    pending = progress["pending"][0]
+    pending["evidence"] = {"configs": {"settings": pending.pop("settings"), "announced_configs": {}}}
     process = progress["restarted"][0]["process"]
-    account = {"gaps": [ANY], "process": process, "release": "4.2", "evidence": None, "incident": None}
+    account = {"gaps": [ANY], "process": process, "release": "4.2", "evidence": {}, "incident": None}
     progress.update(accounts={"2": {**account, "crash_gaps": []}}, command_options=None)
     progress.update(other_changes=progress.pop("unverified"), steps=progress.pop("taken_steps"), replaced_goals=[])
     assert json.loads(path.read_text()) == expected
@@ -93,3 +94,21 @@ def test_an_invalid_file_is_named_with_its_field_and_kept(cluster, pattern, repl
         cluster.apply()
 
     assert cluster.state_file.read_text() == text
+
+
+@pytest.mark.parametrize(
+    ("evidence", "message"),
+    [
+        ({"quotas": {}}, "quotas is unknown"),
+        ({"leadership": {}}, "leadership.led_partitions is missing"),
+        ({"listeners": {"listeners": {"A": ["up"]}}}, "listeners.listeners.A[0] has an invalid value"),
+    ],
+)
+def test_an_invalid_record_of_a_check_is_named(cluster, evidence, message):
+    cluster.apply(max_nodes=1)
+    stored = json.loads(cluster.state_file.read_text())
+    stored["progress"]["accounts"]["2"]["evidence"] = evidence
+    cluster.state_file.write_text(json.dumps(stored))
+
+    with pytest.raises(RolloutError, match=re.escape(f".progress.accounts.2.evidence.{message}")):
+        cluster.apply()

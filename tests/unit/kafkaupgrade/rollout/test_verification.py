@@ -9,8 +9,8 @@ from kafkaproto.client import ClientError
 from kafkaupgrade import Goal, Unknown
 from kafkaupgrade.facts.cluster import StaticConfig
 from kafkaupgrade.planning.steps import Restart
-from kafkaupgrade.rollout.checks import change_check
-from kafkaupgrade.rollout.state.records import Origin, Setting
+from kafkaupgrade.rollout.verification import change_check
+from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
 from tests.unit.kafkaupgrade.clusters import (
     VOTERS,
     build_cluster,

@@ -10,7 +10,7 @@ from kafkaupgrade import Goal, Interruption
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.command_line import CommandLine
 from kafkaupgrade.rollout.entry_points import Console
-from kafkaupgrade.rollout.state.records import Origin, Setting
+from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
 from mockcontroller.state.broker_state import LogDirectory
 from tests.unit.kafkaupgrade.clusters import build_cluster, change_controller, stop
 from tests.unit.kafkaupgrade.rollout.serving_cluster import FIRST, HIDDEN_LOG, QUICK, block_listener, serve, virtually

@@ -4,34 +4,32 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterable, Mapping
 from collections.abc import Set as AbstractSet
+from typing import TypedDict
 
+from kafkaproto.config import node_listeners
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.addresses import Address
+from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.rollout.approval.acceptances import LISTENER
-from kafkaupgrade.rollout.checks.coverage import Coverage
-from kafkaupgrade.rollout.checks.gates import RoundCheck
-from kafkaupgrade.rollout.checks.retries import retry_check
 from kafkaupgrade.rollout.cluster.endpoints import SASL_PROTOCOLS, list_endpoints, normalize_host
-from kafkaupgrade.rollout.cluster.listener_probe import StageResults, probe_listeners
+from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, StageResults, probe_listeners
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RESUME, StepError
-from kafkaupgrade.rollout.state.records import ListenerStage
+from kafkaupgrade.rollout.verification.check import Check, RestartedNode, StoppingNode
+from kafkaupgrade.rollout.verification.retries import retry_check
 from kafkaupgrade.text.wording import format_names
 
-PassedStages = Mapping[str, frozenset[ListenerStage]]
-"""The stages that each listener has passed, by its name."""
+
+class ListenerRecord(TypedDict):
+    """The stages that each listener has passed, by its name."""
+
+    listeners: dict[str, list[ListenerStage]]
 
 
-async def record_listeners(context: RunContext, member: Member, members: Iterable[Member]) -> PassedStages:
-    """Try each listener of a node that is about to restart."""
-    with context.clock.wait("Trying its listeners.", member.node_id):
-        results = await _try_endpoints(context, member, members, probed_names=list_endpoints(member))
-    return _select_passed(results)
-
-
-def _select_passed(results: Mapping[str, StageResults]) -> PassedStages:
-    return {name: frozenset(stage for stage in stages if stages[stage] is None) for name, stages in results.items()}
+def _select_passed(results: Mapping[str, StageResults]) -> ListenerRecord:
+    passed = {name: [stage for stage in stages if stages[stage] is None] for name, stages in results.items()}
+    return ListenerRecord(listeners=passed)
 
 
 async def _try_endpoints(
@@ -56,14 +54,16 @@ def _normalize(endpoint: Endpoint) -> Address:
     return Address(normalize_host(endpoint.host), endpoint.port)
 
 
-class ListenerCheck:
+class ListenerCheck(Check[ListenerRecord]):
     """The check of one restart."""
 
-    def __init__(self, context: RunContext, node_id: int, before: PassedStages, coverage: Coverage) -> None:
-        self._context = context
-        self._node_id = node_id
-        self._before = before
-        self._coverage = coverage
+    name = "listeners"
+    record_type = ListenerRecord
+
+    def __init__(self, node: RestartedNode) -> None:
+        super().__init__(node)
+        context = node.context
+        self._before = before = {} if self.before is None else self.before["listeners"]
         self._required = {
             name: stages
             for name, stages in before.items()
@@ -72,20 +72,29 @@ class ListenerCheck:
         self._endpoints: Mapping[str, Endpoint] = {}
         self._results: Mapping[str, StageResults] = {}
 
-    @property
-    def passed_stages(self) -> PassedStages:
-        """The results of the last attempt."""
-        return _select_passed(self._results)
+    @classmethod
+    async def record(cls, node: StoppingNode) -> ListenerRecord:
+        """Try each listener."""
+        member = node.member
+        with node.context.clock.wait("Trying its listeners.", node.node_id):
+            results = await _try_endpoints(node.context, member, node.members.values(), list_endpoints(member))
+        return _select_passed(results)
 
-    async def compare(self, on_round: RoundCheck | None, *, may_lack_listeners: bool) -> None:
+    def record_verified(self, facts: ClusterFacts) -> ListenerRecord | None:
+        """Return the results of the last attempt."""
+        return _select_passed(self._results) if self._results else None
+
+    async def compare(self, facts: ClusterFacts) -> None:
         """Raise ``StepError`` unless each stage that passed before does so again. A load balancer may take a while."""
         context = self._context
         node_id = self._node_id
-        if may_lack_listeners:
+        if self.before is None:
+            return
+        if not self._node.expected_configs.isdisjoint([node_listeners.LISTENERS, node_listeners.ADVERTISED]):
             member = self._get_members().get(node_id)
             present = {} if member is None else list_endpoints(member)
             self._required = {name: stages for name, stages in self._required.items() if name in present}
-        reasons = await retry_check(context, self._try_listeners, "Trying its listeners.", node_id, on_round)
+        reasons = await retry_check(context, self._try_listeners, "Trying its listeners.", node_id, self._node.on_round)
         if reasons:
             names = [name for name in self._required if self._find_defect(name)] or list(self._required)
             raise StepError(

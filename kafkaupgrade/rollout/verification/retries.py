@@ -9,9 +9,9 @@ import trio
 
 from kafkaproto.client import ClientError
 from kafkaupgrade.inspection import waiting
-from kafkaupgrade.rollout.checks.gates import RoundCheck
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.events import EventKind
+from kafkaupgrade.rollout.verification.gates import RoundCheck
 
 
 async def retry_check(

@@ -18,11 +18,11 @@ from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.gates import check_health, check_stop
 from kafkaupgrade.inspection.waiting import describe_stable_time, list_failures, repeat_check
 from kafkaupgrade.planning.batches import BatchRules
-from kafkaupgrade.rollout.checks.node_states import has_seen_start_fail
 from kafkaupgrade.rollout.context import RunContext, get_only_id
 from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.state.records import PendingRestart
+from kafkaupgrade.rollout.verification.node_states import has_seen_start_fail
 from kafkaupgrade.text.wording import capitalize, format_all_nodes
 
 RoundCheck = Callable[[ClusterFacts], Awaitable[None]]

@@ -6,7 +6,7 @@ happen when the next node stops. The *probe* is the one partition that risks tha
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from typing import TypedDict
 
 from kafkaproto.client import AdminError, ClientError
 from kafkaproto.client.errors import error_name
@@ -16,8 +16,6 @@ from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.node_settings import read_setting
 from kafkaupgrade.facts.run_options import KEEP_LEADERS, RESTORE_LEADERS
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.rollout.checks.coverage import Coverage
-from kafkaupgrade.rollout.checks.lost_followers import describe_repair, find_lost_followers
 from kafkaupgrade.rollout.cluster.partition_requests import (
     PartitionKey,
     PartitionState,
@@ -25,10 +23,10 @@ from kafkaupgrade.rollout.cluster.partition_requests import (
     group_by_topic,
     read_partitions,
 )
-from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.events import EventKind
-from kafkaupgrade.rollout.state.records import Setting
+from kafkaupgrade.rollout.verification.check import Check, RestartedNode, StoppingNode
+from kafkaupgrade.rollout.verification.lost_followers import describe_repair, find_lost_followers
 from kafkaupgrade.text.wording import format_count, format_names
 
 LEADERSHIP = "leadership"
@@ -40,9 +38,10 @@ _MARGIN_S = 5
 """Lets the leader learn of its election, and the controller of the smaller ISR."""
 
 
-def list_led_partitions(node_id: int, partitions: Iterable[PartitionState]) -> dict[str, list[int]]:
-    """Return the partitions that a broker leads as their preferred replica, by topic."""
-    return group_by_topic(state.key for state in partitions if state.leader == state.replicas[0] == node_id)
+class LeadershipRecord(TypedDict):
+    """The partitions that a broker led as their preferred replica, by topic, unless they could not be read."""
+
+    led_partitions: dict[str, list[int]] | None
 
 
 def _find_watch_time(lag_time_ms: str) -> float:
@@ -50,23 +49,35 @@ def _find_watch_time(lag_time_ms: str) -> float:
     return _LAG_TIMES_TO_SHRINK * int(lag_time_ms) / 1000 + _MARGIN_S
 
 
-class LeadershipCheck:
-    """The check of one restart of a broker: `begin`, then `check_probe` in each round of a gate, then `finish`."""
+class LeadershipCheck(Check[LeadershipRecord]):
+    """The check of one restart of a broker."""
 
-    def __init__(
-        self, context: RunContext, node_id: int, led: Mapping[str, Sequence[int]] | None, coverage: Coverage
-    ) -> None:
-        self._context = context
-        self._node_id = node_id
-        self._led = led
-        self._coverage = coverage
+    name = LEADERSHIP
+    record_type = LeadershipRecord
+    is_for_brokers = True
+    handles_missing_record = True
+
+    def __init__(self, node: RestartedNode) -> None:
+        super().__init__(node)
+        self._led = None if self.before is None else self.before["led_partitions"]
         self._probe: PartitionKey | None = None
         self._followers: set[int] = set()
         self._leads_probe = False
         self._knows_lag_time = False
 
-    async def begin(self, facts: ClusterFacts, settings: Mapping[str, Setting] | None) -> float:
-        """Give a broker with these configs its probe. Return for how many seconds that must be watched, or 0."""
+    @classmethod
+    async def record(cls, node: StoppingNode) -> LeadershipRecord | None:
+        """List the partitions that the broker leads as their preferred replica."""
+        try:
+            states = await node.read_partitions()
+        except ClientError:
+            return None
+        keys = [state.key for state in states if state.leader == state.replicas[0] == node.node_id]
+        return LeadershipRecord(led_partitions=group_by_topic(keys))
+
+    async def begin_watch(self, facts: ClusterFacts) -> float:
+        """Give the broker its probe. Return for how many seconds that must be watched, or 0."""
+        settings = self._node.settings
         lag_time_ms = settings[_LAG_TIME].value if settings is not None and _LAG_TIME in settings else ""
         self._knows_lag_time = lag_time_ms.isdecimal()
         watch_s = _find_watch_time(lag_time_ms if self._knows_lag_time else get_broker_default(_LAG_TIME))
@@ -126,7 +137,7 @@ class LeadershipCheck:
     def _can_be_probe(self, state: PartitionState) -> bool:
         return not state.topic.startswith("__") and self._node_id in state.isr and len(state.isr) > 1
 
-    async def check_probe(self, facts: ClusterFacts) -> None:
+    async def check_round(self, facts: ClusterFacts) -> None:
         """Raise ``StepError`` if a running follower has left the ISR of the probe."""
         if self._probe is None:
             return
@@ -155,7 +166,7 @@ class LeadershipCheck:
                 accept=[f"risk={LEADERSHIP}"],
             )
 
-    async def finish(self, facts: ClusterFacts) -> bool:
+    async def end_watch(self, facts: ClusterFacts) -> bool:
         """Give the broker its other partitions after the watch, and return whether any has moved."""
         probe, self._probe = self._probe, None
         if probe is None:

@@ -6,8 +6,8 @@ partition loads its log again, so a restart exposes a log that a coordinator can
 
 from __future__ import annotations
 
-from dataclasses import replace
 from functools import partial
+from typing import TypedDict
 
 from kafkaproto.client import ClientError
 from kafkaproto.constants import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
@@ -17,30 +17,23 @@ from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.roles import Broker
 from kafkaupgrade.facts.service import Coordinators
 from kafkaupgrade.inspection.coordinators import read_coordinators
-from kafkaupgrade.rollout.checks.coverage import Coverage
-from kafkaupgrade.rollout.checks.gates import RoundCheck
-from kafkaupgrade.rollout.checks.retries import retry_check
 from kafkaupgrade.rollout.cluster.partition_requests import read_partitions
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RESUME, StepError
-from kafkaupgrade.rollout.state.records import Evidence
+from kafkaupgrade.rollout.verification.check import Check, RestartedNode, StoppingNode
+from kafkaupgrade.rollout.verification.retries import retry_check
 
 COORDINATORS = "coordinators"
 _FIRST_RELEASE_WITH_LOAD_ERRORS = "4.0"
 """The first release whose group coordinator returns an error after a failed load."""
 
 
-async def record_coordinators(context: RunContext, broker: Broker, evidence: Evidence) -> Evidence:
-    """Return the evidence with the groups that a broker serves and fails to serve."""
-    try:
-        coordinators = await _read(context, broker)
-    except ClientError:
-        return replace(evidence, served_offsets_partitions=None)
-    return replace(
-        evidence,
-        served_offsets_partitions=coordinators.served_partitions,
-        failed_offsets_partitions=coordinators.failed_partitions,
-    )
+class CoordinatorRecord(TypedDict):
+    """The partitions of the offsets topic that a broker led."""
+
+    served_offsets_partitions: list[int] | None
+    """Those whose groups it served, unless it could not be asked."""
+    failed_offsets_partitions: list[int]
 
 
 async def _read(context: RunContext, broker: Broker) -> Coordinators:
@@ -50,23 +43,42 @@ async def _read(context: RunContext, broker: Broker) -> Coordinators:
         return await read_coordinators(connection, broker.node_id, deadline)
 
 
-class CoordinatorCheck:
-    """The check of one restart of a broker."""
+class CoordinatorCheck(Check[CoordinatorRecord]):
+    """The check of one restart of a broker. Without a record, each of its coordinators must serve."""
 
-    def __init__(self, context: RunContext, node_id: int, evidence: Evidence, coverage: Coverage) -> None:
-        self._context = context
-        self._node_id = node_id
-        self._evidence = evidence
-        self._coverage = coverage
+    name = COORDINATORS
+    record_type = CoordinatorRecord
+    is_for_brokers = True
+    handles_missing_record = True
+
+    def __init__(self, node: RestartedNode) -> None:
+        super().__init__(node)
+        self._record = self.before or CoordinatorRecord(served_offsets_partitions=[], failed_offsets_partitions=[])
         self._coordinators = Coordinators()
         self._successor_gaps: list[str] = []
         """Why the last attempt has not asked about all the groups that have moved."""
 
-    async def run(self, facts: ClusterFacts, member: Member, on_round: RoundCheck) -> None:
-        """Wait until the coordinators have loaded their partitions. Raises ``StepError``."""
+    @classmethod
+    async def record(cls, node: StoppingNode) -> CoordinatorRecord | None:
+        """Ask which groups the broker serves and fails to serve."""
+        if node.broker is None:
+            return None
+        try:
+            coordinators = await _read(node.context, node.broker)
+        except ClientError:
+            return CoordinatorRecord(served_offsets_partitions=None, failed_offsets_partitions=[])
+        return CoordinatorRecord(
+            served_offsets_partitions=sorted(coordinators.served_partitions),
+            failed_offsets_partitions=sorted(coordinators.failed_partitions),
+        )
+
+    async def check_service(self, facts: ClusterFacts) -> None:
+        """Wait until the coordinators have loaded their partitions."""
         context = self._context
+        member = context.find_member(facts, self._node_id)
+        if member is None or member.broker is None:
+            return
         broker = member.broker
-        assert broker is not None
         if broker.address is None:
             self._coverage.add_gap(COORDINATORS, "the broker cannot be asked from here")
             return
@@ -74,7 +86,9 @@ class CoordinatorCheck:
             self._coverage.add_gap(COORDINATORS, "that risk was accepted")
             return
         attempt = partial(self._list_defects, broker)
-        if reasons := await retry_check(context, attempt, "Asking its coordinators.", self._node_id, on_round):
+        if reasons := await retry_check(
+            context, attempt, "Asking its coordinators.", self._node_id, self._node.on_round
+        ):
             raise StepError(
                 f"A coordinator does not serve after the restart of node {self._node_id}.",
                 reasons,
@@ -88,7 +102,7 @@ class CoordinatorCheck:
     async def _list_defects(self, broker: Broker) -> list[str]:
         try:
             self._coordinators = own = await _read(self._context, broker)
-            new_failures = own.failed_partitions - self._evidence.failed_offsets_partitions
+            new_failures = own.failed_partitions.difference(self._record["failed_offsets_partitions"])
             defects = describe_coordinator_defects(self._node_id, own.loading, new_failures)
             return defects or await self._list_defects_of_successors()
         except ClientError as error:
@@ -98,10 +112,11 @@ class CoordinatorCheck:
         """Ask the brokers that have taken over partitions, about those partitions alone."""
         facts = self._context.last_facts
         self._successor_gaps = []
-        if self._evidence.served_offsets_partitions is None:
+        served_partitions = self._record["served_offsets_partitions"]
+        if served_partitions is None:
             self._successor_gaps.append("the broker could not be asked before the restart")
             return []
-        moved_partitions = self._evidence.served_offsets_partitions - self._coordinators.served_partitions
+        moved_partitions = set(served_partitions) - self._coordinators.served_partitions
         if facts is None or not moved_partitions:
             return []
         states = await read_partitions(self._context.access, facts, [OFFSETS_TOPIC])

@@ -8,13 +8,13 @@ from dataclasses import replace
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.processes import ProcessIdentity, identify_process
-from kafkaupgrade.rollout.checks.node_requests import format_roles
-from kafkaupgrade.rollout.checks.verified_watch import VerifiedWatch
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.state.accounts import UNSEEN_PROCESS
 from kafkaupgrade.rollout.state.records import ChangedNode, PendingRestart
+from kafkaupgrade.rollout.verification.node_requests import format_roles
+from kafkaupgrade.rollout.verification.verified_watch import VerifiedWatch
 from kafkaupgrade.text.wording import format_all_nodes
 
 _LATE_REGISTRATION = "whether it has restarted since: its registration was seen only after its verification"

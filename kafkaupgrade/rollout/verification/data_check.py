@@ -6,8 +6,7 @@ empty. Sizes show nothing, since retention and compaction shrink them too.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from dataclasses import replace
+from typing import TypedDict
 
 from kafkaproto.client import ClientError, UnsupportedByServerError
 from kafkaproto.client.errors import error_name
@@ -17,19 +16,15 @@ from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.roles import Broker
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.rollout.approval.acceptances import DATA_LOSS, NEW_DIRECTORY
-from kafkaupgrade.rollout.checks.coverage import Coverage
-from kafkaupgrade.rollout.checks.gates import RoundCheck
-from kafkaupgrade.rollout.checks.retries import retry_check
 from kafkaupgrade.rollout.cluster.partition_requests import (
     PartitionKey,
-    PartitionState,
     read_end_offsets,
     read_epoch_ends,
     read_partitions,
 )
-from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RESUME, StepError
-from kafkaupgrade.rollout.state.records import EndOffset, Evidence, TopicKey
+from kafkaupgrade.rollout.verification.check import Check, RestartedNode, StoppingNode
+from kafkaupgrade.rollout.verification.retries import retry_check
 from kafkaupgrade.text.wording import format_names
 
 FULL_DISK = "full-disk"
@@ -39,44 +34,59 @@ _SPACE = "free space"
 _DENIED = "that needs DESCRIBE permission on each topic"
 
 
-def record_directories(broker: Broker, evidence: Evidence) -> Evidence:
-    """Return the evidence with the broker's directories."""
-    return replace(
-        evidence,
-        directory_ids=frozenset(map(uuid_to_text, broker.directory_ids)),
-        full_paths=frozenset(volume.path for volume in broker.volumes if volume.is_full),
-    )
+class EndOffset(TypedDict):
+    """The end of a partition's log, and the leader epoch at that time."""
+
+    partition: int
+    offset: int
+    leader_epoch: int
 
 
-async def record_data(
-    context: RunContext, broker: Broker, partitions: Iterable[PartitionState], evidence: Evidence
-) -> Evidence:
-    """Return the evidence with the broker's directories, and the ends of the ``partitions`` that only it has."""
-    evidence = record_directories(broker, evidence)
-    unreplicated = {state.key: state for state in partitions if list(state.replicas) == [broker.node_id]}
+class TopicOffsets(TypedDict):
+    """The ends of a topic, which its id distinguishes from a later one with the same name."""
+
+    name: str
+    topic_id: str
+    partitions: list[EndOffset]
+
+
+class DataRecord(TypedDict):
+    """A broker's directories, and the ends of the partitions that have records and no other replica."""
+
+    directory_ids: list[str]
+    full_paths: list[str]
+    end_offsets: list[TopicOffsets]
+    offsets_gap: str | None
+    """Why ``end_offsets`` may lack partitions."""
+
+
+def _record_directories(broker: Broker | None) -> DataRecord:
+    record = DataRecord(directory_ids=[], full_paths=[], end_offsets=[], offsets_gap=None)
+    if broker is not None:
+        record["directory_ids"] = sorted(map(uuid_to_text, broker.directory_ids))
+        record["full_paths"] = sorted(volume.path for volume in broker.volumes if volume.is_full)
+    return record
+
+
+async def _add_end_offsets(record: DataRecord, node: StoppingNode, broker: Broker) -> None:
+    """Add the ends of the partitions that only this broker has. Raises ``ClientError``."""
+    unreplicated = {state.key: state for state in await node.read_partitions() if len(state.replicas) == 1}
     if not unreplicated:
-        return evidence
+        return
     if broker.address is None:
-        return replace(evidence, offsets_gap="the broker cannot be asked from here")
-    try:
-        async with context.access.connect(broker.address) as (connection, deadline):
-            results = await read_end_offsets(connection, unreplicated, deadline)
-    except ClientError as error:
-        return replace(evidence, offsets_gap=str(error))
+        raise ClientError("the broker cannot be asked from here")
+    async with node.context.access.connect(broker.address) as (connection, deadline):
+        results = await read_end_offsets(connection, unreplicated, deadline)
 
-    end_offsets: dict[TopicKey, list[EndOffset]] = {}
+    topics: dict[str, TopicOffsets] = {}
     for key, (error_code, offset, leader_epoch) in results.items():
         if error_code:
-            evidence = replace(evidence, offsets_gap=_explain(error_code))
+            record["offsets_gap"] = _explain(error_code)
         elif offset > 0 and key in unreplicated:
-            end_offsets.setdefault(_identify_topic(unreplicated[key]), []).append(
-                EndOffset(key.partition, offset, leader_epoch)
-            )
-    return replace(evidence, end_offsets=end_offsets)
-
-
-def _identify_topic(state: PartitionState) -> TopicKey:
-    return TopicKey(state.topic, uuid_to_text(state.topic_id))
+            topic_id = uuid_to_text(unreplicated[key].topic_id)
+            topic = topics.setdefault(key.topic, TopicOffsets(name=key.topic, topic_id=topic_id, partitions=[]))
+            topic["partitions"].append(EndOffset(partition=key.partition, offset=offset, leader_epoch=leader_epoch))
+    record["end_offsets"] = list(topics.values())
 
 
 def _explain(error_code: int) -> str:
@@ -84,30 +94,54 @@ def _explain(error_code: int) -> str:
     return _DENIED if is_denied else f"ListOffsets returned {error_name(error_code)}"
 
 
-class DataCheck:
-    """The check of one restart of a broker. Its methods raise ``StepError``."""
+class DataCheck(Check[DataRecord]):
+    """The check of one restart. Free space is judged even without a record."""
 
-    def __init__(self, context: RunContext, node_id: int, evidence: Evidence | None, coverage: Coverage) -> None:
-        self._context = context
-        self._node_id = node_id
-        self._evidence = evidence or Evidence()
-        self._has_evidence = evidence is not None
-        self._coverage = coverage
+    name = "data"
+    record_type = DataRecord
+
+    def __init__(self, node: RestartedNode) -> None:
+        super().__init__(node)
+        self._record = self.before or _record_directories(None)
         self._losses: list[tuple[PartitionKey, str]] = []
+
+    @classmethod
+    async def record(cls, node: StoppingNode) -> DataRecord:
+        """Read a broker's directories and end offsets. What cannot be read stops nothing."""
+        record = _record_directories(node.broker)
+        if node.broker is None:
+            return record
+        if node.context.approval.tolerances.unseen_topics:
+            record["offsets_gap"] = "some topics may be hidden from this principal"
+        try:
+            await _add_end_offsets(record, node, node.broker)
+        except ClientError as error:
+            record["offsets_gap"] = str(error)
+        return record
+
+    def record_verified(self, facts: ClusterFacts) -> DataRecord:
+        """Return the directories alone."""
+        return _record_directories(self._node.find_broker(facts))
 
     async def compare_early(self, facts: ClusterFacts) -> None:
         """Judge what needs no request. A gate would first wait until the broker has copied all its replicas again."""
         broker = facts.brokers.get(self._node_id)
-        if broker is None or broker.running is not True:
+        # The disk of the old process may be the full one.
+        if broker is None or broker.running is not True or not self._node.is_new_process:
             return
         if self._find_lost_directories(broker):
             # The failure should say what is lost too, but not wait for that.
             self._reject_losses(broker, are_offsets_unread=bool(await self._try_offsets()))
         self._reject_full_volumes(broker)
 
-    async def compare(self, facts: ClusterFacts, on_round: RoundCheck | None) -> None:
+    async def compare(self, facts: ClusterFacts) -> None:
         """Judge a broker that has passed its gate."""
-        broker = facts.brokers[self._node_id]
+        broker = self._node.find_broker(facts)
+        if broker is None:
+            # The gates compare the directory ids of a dynamic quorum, but --initial-controllers repeats them.
+            self._coverage.add_gap("its volume", "a controller shows neither its free space nor each loss of its log")
+            return
+        on_round = self._node.on_round
         reasons = await retry_check(self._context, self._try_offsets, "Reading its offsets.", self._node_id, on_round)
         self._reject_losses(broker, are_offsets_unread=bool(reasons))
         if reasons and not self._accepts(DATA_LOSS):
@@ -119,7 +153,7 @@ class DataCheck:
                 condition="To go on without that check",
                 accept=[f"{DATA_LOSS}={self._node_id}"],
             )
-        if self._evidence.directory_ids and not broker.directory_ids and not self._accepts(NEW_DIRECTORY):
+        if self._record["directory_ids"] and not broker.directory_ids and not self._accepts(NEW_DIRECTORY):
             raise StepError(
                 f"The log directories of node {self._node_id} cannot be verified.",
                 ["Its directory ids could be read before the restart, but no longer."],
@@ -129,7 +163,7 @@ class DataCheck:
                 accept=[f"{NEW_DIRECTORY}={self._node_id}"],
             )
         self._reject_full_volumes(broker)
-        if self._has_evidence:
+        if self.before is not None:
             self._note_directories(broker)
             self._note_offsets(reasons)
         self._note_space(broker)
@@ -140,7 +174,7 @@ class DataCheck:
     def _find_lost_directories(self, broker: Broker) -> list[str]:
         if not broker.directory_ids or self._accepts(NEW_DIRECTORY):
             return []
-        return sorted(self._evidence.directory_ids.difference(map(uuid_to_text, broker.directory_ids)))
+        return sorted(set(self._record["directory_ids"]).difference(map(uuid_to_text, broker.directory_ids)))
 
     async def _try_offsets(self) -> list[str]:
         """Look for losses, and return the reasons why some end offset cannot be read yet."""
@@ -151,7 +185,7 @@ class DataCheck:
 
     async def _compare_offsets(self) -> list[str]:
         facts = self._context.last_facts
-        if not self._evidence.end_offsets or facts is None:
+        if not self._record["end_offsets"] or facts is None:
             return []
         broker = facts.brokers.get(self._node_id)
         if broker is None or broker.address is None:
@@ -160,7 +194,7 @@ class DataCheck:
         async with self._context.access.connect(broker.address) as (connection, deadline):
             results = await read_end_offsets(connection, earlier, deadline)
             # Producers may have filled an emptied log beyond its earlier end, but not in the earlier leader epoch.
-            epochs = {key: end.leader_epoch for key, end in earlier.items() if end.leader_epoch >= 0}
+            epochs = {key: end["leader_epoch"] for key, end in earlier.items() if end["leader_epoch"] >= 0}
             try:
                 epoch_ends = await read_epoch_ends(connection, epochs, deadline)
             except UnsupportedByServerError:
@@ -173,18 +207,22 @@ class DataCheck:
             if result is None or result.error_code:
                 cause = "ListOffsets omitted it" if result is None else _explain(result.error_code)
                 reasons.append(f"The end offset of partition {key} cannot be read: {cause}.")
-            elif (offset := min(result.offset, epoch_ends.get(key, result.offset))) < end.offset:
-                self._losses.append((key, f"The end offset of partition {key} fell from {end.offset} to {offset}."))
+            elif (offset := min(result.offset, epoch_ends.get(key, result.offset))) < end["offset"]:
+                self._losses.append((key, f"The end offset of partition {key} fell from {end['offset']} to {offset}."))
         return [] if self._losses else reasons
 
     async def _select_remaining(self, facts: ClusterFacts) -> dict[PartitionKey, EndOffset]:
         """Return the recorded ends of the partitions that were neither deleted nor moved since."""
-        recorded = {(topic, end.partition): end for topic, ends in self._evidence.end_offsets.items() for end in ends}
-        topics = {topic.name for topic in self._evidence.end_offsets}
+        recorded = {
+            (topic["name"], topic["topic_id"], end["partition"]): end
+            for topic in self._record["end_offsets"]
+            for end in topic["partitions"]
+        }
+        topics = {topic["name"] for topic in self._record["end_offsets"]}
         remaining = {}
         for state in await read_partitions(self._context.access, facts, topics):
             is_moved = state.leader >= 0 and state.leader != self._node_id
-            if not is_moved and (end := recorded.get((_identify_topic(state), state.partition))):
+            if not is_moved and (end := recorded.get((state.topic, uuid_to_text(state.topic_id), state.partition))):
                 remaining[state.key] = end
         return remaining
 
@@ -202,7 +240,7 @@ class DataCheck:
         if not accept:
             return
         if are_offsets_unread:
-            topics = format_names("topic", (topic.name for topic in self._evidence.end_offsets))
+            topics = format_names("topic", (topic["name"] for topic in self._record["end_offsets"]))
             seen.append(f"It had the only replicas of partitions of {topics}, whose records may be gone.")
         if not isinstance(broker.failed_directories, Unknown):
             seen[:0] = [f"Its log directory {path} has failed." for path in broker.failed_directories]
@@ -218,7 +256,7 @@ class DataCheck:
         )
 
     def _reject_full_volumes(self, broker: Broker) -> None:
-        full = [volume for volume in broker.volumes if volume.is_full and volume.path not in self._evidence.full_paths]
+        full = [volume for volume in broker.volumes if volume.is_full and volume.path not in self._record["full_paths"]]
         if full and FULL_DISK not in self._context.acceptances.risks:
             raise StepError(
                 f"Node {self._node_id} has next to no free space, and may exit at its next write.",
@@ -229,9 +267,9 @@ class DataCheck:
             )
 
     def _note_directories(self, broker: Broker) -> None:
-        if not self._evidence.directory_ids or not broker.directory_ids:
+        if not self._record["directory_ids"] or not broker.directory_ids:
             self._coverage.add_gap(_DIRECTORIES, "that needs CLUSTER_ACTION, and metadata.version 3.7-IV2")
-        elif self._evidence.directory_ids.issubset(map(uuid_to_text, broker.directory_ids)):
+        elif set(self._record["directory_ids"]).issubset(map(uuid_to_text, broker.directory_ids)):
             self._coverage.add(_DIRECTORIES)
         else:
             self._coverage.add_gap(_DIRECTORIES, "they have changed, which was accepted")
@@ -239,9 +277,9 @@ class DataCheck:
     def _note_offsets(self, reasons: list[str]) -> None:
         if self._losses or reasons:
             self._coverage.add_gap(_OFFSETS, "a loss was accepted")
-        elif self._evidence.offsets_gap is not None:
-            self._coverage.add_gap(_OFFSETS, self._evidence.offsets_gap)
-        elif self._evidence.end_offsets:
+        elif self._record["offsets_gap"] is not None:
+            self._coverage.add_gap(_OFFSETS, self._record["offsets_gap"])
+        elif self._record["end_offsets"]:
             self._coverage.add(_OFFSETS)
 
     def _note_space(self, broker: Broker) -> None:

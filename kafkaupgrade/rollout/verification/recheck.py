@@ -7,14 +7,15 @@ from __future__ import annotations
 
 from kafkaproto.protocol.releases import is_since
 from kafkaupgrade.facts.cluster import ClusterFacts
-from kafkaupgrade.rollout.checks.change_check import find_later_release
-from kafkaupgrade.rollout.checks.coverage import Coverage
-from kafkaupgrade.rollout.checks.data_check import DataCheck
-from kafkaupgrade.rollout.checks.listener_check import ListenerCheck
-from kafkaupgrade.rollout.checks.verification import open_account
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.state.records import NodeAccount
+from kafkaupgrade.rollout.verification.change_check import find_later_release
+from kafkaupgrade.rollout.verification.check import RestartedNode
+from kafkaupgrade.rollout.verification.check_table import CHECKS
+from kafkaupgrade.rollout.verification.data_check import DataCheck
+from kafkaupgrade.rollout.verification.listener_check import ListenerCheck
+from kafkaupgrade.rollout.verification.sequence import open_account
 
 
 class Recheck:
@@ -24,11 +25,12 @@ class Recheck:
         self._context = context
         self.facts = facts
         self.node_id = node_id
-        self._coverage = Coverage()
         self._process = context.identify_process(facts, node_id)
         evidence = self._account.evidence
-        self._data = DataCheck(context, node_id, evidence, self._coverage)
-        self._listeners = ListenerCheck(context, node_id, evidence.listeners if evidence else {}, self._coverage)
+        self._node = RestartedNode(context, node_id, evidence, self._compare_early)
+        self._coverage = self._node.coverage
+        self._data = DataCheck(self._node)
+        self._others = [check(self._node) for check in CHECKS if check is not DataCheck and check.name in evidence]
 
     @property
     def _account(self) -> NodeAccount:
@@ -36,10 +38,12 @@ class Recheck:
 
     async def compare_registration(self) -> None:
         """Compare the directories and the release, which needs no wait."""
-        member = self._context.find_member(self.facts, self.node_id)
-        if member is not None and member.broker is not None:
-            await self._data.compare(self.facts, on_round=None)
+        await self._data.compare(self.facts)
         self._compare_release()
+
+    async def _compare_early(self, facts: ClusterFacts) -> None:
+        for check in (self._data, *self._others):
+            await check.compare_early(facts)
 
     def _compare_release(self) -> None:
         release = self._process.release
@@ -58,18 +62,18 @@ class Recheck:
                 self._context.emit(EventKind.NOTICE, message, self.node_id)
 
     async def finish(self) -> NodeAccount:
-        """Compare the listeners, and return the node's account with this process."""
+        """Make the other comparisons, and return the node's account with this process."""
         coverage = self._coverage
         earlier = self._account
-        if earlier.evidence is None:
+        if DataCheck.name not in earlier.evidence:
             coverage.add_gap("the directories of its new process", "they were not recorded")
-        if earlier.evidence is None or not earlier.evidence.listeners:
+        if ListenerCheck.name not in earlier.evidence:
             coverage.add_gap("the listeners of its new process", "they were not recorded")
-        else:
-            await self._listeners.compare(self._data.compare_early, may_lack_listeners=False)
+        for check in self._others:
+            await check.compare(self.facts)
         if coverage.verified:
             message = f"Checked its new process, without comparing its configs. {coverage.describe()}"
             self._context.emit(EventKind.NOTICE, message, self.node_id)
 
-        account = open_account(self._context, self.facts, self.node_id, self._process.narrow(), self._listeners)
+        account = open_account(self._node, self.facts, self._process.narrow(), [self._data, *self._others])
         return account.add_gaps(*earlier.gaps, *coverage.gaps)

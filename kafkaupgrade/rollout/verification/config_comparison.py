@@ -25,8 +25,8 @@ from kafkaupgrade.checks.start_replay import StoredConfigs
 from kafkaupgrade.checks.static_validation import is_whole_file
 from kafkaupgrade.facts.cluster import ClusterFacts, StaticConfig
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.rollout.cluster.config_harms import can_do_harm, is_judged_by_value
-from kafkaupgrade.rollout.state.records import Origin, Setting
+from kafkaupgrade.rollout.verification.config_harms import can_do_harm, is_judged_by_value
+from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
 
 _DYNAMIC_SOURCES = (ConfigSource.DYNAMIC_BROKER_CONFIG, ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG)
 _DIRECTORY_CONFIGS = ("log.dirs", "log.dir", "metadata.log.dir")

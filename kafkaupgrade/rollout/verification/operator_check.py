@@ -8,12 +8,12 @@ from typing import NamedTuple
 import trio
 
 from kafkaupgrade.rollout.approval.acceptances import BEFORE, IRREVERSIBLE, VERIFY
-from kafkaupgrade.rollout.checks.gates import RoundCheck
-from kafkaupgrade.rollout.checks.retries import retry_check
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RESUME, RefusalError, StepError
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.processes.command_template import KEEP, NodeRestart
+from kafkaupgrade.rollout.verification.gates import RoundCheck
+from kafkaupgrade.rollout.verification.retries import retry_check
 
 _ACTIVITY = "Running the check of --verify."
 _SHORTEST_ATTEMPT_S = 30

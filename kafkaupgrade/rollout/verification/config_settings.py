@@ -1,0 +1,48 @@
+"""A node's configs as a run remembers them."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Literal, TypedDict
+
+
+class Origin(StrEnum):
+    """Where a node's value comes from."""
+
+    DYNAMIC = "dynamic"
+    STATIC = "static"
+    DEFAULT = "default"
+
+
+@dataclass(frozen=True)
+class Setting:
+    """One effective config of a node."""
+
+    origin: Origin
+    value: str
+    """``secrets.HIDDEN`` if the node hides it. Most text that is set is a digest, since it may hold a secret."""
+    stored: str | None = None
+    """A digest of the dynamic values in the metadata log, if those were read."""
+
+
+class StoredSetting(TypedDict):
+    """A `Setting` in the state file."""
+
+    origin: Literal["dynamic", "static", "default"]
+    value: str
+    stored: str | None
+
+
+def encode_settings(settings: Mapping[str, Setting]) -> dict[str, StoredSetting]:
+    """Return the stored form."""
+    return {
+        name: StoredSetting(origin=setting.origin.value, value=setting.value, stored=setting.stored)
+        for name, setting in settings.items()
+    }
+
+
+def decode_settings(stored: Mapping[str, StoredSetting]) -> dict[str, Setting]:
+    """Reverse `encode_settings`."""
+    return {name: Setting(Origin(entry["origin"]), entry["value"], entry["stored"]) for name, entry in stored.items()}
