@@ -20,11 +20,11 @@ from kafkaupgrade.rollout.actions import Action
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.endings import rollback_script
 from kafkaupgrade.rollout.endings.balance import Imbalance
+from kafkaupgrade.rollout.endings.gaps import list_gaps, summarize_gaps
 from kafkaupgrade.rollout.endings.next_commands import list_missing_acceptances, list_remedies, offer_command
 from kafkaupgrade.rollout.endings.rollback import Rollback, plan_rollback
 from kafkaupgrade.rollout.errors import RESUME, CommandError, RefusalError, RolloutError, StepError
 from kafkaupgrade.rollout.events import Event, EventKind
-from kafkaupgrade.rollout.state.accounts import list_doubts
 from kafkaupgrade.text.document import Detail, Item, Section
 from kafkaupgrade.text.wording import capitalize, format_all_nodes, format_count, format_names
 
@@ -227,13 +227,12 @@ def _build(
         script = rollback_script.format_script(context, rollback) if rollback.nodes else None
         go_back = _offer_rollback(context, rollback, script)
 
-    gaps = _list_gaps(context)
     reasons = list(map(Item, seen[:_MAX_PRINTED_REASONS]))
     if len(seen) > len(reasons):
         reasons.append(Item(f"There are {len(seen) - len(reasons)} more."))
     sections = [
         Section("Restarts", list(map(Item, describe_progress(context))) if has_begun else []),
-        Section("Not verified", list(map(Item, gaps)) if has_begun else []),
+        Section("Not verified", summarize_gaps(state) if has_begun else []),
         Section("Leaders", _describe_imbalance(imbalance, has_restarted=bool(state.restarted))),
         Section("To go back", go_back),
         Section("Reasons" if kind is EventKind.REFUSED else "Seen", reasons if shows_seen else []),
@@ -244,7 +243,7 @@ def _build(
         "seen": list(seen),
         "doneNodeIds": state.restarted_ids,
         "pendingNodeIds": state.begun_ids,
-        "notVerified": gaps,
+        "notVerified": list_gaps(state),
         "misplacedLeaders": imbalance.partition_count if isinstance(imbalance, Imbalance) else None,
         "electLeaders": imbalance.command if isinstance(imbalance, Imbalance) else None,
         "goOn": _join(go_on),
@@ -255,15 +254,6 @@ def _build(
     if node_id is None and state.begun_ids:
         node_id = state.begun_ids[0]
     return Event(kind, message, node_id, fields, [section for section in sections if section.items])
-
-
-def _list_gaps(context: RunContext) -> list[str]:
-    """Return one sentence on each thing that was not verified after the restarts of this rollout, with its nodes."""
-    ids_by_gap: dict[str, list[int]] = {}
-    for node_id, gaps in list_doubts(context.state).items():
-        for gap in gaps:
-            ids_by_gap.setdefault(gap, []).append(node_id)
-    return [f"On {format_all_nodes(node_ids)}, {gap}." for gap, node_ids in ids_by_gap.items()]
 
 
 def _describe_imbalance(imbalance: Imbalance | Unknown | None, *, has_restarted: bool) -> list[Item]:

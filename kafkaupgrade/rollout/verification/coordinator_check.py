@@ -21,6 +21,7 @@ from kafkaupgrade.rollout.cluster.partition_requests import read_partitions
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.verification.check import Check, RestartedNode, StoppingNode
+from kafkaupgrade.rollout.verification.coverage import Limit
 from kafkaupgrade.rollout.verification.retries import retry_check
 
 COORDINATORS = "coordinators"
@@ -146,13 +147,10 @@ class CoordinatorCheck(Check[CoordinatorRecord]):
         elif own.served_partitions:
             coverage.add(COORDINATORS)
             if member.predates(_FIRST_RELEASE_WITH_LOAD_ERRORS):
-                coverage.add_gap(
-                    "the loading of group state",
-                    f"Kafka shows a failure only from {_FIRST_RELEASE_WITH_LOAD_ERRORS} on",
-                )
+                coverage.add_gap("the loading of group state", Limit.GROUP_LOADING.reason)
         elif OFFSETS_TOPIC in facts.topic_names:
             coverage.add_gap("the group coordinator", f"the broker leads no partition of {OFFSETS_TOPIC}")
         for reason in self._successor_gaps:
             coverage.add_gap("the groups that other brokers have taken over", reason)
         if TRANSACTIONS_TOPIC in facts.topic_names:
-            coverage.add_gap("the loading of transaction state", "Kafka does not show a failure")
+            coverage.add_gap("the loading of transaction state", Limit.TRANSACTION_LOADING.reason)

@@ -3,6 +3,27 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from enum import Enum
+
+
+class Limit(Enum):
+    """What no run can verify: its name in an ending's one line on those, and the reason of its gaps."""
+
+    HIDDEN_VALUES = ("hidden values", "Kafka hides them")
+    CHAINS = ("TLS chains", "its clients have their own trust stores")
+    CREDENTIALS = ("other credentials", "the run has only its own")
+    GROUP_LOADING = ("state loading", "Kafka shows a failure only from 4.0 on")
+    TRANSACTION_LOADING = ("state loading", "Kafka does not show a failure")
+    CONTROLLER_VOLUMES = ("controller disks", "a controller shows neither its free space nor each loss of its log")
+
+    def __init__(self, label: str, reason: str) -> None:
+        self.label = label
+        self.reason = reason
+
+
+def find_limit(gap: str) -> Limit | None:
+    """Return the limit that a gap is due to, if any. State files have only the text of a gap."""
+    return next((limit for limit in Limit if gap.endswith(f": {limit.reason}")), None)
 
 
 @dataclass

@@ -1,0 +1,33 @@
+"""Words what a rollout has not verified. A reader gets its own gaps first, and one line on the limits of every run."""
+
+from __future__ import annotations
+
+from kafkaupgrade.rollout.state.accounts import list_doubts
+from kafkaupgrade.rollout.state.records import State
+from kafkaupgrade.rollout.verification.coverage import Limit, find_limit
+from kafkaupgrade.text.document import Item
+from kafkaupgrade.text.wording import format_all_nodes
+
+LIMITS_PAGE = "docs/reference/verification.md#limits-of-every-run"
+
+
+def list_gaps(state: State) -> list[str]:
+    """Return one sentence on each thing that was not verified, with its nodes."""
+    return list(_classify_gaps(state))
+
+
+def summarize_gaps(state: State) -> list[Item]:
+    """Return `list_gaps` for a reader."""
+    limits_by_sentence = _classify_gaps(state)
+    items = [Item(sentence) for sentence, limit in limits_by_sentence.items() if limit is None]
+    if labels := dict.fromkeys(limit.label for limit in Limit if limit in limits_by_sentence.values()):
+        items.append(Item(f"As in every run: {', '.join(labels)}. See {LIMITS_PAGE}"))
+    return items
+
+
+def _classify_gaps(state: State) -> dict[str, Limit | None]:
+    ids_by_gap: dict[str, list[int]] = {}
+    for node_id, gaps in list_doubts(state).items():
+        for gap in gaps:
+            ids_by_gap.setdefault(gap, []).append(node_id)
+    return {f"On {format_all_nodes(node_ids)}, {gap}.": find_limit(gap) for gap, node_ids in ids_by_gap.items()}
