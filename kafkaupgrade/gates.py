@@ -74,6 +74,17 @@ def check_health(
     return Assessment(situation, tuple(results))
 
 
+def check_listeners(facts: ClusterFacts, *, node_ids: Collection[int], names: Collection[str]) -> Assessment:
+    """Check that the inspection's clients could use these listeners, on each of these nodes that has them."""
+    if not isinstance(facts.log, Unknown):
+        _require_nodes(facts, node_ids)
+    ids = frozenset(node_ids)
+    situation = Situation(
+        facts, Goal(), health=HealthTerms(expected_ids=ids, examined_ids=ids, listener_names=tuple(names))
+    )
+    return Assessment(situation, tuple(rule_sets.apply_rules(rule_sets.LISTENER_CONDITIONS, situation)))
+
+
 def check_stop(
     facts: ClusterFacts,
     node_id: int | Collection[int],

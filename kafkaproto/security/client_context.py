@@ -7,7 +7,7 @@ each key gets its own context, and the client tries them in turn.
 from __future__ import annotations
 
 import ssl
-from collections.abc import Hashable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
@@ -31,6 +31,10 @@ class ClientContext(ssl.SSLContext):
     """
     certificates: Sequence[Certificate] = ()
     """The leaf certificates of all keys."""
+    certificate: Certificate | None = None
+    """The leaf certificate that this context presents."""
+    rebuild: Callable[[], ClientContext] | None = None
+    """Builds another context with the same keys, for a caller that must change its settings. None can be copied."""
 
     def __init__(self, protocol: int) -> None:
         # SSLContext takes the protocol in __new__.

@@ -73,6 +73,7 @@ class _ClientContextBuilder:
     def build(self) -> ClientContext:
         context = self._build_with_keys() if self._identities else self._build_without_key()
         context.warnings = tuple(self._warnings.values())
+        context.rebuild = self.build
         return context
 
     def _warn(self, setting: str, warning: str) -> None:
@@ -96,6 +97,7 @@ class _ClientContextBuilder:
             except ConfigError as error:
                 errors.append(error)
             else:
+                context.certificate = identity.chain[0]
                 contexts.append(context)
         if not contexts:
             raise errors[0]

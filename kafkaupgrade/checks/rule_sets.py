@@ -17,6 +17,7 @@ from kafkaupgrade.checks.rules import (
     configs,
     conversion,
     features,
+    listeners,
     min_isr,
     node_files,
     nodes,
@@ -81,6 +82,9 @@ HEALTH_CONDITIONS = (
 
 SERVICE_CONDITIONS = (service.directories_have_space, service.coordinators_serve)
 """The additional rules of ``health`` for the nodes of ``--node-id``."""
+
+LISTENER_CONDITIONS = (listeners.listeners_serve_clients,)
+"""The rules of ``health --only-listener``."""
 
 START_INVARIANTS = (
     startup.log_can_be_replayed,
@@ -165,6 +169,7 @@ def list_all_rules() -> list[Rule]:
     """Return every rule once, for the documentation."""
     rules = [completeness.facts_were_readable, startup.migration_is_finalized, *INVARIANTS, *STOP_EVIDENCE]
     rules += [*_UPGRADE_RULES, *_DOWNGRADE_RULES, *_STATE_RULES, *HEALTH_CONDITIONS, *SERVICE_CONDITIONS]
+    rules += LISTENER_CONDITIONS
     return list(dict.fromkeys(rules))
 
 

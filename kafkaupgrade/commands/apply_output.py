@@ -124,6 +124,7 @@ def _iter_progress_lines(event: Event, now: datetime) -> Iterator[str]:
         yield f"{_INDENT}{section.title}:"
         for item in section.items:
             yield from document.wrap_paragraph(item.text, document.WIDTH, f"{_INDENT}- ")
+            yield from (f"{_INDENT}    {visible(command)}" for command in item.commands)
 
 
 def ask_operator(_outlook: str) -> bool:

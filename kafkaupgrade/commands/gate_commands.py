@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.tools.arguments import int32
-from kafkaproto.tools.runner import ToolError
+from kafkaproto.tools.runner import ToolError, apply_connection_options, read_config
 from kafkaupgrade.commands import upgrade_options
 from kafkaupgrade.facts import gate_terms
-from kafkaupgrade.facts.gate_terms import UNSEEN_DIRECTORIES, UNSEEN_TOPICS, Tolerances
+from kafkaupgrade.facts.gate_terms import ONLY_LISTENER, UNSEEN_DIRECTORIES, UNSEEN_TOPICS, Tolerances
 
 if TYPE_CHECKING:
     from kafkaupgrade.assessment import Assessment
@@ -71,6 +71,15 @@ def add_health_options(parser: argparse.ArgumentParser) -> None:
         help="do not require free space or working coordinators, as in a rollback",
     )
     parser.add_argument(
+        ONLY_LISTENER,
+        metavar="NAME=FILE",
+        type=_parse_listener,
+        action="append",
+        default=[],
+        help="check only that a client with these properties can use this listener of each --node-id, as a --verify "
+        "of apply; a node without the listener passes; may be repeated",
+    )
+    parser.add_argument(
         "--stable-for",
         metavar="SECONDS",
         type=parse_seconds,
@@ -111,6 +120,14 @@ def _parse_ids(text: str) -> list[int]:
     return [int32(entry.strip()) for entry in text.split(",")]
 
 
+def _parse_listener(text: str) -> tuple[str, str]:
+    name, _, path = text.partition("=")
+    if not name or not path:
+        raise argparse.ArgumentTypeError(f"expected a listener's name and a client's properties, not {text!r}")
+    # Kafka compares the names of listeners in upper case.
+    return name.upper(), path
+
+
 def _parse_unseen(text: str) -> list[int | str]:
     entries = [entry.strip() for entry in text.split(",")]
     try:
@@ -139,7 +156,12 @@ async def run_gate(options: argparse.Namespace) -> Assessment:
 
     check = build_check(options)
     inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=gate_terms.LEADER_WAIT_S)
-    if options.command == "health" and not options.accept_impaired:
+    if options.command == "health" and options.only_listener:
+        inputs["listener_node_ids"] = options.node_id
+        inputs["listener_clients"] = {
+            name: apply_connection_options(read_config(path, PROGRAM), options) for name, path in options.only_listener
+        }
+    elif options.command == "health" and not options.accept_impaired:
         inputs["coordinator_ids"] = options.node_id
     with upgrade_options.show_inspection(None, inputs, PROGRAM) as callbacks:
         if not options.wait and not options.stable_for:
@@ -176,7 +198,23 @@ async def run_gate(options: argparse.Namespace) -> Assessment:
 
 def build_check(options: argparse.Namespace) -> Callable[[ClusterFacts], Assessment]:
     """Return the check that a gate applies in each round. Raises ``GoalError`` or ``ToolError``."""
-    return _build_health_check(options) if options.command == "health" else _build_stop_check(options)
+    if options.command != "health":
+        return _build_stop_check(options)
+    return _build_listener_check(options) if options.only_listener else _build_health_check(options)
+
+
+def _build_listener_check(options: argparse.Namespace) -> Callable[[ClusterFacts], Assessment]:
+    from kafkaupgrade.gates import check_listeners
+
+    if not options.node_id:
+        raise ToolError(f"{ONLY_LISTENER} needs --node-id")
+    for option, value in (("--release-version", options.release_version), ("--expect-nodes", options.expect_nodes)):
+        if value:
+            raise ToolError(f"{ONLY_LISTENER} would not check {option}, so run health again for that")
+    names = [name for name, _ in options.only_listener]
+    if len(set(names)) < len(names):
+        raise ToolError(f"{ONLY_LISTENER} takes one file for each listener, so run health again for a further client")
+    return partial(check_listeners, node_ids=options.node_id, names=names)
 
 
 def _build_health_check(options: argparse.Namespace) -> Callable[[ClusterFacts], Assessment]:

@@ -15,6 +15,8 @@ LEADER_WAIT_S = 10.0
 DEFAULT_WAIT_S = 600
 """How long the gates of a plan wait."""
 
+ONLY_LISTENER = "--only-listener"
+
 # The entries of ``--accept-unseen`` besides node ids.
 UNSEEN_TOPICS = "topics"
 UNSEEN_DIRECTORIES = "directories"
@@ -49,5 +51,7 @@ class HealthTerms:
     release_ids: frozenset[int] = frozenset()
     examined_ids: frozenset[int] = frozenset()
     """The nodes that must have free space and working coordinators."""
+    listener_names: tuple[str, ...] = ()
+    """The listeners of ``examined_ids``, if the check is about those alone."""
     old_processes: Mapping[int, ProcessIdentity] = field(default_factory=dict)
     """The processes that must have been replaced by new ones, by node id."""

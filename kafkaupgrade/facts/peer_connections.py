@@ -105,7 +105,7 @@ def read_connection(properties: Properties | Unknown, channel: Channel) -> PeerC
     """Return how a node with these configs connects on the channel."""
     if isinstance(properties, Unknown):
         return properties
-    listener = read_listener_name(properties) if channel is Channel.CONTROLLER else _read_broker_listener(properties)
+    listener = read_listener_name(properties) if channel is Channel.CONTROLLER else read_broker_listener(properties)
     if isinstance(listener, Unknown):
         return listener
     protocol = _read_protocol(properties, listener, channel)
@@ -120,7 +120,7 @@ def read_connection(properties: Properties | Unknown, channel: Channel) -> PeerC
     return PeerConnection(listener, protocol, mechanism, _read_credential(properties, listener, mechanism))
 
 
-def _read_broker_listener(properties: Properties) -> str | Unknown:
+def read_broker_listener(properties: Properties) -> str | Unknown:
     """Return the name of the inter-broker listener, which defaults to the name of the inter-broker protocol."""
     setting = INTER_BROKER_LISTENER if properties.get(INTER_BROKER_LISTENER, "") != "" else INTER_BROKER_PROTOCOL
     name = read_setting(properties, setting, default=_PLAINTEXT)

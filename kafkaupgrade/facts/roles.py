@@ -9,7 +9,7 @@ from typing import Literal
 
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.addresses import Address
-from kafkaupgrade.facts.service import Coordinators, Volume
+from kafkaupgrade.facts.service import Coordinators, ListenerAttempt, Volume
 from kafkaupgrade.facts.unknown import Unknown
 
 Ranges = Mapping[str, tuple[int, int]]
@@ -89,6 +89,8 @@ class Broker:
     """The names and values of the stored numbers and flags that it does not run with, if it was asked."""
     coordinators: Coordinators | Unknown | None = None
     """The state of its group and transaction coordinators, or ``None`` if it was not asked."""
+    listener_attempts: tuple[ListenerAttempt, ...] = ()
+    """The results of the clients that the operator has given for its listeners."""
     hidden_topics: frozenset[str] | Unknown = frozenset()
     """The topics in its log directories that the source does not describe."""
     reported_min_isr: int | Unknown | None = None

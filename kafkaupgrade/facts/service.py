@@ -42,6 +42,15 @@ def _format_size(size: int) -> str:
     return f"{mebibytes:,} MiB" if mebibytes < 10 * 1024 else f"{mebibytes // 1024:,} GiB"
 
 
+class ListenerAttempt(NamedTuple):
+    """The result of the operator's client at one listener of a broker."""
+
+    name: str
+    failure: str | None = None
+    has_confirmed_id: bool = False
+    """Whether the broker that responded has shown its id, which needs a permission that few clients have."""
+
+
 class Coordinators(NamedTuple):
     """The state of one broker's group and transaction coordinators."""
 

@@ -59,6 +59,9 @@ class Inputs:
     """
     coordinator_ids: Collection[int] = ()
     """The brokers whose coordinators are asked, so that `check_health` judges those of its ``node_ids``."""
+    listener_clients: Mapping[str, ClientConfig] = field(default_factory=dict)
+    """The clients that ask the brokers ``listener_node_ids``, by the name of the only listener that each may use."""
+    listener_node_ids: Collection[int] = ()
     leader_wait_s: float = math.inf
     """How long to wait for a leader before reporting without one, at most ``default.api.timeout.ms``."""
     connect: Connector = open_stream

@@ -29,6 +29,7 @@ from kafkaupgrade.inspection.command_options import choose_registered_addresses
 from kafkaupgrade.inspection.coordinators import add_coordinators
 from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.inspection.inspection_state import InspectionState
+from kafkaupgrade.inspection.listeners import add_listener_attempts
 from kafkaupgrade.inspection.log_follower import UnreadableLogError
 from kafkaupgrade.inspection.log_history import LogHistory
 from kafkaupgrade.inspection.log_inspection import LogInspection
@@ -155,6 +156,8 @@ class ClusterInspector:
             facts = await self._observe()
         if self._inputs.coordinator_ids:
             facts = await add_coordinators(facts, self._get_broker_discovery(facts), self._inputs.coordinator_ids)
+        if clients := self._inputs.listener_clients:
+            facts = await add_listener_attempts(facts, self._inputs.listener_node_ids, clients, self._inputs.connect)
         if self._inputs.for_gate:
             return facts
         facts = await add_unapplied_configs(facts, self._get_broker_discovery(facts))

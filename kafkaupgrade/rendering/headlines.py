@@ -7,6 +7,7 @@ from collections.abc import Callable, Collection
 from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.checks.blocker_report import OBSTACLES_MAX
 from kafkaupgrade.checks.findings import Severity
+from kafkaupgrade.facts.gate_terms import HealthTerms
 from kafkaupgrade.facts.outcome import Outcome
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.text.wording import (
@@ -27,8 +28,12 @@ def describe_verdict(assessment: Assessment) -> str:
     """State the outcome, which the exit code also has."""
     if assessment.situation.stopped_ids:
         return _describe_stop_verdict(assessment.situation.stopped_ids, assessment.outcome)
-    if assessment.situation.health is not None:
-        return _describe_health_verdict(assessment)
+    if (terms := assessment.situation.health) is not None:
+        return (
+            _describe_listener_verdict(assessment, terms)
+            if terms.listener_names
+            else _describe_health_verdict(assessment)
+        )
 
     if assessment.outcome is Outcome.PASSED:
         result = "not blocked"
@@ -53,6 +58,23 @@ def _describe_stop_verdict(node_ids: Collection[int], outcome: Outcome) -> str:
     if outcome is Outcome.BLOCKED:
         return f"Do not stop {nodes}{together} now."
     return f"{capitalize(nodes)} {verb} not known to be safe to stop{together}: the check is incomplete."
+
+
+def _describe_listener_verdict(assessment: Assessment, terms: HealthTerms) -> str:
+    if assessment.outcome is Outcome.BLOCKED:
+        return "A listener does not serve its client."
+    if assessment.outcome is Outcome.INCOMPLETE:
+        return "A listener is not known to serve its client: the check is incomplete."
+
+    sentences = []
+    for node_id in sorted(terms.examined_ids):
+        broker = assessment.situation.facts.brokers.get(node_id)
+        served_names = [] if broker is None else [attempt.name for attempt in broker.listener_attempts]
+        if served_names:
+            sentences.append(f"Node {node_id} serves its client at {format_names('listener', served_names)}.")
+        if missing_names := [name for name in terms.listener_names if name not in served_names]:
+            sentences.append(f"Node {node_id} has no {format_names('listener', missing_names)}.")
+    return " ".join(sentences)
 
 
 def _describe_health_verdict(assessment: Assessment) -> str:

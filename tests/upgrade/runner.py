@@ -19,6 +19,7 @@ from .client_cases import CLIENT_CHECKS
 from .cluster import Cluster
 from .fallback import FALLBACK_CHECKS
 from .gates import GATE_CHECKS
+from .listener_cases import LISTENER_CHECKS
 from .peer_cases import PEER_CHECKS
 from .random_clusters import make_random_cases
 from .reports import REPORT_CHECKS
@@ -44,6 +45,7 @@ def list_checks(seed, random_count):
         | SABOTAGE_CHECKS
         | STABILITY_CHECKS
         | SERVICE_CHECKS
+        | LISTENER_CHECKS
         | START_CHECKS
         | PEER_CHECKS
         | random_cases

@@ -6,10 +6,10 @@ import re
 from collections import Counter
 from collections.abc import Mapping
 
+from kafkaupgrade.facts.endpoints import is_loopback, normalize_host
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.rendering.node_table import list_hosts
-from kafkaupgrade.rollout.cluster.endpoints import is_loopback, normalize_host
 
 _PLAIN_HOST = re.compile(r"[A-Za-z0-9_:][A-Za-z0-9_.:-]*")
 """Neither a program nor the remote shell of ssh reads anything else into such a name."""

@@ -1,25 +1,35 @@
-"""Tries a listener as a new client would, but without credentials: neither SASL nor a client certificate."""
+"""Tries a listener as a new client would. It may present the run's certificate, but never sends SASL credentials.
+
+A certificate is no secret, and its proof holds for one handshake. So any server may see it, and no chain is verified:
+each listener's clients have their own trust stores.
+"""
 
 from __future__ import annotations
 
+import math
 import ssl
-from collections.abc import Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from contextlib import asynccontextmanager
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from enum import StrEnum
-from fnmatch import fnmatchcase
-from functools import cache
+from functools import cache, lru_cache, partial
 
 import trio
-from cryptography import x509
 
 from kafkaproto.client import ClientError
 from kafkaproto.client.connect import describe_os_error
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.tls import with_tls
-from kafkaproto.kraft.metadata.registrations import Endpoint
-from kafkaproto.protocol.addresses import Address, AddressMap
+from kafkaproto.messages import SaslHandshakeRequest, SaslHandshakeResponse
+from kafkaproto.protocol.addresses import AddressMap
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.security.client_context import ClientContext
+from kafkaupgrade.facts.endpoints import SASL_PROTOCOLS, TLS_PROTOCOLS
+from kafkaupgrade.facts.listeners import Listener
 from kafkaupgrade.inspection.inputs import Inputs
-from kafkaupgrade.rollout.cluster.endpoints import TLS_PROTOCOLS, is_address, normalize_host
+from kafkaupgrade.inspection.listeners import confirm_listener, require_broker_apis
+from kafkaupgrade.rollout.cluster.tls_offers import CIPHERS, find_date_defect, find_name_defect, read_offer
 
 CONNECTION_S = 3
 """A firewall may drop the packets for some listeners, and each restart waits this long for those."""
@@ -28,120 +38,190 @@ _RESPONSE_S = 10
 
 
 class ListenerStage(StrEnum):
-    """What a client without credentials can find out about a listener."""
+    """What a probe can find out about a listener."""
 
     OWN_ADDRESS = "own-address"
     """No other node advertises its endpoint."""
+    OWN_LISTENER = "own-listener"
+    """Nothing shows that its endpoint leads to another listener."""
     CONNECTION = "connection"
     NAMES = "names"
     DATES = "dates"
     API_VERSIONS = "api-versions"
+    """It responds to a client without a certificate."""
+    CLIENT_CERTIFICATE = "client-certificate"
+    """It responds to a client with the run's certificate. This is tried only if it asks for one."""
 
 
-StageResults = Mapping[ListenerStage, str | None]
-"""The reason why each stage of a listener has failed, or ``None`` if it has passed."""
+@dataclass
+class ProbeResult:
+    """What one listener has shown."""
+
+    listener: Listener
+    stages: dict[ListenerStage, str | None]
+    """The reason why each stage that was tried has failed, or ``None`` if it has passed."""
+    mechanisms: list[str] | None = None
+    """Its SASL mechanisms, if it has listed them."""
+    issuer: str | None = None
+    """The issuer of its own certificate."""
+    authorities: list[str] = field(default_factory=list)
+    client_issuer: str | None = None
+    """The issuer of the certificate that it has accepted, unless a program has built the run's TLS context."""
+
+    @classmethod
+    def without_probe(cls, listener: Listener) -> ProbeResult:
+        """Return the stages that need no connection."""
+        stages = {
+            ListenerStage.OWN_ADDRESS: listener.node_conflict,
+            ListenerStage.OWN_LISTENER: listener.listener_conflict,
+        }
+        return cls(listener, stages)
+
+    @property
+    def passed(self) -> list[ListenerStage]:
+        """The stages that have passed."""
+        return [stage for stage, reason in self.stages.items() if reason is None]
+
+    @property
+    def has_responded(self) -> bool:
+        """Whether it has responded to a request."""
+        return ListenerStage.API_VERSIONS in self.passed or ListenerStage.CLIENT_CERTIFICATE in self.passed
+
+    @property
+    def asks_for_certificate(self) -> bool:
+        """Whether it seems to request or require a client certificate."""
+        rejects_anonymous = self.issuer is not None and ListenerStage.API_VERSIONS not in self.passed
+        return bool(self.authorities) or rejects_anonymous
 
 
-async def probe_listeners(inputs: Inputs, endpoints: Mapping[str, Endpoint]) -> dict[str, StageResults]:
+async def probe_listeners(inputs: Inputs, listeners: Iterable[Listener]) -> dict[str, ProbeResult]:
     """Try all these listeners at once, through ``--connect-to``. Returns their results by name."""
-    results: dict[str, StageResults] = {name: {} for name in endpoints}
-
-    async def probe(name: str) -> None:
-        results[name] = await _probe(inputs, endpoints[name])
-
+    results = {listener.name: ProbeResult.without_probe(listener) for listener in listeners}
     async with trio.open_nursery() as nursery:
-        for name in endpoints:
-            nursery.start_soon(probe, name)
+        for result in results.values():
+            nursery.start_soon(_Probe(inputs, result).run, name=probe_listeners)
     return results
 
 
-async def _probe(inputs: Inputs, endpoint: Endpoint) -> StageResults:
-    address = Address(endpoint.host, endpoint.port)
-    has_tls = endpoint.security_protocol in TLS_PROTOCOLS
-    certificate_stages = [ListenerStage.NAMES, ListenerStage.DATES] if has_tls else []
-    stages = [ListenerStage.CONNECTION, *certificate_stages, ListenerStage.API_VERSIONS]
-    results: dict[ListenerStage, str | None] = {}
-    reason = None
+class _Probe:
+    """Fills in the result of one listener."""
+
+    def __init__(self, inputs: Inputs, result: ProbeResult) -> None:
+        self._inputs = inputs
+        self._result = result
+        self._listener = result.listener
+
+    async def run(self) -> None:
+        stages = self._result.stages
+        has_tls = self._listener.protocol in TLS_PROTOCOLS
+        if has_tls and (reason := await _find_failure(self._read_offer)):
+            stages.setdefault(ListenerStage.CONNECTION, reason)
+            stages |= {ListenerStage.NAMES: reason, ListenerStage.DATES: reason}
+        if stages.get(ListenerStage.CONNECTION) is not None:
+            return
+
+        reason = await _find_failure(partial(self._ask, _make_anonymous_context() if has_tls else None))
+        stages.setdefault(ListenerStage.CONNECTION, reason)
+        stages[ListenerStage.API_VERSIONS] = reason
+        if has_tls and (reason is not None or self._result.authorities):
+            await self._present_certificates()
+
+    @asynccontextmanager
+    async def _connect(self) -> AsyncIterator[trio.abc.Stream]:
+        address = self._listener.address
+        if address.is_wildcard:
+            raise OSError("its host is unknown")
+        with trio.fail_after(CONNECTION_S):
+            stream = await self._inputs.connect(AddressMap.parse(self._inputs.config.connect_to).to_local(address))
+        self._result.stages[ListenerStage.CONNECTION] = None
+        try:
+            yield stream
+        finally:
+            await trio.aclose_forcefully(stream)
+
+    async def _read_offer(self) -> None:
+        result = self._result
+        host = self._listener.address.host
+        async with self._connect() as stream:
+            offer = await read_offer(stream, host)
+        result.stages[ListenerStage.NAMES] = find_name_defect(offer, host)
+        result.stages[ListenerStage.DATES] = find_date_defect(offer, datetime.now(UTC))
+        result.issuer = offer.issuer
+        result.authorities = offer.authorities
+
+    async def _present_certificates(self) -> None:
+        """Try the keys for the listener's role until one is accepted, or those for the other role if it has none."""
+        of_brokers = _list_key_contexts(self._inputs.for_brokers.tls)
+        of_controllers = _list_key_contexts(self._inputs.for_controllers.tls)
+        of_role = of_brokers if self._listener.is_for_brokers else of_controllers
+        for context in of_role or of_brokers or of_controllers:
+            reason = await _find_failure(partial(self._ask, context))
+            self._result.stages[ListenerStage.CLIENT_CERTIFICATE] = reason and f"with the run's certificate, {reason}"
+            if reason is None:
+                if isinstance(context, ClientContext) and context.certificate is not None:
+                    self._result.client_issuer = context.certificate.issuer.rfc4514_string()
+                return
+
+    async def _ask(self, context: ssl.SSLContext | None) -> None:
+        """Send ApiVersions, and then find out which listener has responded."""
+        address = self._listener.address
+        async with self._connect() as stream:
+            connection = Connection(stream if context is None else await with_tls(stream, address, context), address)
+            await connection.handshake()
+            try:
+                await self._identify(connection)
+            except ClientError as error:
+                self._result.stages[ListenerStage.OWN_LISTENER] = self._listener.listener_conflict or str(error)
+
+    async def _identify(self, connection: Connection) -> None:
+        listener = self._listener
+        if listener.is_for_brokers:
+            require_broker_apis(connection)
+        if listener.protocol in SASL_PROTOCOLS:
+            # The request names no mechanism, so the listener rejects it and lists its own.
+            response = await connection.request(SaslHandshakeRequest(), SaslHandshakeResponse)
+            if response.error_code != ErrorCode.UNSUPPORTED_SASL_MECHANISM:
+                raise ClientError("the listener that responds there does not use SASL")
+            self._result.mechanisms = sorted(response.mechanisms)
+        elif listener.is_for_brokers:
+            await confirm_listener(connection, listener, math.inf)
+
+
+async def _find_failure(attempt: Callable[[], Awaitable[None]]) -> str | None:
     try:
-        await _pass_stages(inputs, address, results, has_tls=has_tls)
+        with trio.fail_after(CONNECTION_S + _RESPONSE_S):
+            await attempt()
     except trio.TooSlowError:
-        reason = "it did not respond in time"
+        return "it did not respond in time"
     except OSError as error:
-        reason = describe_os_error(error)
+        return describe_os_error(error)
     except trio.BrokenResourceError:
-        reason = "it closed the connection during the TLS handshake"
+        return "it closed the connection during the TLS handshake"
     except ClientError as error:
-        reason = str(error)
-    return {stage: results.get(stage, reason) for stage in stages}
-
-
-async def _pass_stages(
-    inputs: Inputs, address: Address, results: dict[ListenerStage, str | None], *, has_tls: bool
-) -> None:
-    """Add the result of each stage that is reached."""
-    if address.is_wildcard:
-        raise OSError("its host is unknown")
-    with trio.fail_after(CONNECTION_S):
-        stream = await inputs.connect(AddressMap.parse(inputs.config.connect_to).to_local(address))
-    results[ListenerStage.CONNECTION] = None
-    try:
-        with trio.fail_after(_RESPONSE_S):
-            if has_tls:
-                stream = await with_tls(stream, address, _make_tls_context())
-                assert isinstance(stream, trio.SSLStream)
-                results |= check_certificate(stream.getpeercert(binary_form=True), address.host, datetime.now(UTC))
-            await Connection(stream, address).handshake()
-        results[ListenerStage.API_VERSIONS] = None
-    finally:
-        await trio.aclose_forcefully(stream)
+        return str(error)
+    return None
 
 
 @cache
-def _make_tls_context() -> ssl.SSLContext:
-    """Accept any chain, since each listener's clients have their own trust store, and nothing secret is sent."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+def _make_anonymous_context() -> ssl.SSLContext:
+    return _accept_any_server(ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
+
+
+@lru_cache(maxsize=2)
+def _list_key_contexts(context: ssl.SSLContext | None) -> list[ssl.SSLContext]:
+    """Return a context for each key of a client. One that a program has built can only be used as it is."""
+    if context is None:
+        return []
+    if not isinstance(context, ClientContext) or context.rebuild is None:
+        return [context]
+    if context.certificate is None:
+        return []
+    rebuilt = context.rebuild()
+    return list(map(_accept_any_server, (rebuilt, *rebuilt.other_keys)))
+
+
+def _accept_any_server(context: ssl.SSLContext) -> ssl.SSLContext:
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
-    # Python's defaults are stricter than Java's.
-    context.set_ciphers("DEFAULT:@SECLEVEL=1")
+    context.set_ciphers(CIPHERS)
     return context
-
-
-def check_certificate(der: bytes | None, host: str, now: datetime) -> dict[ListenerStage, str | None]:
-    """Judge the names and the dates of a certificate as Kafka's Java client does."""
-    try:
-        certificate = x509.load_der_x509_certificate(der or b"")
-        names = _list_names(certificate)
-    except (ValueError, x509.DuplicateExtension, x509.InvalidVersion, x509.UnsupportedGeneralNameType):
-        return dict.fromkeys([ListenerStage.NAMES, ListenerStage.DATES], "its certificate cannot be parsed")
-
-    results: dict[ListenerStage, str | None] = {ListenerStage.NAMES: None, ListenerStage.DATES: None}
-    if not any(_matches(name, normalize_host(host)) for name in names):
-        results[ListenerStage.NAMES] = f"its certificate is for {', '.join(names[:5]) or 'no host'}, not for {host}"
-    if now > certificate.not_valid_after_utc:
-        results[ListenerStage.DATES] = f"its certificate expired at {certificate.not_valid_after_utc:%F %R} UTC"
-    elif now < certificate.not_valid_before_utc:
-        results[ListenerStage.DATES] = (
-            f"its certificate is not valid before {certificate.not_valid_before_utc:%F %R} UTC"
-        )
-    return results
-
-
-def _list_names(certificate: x509.Certificate) -> list[str]:
-    """Return the hosts of a certificate. Its common name counts only if it has no DNS name, and never as an address."""
-    try:
-        alternatives = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
-    except x509.ExtensionNotFound:
-        alternatives = x509.SubjectAlternativeName([])
-    common_names = [str(name.value) for name in certificate.subject.get_attributes_for_oid(x509.NameOID.COMMON_NAME)]
-    host_names = alternatives.get_values_for_type(x509.DNSName) or common_names
-    addresses = map(str, alternatives.get_values_for_type(x509.IPAddress))
-    return [*(name for name in host_names if not is_address(name)), *addresses]
-
-
-def _matches(name: str, host: str) -> bool:
-    """Match label by label, since a wildcard stands for no dot."""
-    if is_address(host):
-        return normalize_host(name) == host
-    patterns, labels = normalize_host(name).split("."), host.split(".")
-    return len(patterns) == len(labels) and all(map(fnmatchcase, labels, patterns))

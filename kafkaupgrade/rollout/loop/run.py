@@ -35,6 +35,7 @@ from kafkaupgrade.rollout.loop.misplaced_options import review_command
 from kafkaupgrade.rollout.loop.observation import Observation, observe, try_observation
 from kafkaupgrade.rollout.loop.restarts import Restarts
 from kafkaupgrade.rollout.loop.resumption import can_replan_first, check_pending, finish_pending
+from kafkaupgrade.rollout.verification.authentication import offer_operator_check
 from kafkaupgrade.rollout.verification.gates import (
     check_irreversible_step,
     pass_health_gate,
@@ -184,9 +185,12 @@ class Run:
         return observation
 
     async def _try_operator_check(self, context: RunContext, observation: Observation) -> None:
-        """Run ``--verify`` before the first restart. An unfinished one may be the very cause of a failure."""
+        """Run ``--verify`` before the first restart, or else say where one is needed."""
         requests = opening.list_requests(context, observation)
-        if requests and not context.state.pending:
+        if context.verifier is None:
+            await offer_operator_check(context, observation.plan.situation, [request.node_id for request in requests])
+        # An unfinished restart may be the very cause of a failure.
+        elif requests and not context.state.pending:
             await self._restarts.operator_check.run_before_first_restart(requests[0])
 
     async def _approve_new_plan(self) -> Event | None:

@@ -19,7 +19,7 @@ from kafkaproto.constants import SecurityProtocol
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.schema.config_facts import listener_suffix
 from kafkaproto.secrets import HIDDEN
-from kafkaupgrade.rollout.cluster.endpoints import SASL_PROTOCOLS, TLS_PROTOCOLS, is_loopback, read_endpoints
+from kafkaupgrade.facts.endpoints import SASL_PROTOCOLS, TLS_PROTOCOLS, is_loopback, read_endpoints
 
 Values = Mapping[str, str]
 

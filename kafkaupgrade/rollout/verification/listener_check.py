@@ -1,57 +1,57 @@
-"""Verifies that each listener responds as well as before the restart. The gates use only one listener of a node."""
+"""Verifies that each listener serves its clients as before the restart. The gates use only one listener of a node."""
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Mapping
-from collections.abc import Set as AbstractSet
-from typing import TypedDict
+from collections import Counter
+from collections.abc import Mapping
+from typing import NotRequired, TypedDict
 
 from kafkaproto.config import node_listeners
-from kafkaproto.kraft.metadata.registrations import Endpoint
-from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.facts.listeners import Listener, list_listeners
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.rollout.approval.acceptances import LISTENER
-from kafkaupgrade.rollout.cluster.endpoints import SASL_PROTOCOLS, list_endpoints, normalize_host
-from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, StageResults, probe_listeners
-from kafkaupgrade.rollout.context import RunContext
+from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResult, probe_listeners
 from kafkaupgrade.rollout.errors import RESUME, StepError
+from kafkaupgrade.rollout.events import EventKind
+from kafkaupgrade.rollout.verification.authentication import explain_silence, note_authentication
 from kafkaupgrade.rollout.verification.check import Check, RestartedNode, StoppingNode
+from kafkaupgrade.rollout.verification.coverage import Limit
 from kafkaupgrade.rollout.verification.retries import retry_check
 from kafkaupgrade.text.wording import format_names
 
+_ACTIVITY = "Trying its listeners."
+
+
+class ListenerTerms(TypedDict):
+    """What the clients of a listener are configured for, as in `ProbeResult`."""
+
+    protocol: str
+    is_for_brokers: bool
+    mechanisms: list[str] | None
+    issuer: str | None
+    authorities: list[str]
+
 
 class ListenerRecord(TypedDict):
-    """The stages that each listener has passed, by its name."""
+    """The stages that each listener has passed, and its terms, by its name."""
 
     listeners: dict[str, list[ListenerStage]]
+    terms: NotRequired[dict[str, ListenerTerms]]
 
 
-def _select_passed(results: Mapping[str, StageResults]) -> ListenerRecord:
-    passed = {name: [stage for stage in stages if stages[stage] is None] for name, stages in results.items()}
-    return ListenerRecord(listeners=passed)
-
-
-async def _try_endpoints(
-    context: RunContext, member: Member, members: Iterable[Member], probed_names: Container[str]
-) -> dict[str, StageResults]:
-    """Probe these listeners of a node, and compare all its endpoints with those of the other nodes."""
-    endpoints = list_endpoints(member)
-    results = await probe_listeners(
-        context.inputs, {name: endpoints[name] for name in endpoints if name in probed_names}
-    )
-    # The listener of another node would pass every probe.
-    others = [other for other in members if other.node_id != member.node_id and not other.has_down_role]
-    owner_ids = {_normalize(endpoint): other.node_id for other in others for endpoint in list_endpoints(other).values()}
-    for name, endpoint in endpoints.items():
-        owner_id = None if _normalize(endpoint).is_wildcard else owner_ids.get(_normalize(endpoint))
-        reason = None if owner_id is None else f"node {owner_id} advertises the same address"
-        results[name] = {ListenerStage.OWN_ADDRESS: reason, **results.get(name, {})}
-    return results
-
-
-def _normalize(endpoint: Endpoint) -> Address:
-    return Address(normalize_host(endpoint.host), endpoint.port)
+def _build_record(results: Mapping[str, ProbeResult]) -> ListenerRecord:
+    terms = {
+        name: ListenerTerms(
+            protocol=result.listener.protocol.name,
+            is_for_brokers=result.listener.is_for_brokers,
+            mechanisms=result.mechanisms,
+            issuer=result.issuer,
+            authorities=result.authorities,
+        )
+        for name, result in results.items()
+    }
+    return ListenerRecord(listeners={name: result.passed for name, result in results.items()}, terms=terms)
 
 
 class ListenerCheck(Check[ListenerRecord]):
@@ -62,113 +62,181 @@ class ListenerCheck(Check[ListenerRecord]):
 
     def __init__(self, node: RestartedNode) -> None:
         super().__init__(node)
-        context = node.context
-        self._before = before = {} if self.before is None else self.before["listeners"]
-        self._required = {
-            name: stages
-            for name, stages in before.items()
-            if stages and not context.acceptances.includes(LISTENER, name)
-        }
-        self._endpoints: Mapping[str, Endpoint] = {}
-        self._results: Mapping[str, StageResults] = {}
+        self._old_stages = {} if self.before is None else self.before["listeners"]
+        self._old_terms = {} if self.before is None else self.before.get("terms", {})
+        self._judged_names = [
+            name for name in self._old_stages if not node.context.acceptances.includes(LISTENER, name)
+        ]
+        self._member: Member | None = None
+        self._results: dict[str, ProbeResult] = {}
 
     @classmethod
     async def record(cls, node: StoppingNode) -> ListenerRecord:
         """Try each listener."""
-        member = node.member
-        with node.context.clock.wait("Trying its listeners.", node.node_id):
-            results = await _try_endpoints(node.context, member, node.members.values(), list_endpoints(member))
-        return _select_passed(results)
+        listeners = list_listeners(node.member, node.members.values())
+        with node.context.clock.wait(_ACTIVITY, node.node_id):
+            return _build_record(await probe_listeners(node.context.inputs, listeners.values()))
 
     def record_verified(self, facts: ClusterFacts) -> ListenerRecord | None:
         """Return the results of the last attempt."""
-        return _select_passed(self._results) if self._results else None
+        return _build_record(self._results) if self._results else None
 
     async def compare(self, facts: ClusterFacts) -> None:
-        """Raise ``StepError`` unless each stage that passed before does so again. A load balancer may take a while."""
-        context = self._context
-        node_id = self._node_id
+        """Wait until each stage that passed before does so again. A load balancer may take a while."""
         if self.before is None:
             return
-        if not self._node.expected_configs.isdisjoint([node_listeners.LISTENERS, node_listeners.ADVERTISED]):
-            member = self._get_members().get(node_id)
-            present = {} if member is None else list_endpoints(member)
-            self._required = {name: stages for name, stages in self._required.items() if name in present}
-        reasons = await retry_check(context, self._try_listeners, "Trying its listeners.", node_id, self._node.on_round)
-        if reasons:
-            names = [name for name in self._required if self._find_defect(name)] or list(self._required)
-            raise StepError(
-                f"Node {node_id} no longer serves {format_names('listener', names)}.",
-                reasons,
-                node_id=node_id,
-                remedy=f"Repair the address, the certificate or the route, and {RESUME}.",
-                condition="If the change is intended, or only this machine cannot reach the listener",
-                accept=[f"{LISTENER}={','.join(names)}"],
-            )
-        self._note_results()
+        if reasons := await retry_check(self._context, self._try, _ACTIVITY, self._node_id, self._node.on_round):
+            raise self._build_failure(reasons)
+        if not self._old_stages:
+            self._coverage.add_gap(self.name, "that needs CLUSTER_ACTION or DESCRIBE_CONFIGS")
+        else:
+            self._note_results()
 
-    def _get_members(self) -> Mapping[int, Member]:
+    def _build_failure(self, reasons: list[str]) -> StepError:
+        names = list(filter(self._find_defect, self._judged_names)) or self._judged_names
+        for name in names:
+            reasons += [f"Listener {name} {change}." for change in self._list_changes_of_trust(name)]
+        return StepError(
+            f"Node {self._node_id} no longer serves {format_names('listener', names)}.",
+            reasons,
+            node_id=self._node_id,
+            remedy=f"Repair the listener's configs, its stores or the route, and {RESUME}.",
+            condition="If the change is intended, or only this machine cannot reach the listener",
+            accept=[f"{LISTENER}={','.join(names)}"],
+        )
+
+    async def _try(self) -> list[str]:
+        """Return the defects. Raises ``StepError`` if no wait can repair one."""
         assert self._context.last_facts is not None
-        return self._context.list_members(self._context.last_facts)
-
-    async def _try_listeners(self) -> list[str]:
-        members = self._get_members()
-        member = members.get(self._node_id)
-        if member is None:
+        members = self._context.list_members(self._context.last_facts)
+        self._member = members.get(self._node_id)
+        if self._member is None:
             return [f"Node {self._node_id} is not listed."]
-        self._endpoints = list_endpoints(member)
-        reachable = [name for name, stages in self._required.items() if ListenerStage.CONNECTION in stages]
-        self._results = await _try_endpoints(self._context, member, members.values(), probed_names=reachable)
-        return list(filter(None, map(self._find_defect, self._required)))
+        listeners = list_listeners(self._member, members.values())
+        judged = [listeners[name] for name in self._judged_names if name in listeners]
+        reachable = [listener for listener in judged if ListenerStage.CONNECTION in self._old_stages[listener.name]]
+        self._results = {name: ProbeResult.without_probe(listener) for name, listener in listeners.items()}
+        self._results |= await probe_listeners(self._context.inputs, reachable)
+
+        defects = list(filter(None, map(self._find_defect, self._judged_names)))
+        if any(map(self._find_lasting_defect, judged)):
+            raise self._build_failure(defects)
+        return defects
+
+    def _expects(self, listener_name: str, *configs: str) -> bool:
+        """Return whether a change of one of these configs, or of the listener's override, is announced or accepted."""
+        overrides = [node_listeners.build_config_prefix(listener_name) + config for config in configs]
+        expected = self._node.expected_configs | self._context.acceptances.changed_configs
+        return not expected.isdisjoint([*configs, *overrides])
+
+    def _has_new_protocol(self, listener: Listener) -> bool:
+        terms = self._old_terms.get(listener.name)
+        return terms is not None and terms["protocol"] != listener.protocol.name
+
+    def _find_lasting_defect(self, listener: Listener) -> str | None:
+        """Return a defect that the node's own configs show."""
+        name = listener.name
+        terms = self._old_terms.get(name)
+        if terms is None:
+            return None
+        if self._has_new_protocol(listener) and not self._expects(name, node_listeners.PROTOCOLS):
+            return f"it was {terms['protocol']}, and is {listener.protocol.name}"
+        has_lost_role = terms["is_for_brokers"] and not listener.is_for_brokers
+        if has_lost_role and not self._expects(name, node_listeners.OF_CONTROLLERS):
+            return "it has become a controller listener"
+        return listener.listener_conflict if ListenerStage.OWN_LISTENER in self._old_stages[name] else None
 
     def _find_defect(self, name: str) -> str | None:
-        if name not in self._results:
-            return f"Listener {name} is not advertised."
-        endpoint = self._endpoints[name]
-        for stage, reason in self._results[name].items():
-            if reason is not None and stage in self._required[name]:
-                return f"Listener {name} fails at {Address(endpoint.host, endpoint.port)}: {reason}."
-        return None
+        result = self._results.get(name)
+        if result is None:
+            is_expected = self._expects(name, node_listeners.LISTENERS, node_listeners.ADVERTISED)
+            return None if is_expected else f"Listener {name} is not advertised."
+        listener = result.listener
+        reason = (
+            self._find_lasting_defect(listener) or self._find_failed_stage(result) or self._find_lost_mechanism(result)
+        )
+        return reason and f"Listener {name} fails at {listener.address}: {reason}."
+
+    def _find_failed_stage(self, result: ProbeResult) -> str | None:
+        name = result.listener.name
+        required = set(self._old_stages[name])
+        has_new_demands = self._has_new_protocol(result.listener) or self._expects(name, "ssl.client.auth")
+        if has_new_demands and result.asks_for_certificate:
+            required.discard(ListenerStage.API_VERSIONS)
+        return next((reason for stage, reason in result.stages.items() if reason and stage in required), None)
+
+    def _find_lost_mechanism(self, result: ProbeResult) -> str | None:
+        name = result.listener.name
+        terms = self._old_terms.get(name)
+        if terms is None or result.mechanisms is None or self._expects(name, "sasl.enabled.mechanisms"):
+            return None
+        lost = [mechanism for mechanism in terms["mechanisms"] or () if mechanism not in result.mechanisms]
+        return f"it no longer offers {format_names('SASL mechanism', lost)}" if lost else None
+
+    def _list_changes_of_trust(self, name: str) -> list[str]:
+        """Return the changes that may cut off other clients. They stop nothing, since a rotation of a CA has them."""
+        terms = self._old_terms.get(name)
+        result = self._results.get(name)
+        if terms is None or result is None or result.issuer is None:
+            return []
+        changes = []
+        if terms["issuer"] not in (None, result.issuer):
+            changes.append(f'has a certificate of another issuer, "{result.issuer}"')
+        # A renewed CA may have the name of the old one.
+        lost = Counter(terms["authorities"]) - Counter(result.authorities)
+        if lost and result.asks_for_certificate:
+            quoted_names = [f'"{authority}"' for authority in lost]
+            changes.append(f"no longer lists {format_names('CA', quoted_names)}")
+        return changes
 
     def _note_results(self) -> None:
-        if not self._before:
-            self._coverage.add_gap("listeners", "that needs CLUSTER_ACTION or DESCRIBE_CONFIGS")
-            return
-        verified_names = [name for name in self._endpoints if self._note_listener(name)]
-        if verified_names:
-            self._coverage.add(format_names("listener", verified_names))
+        assert self._member is not None
+        verified = {}
+        for name, result in self._results.items():
+            self._note_changes(result.listener)
+            if reason := self._explain_omission(result):
+                self._coverage.add_gap(f"listener {name}", reason)
+            else:
+                verified[name] = result
+        if verified:
+            self._coverage.add(format_names("listener", verified))
+        for result in verified.values():
+            self._note_certificate(result)
+            note_authentication(self._context, self._member, result, self._coverage)
 
-    def _note_listener(self, name: str) -> bool:
-        """Note the gaps of a listener, and return whether it has passed more than a connection."""
-        coverage = self._coverage
-        results = self._results[name]
-        passed = {stage for stage, reason in results.items() if reason is None}
-        if reason := self._explain_omission(name, passed):
-            coverage.add_gap(f"listener {name}", reason)
-            return False
+    def _note_changes(self, listener: Listener) -> None:
+        name = listener.name
+        if name in self._judged_names and name not in self._old_terms:
+            reason = "an earlier release of this tool has not recorded them"
+            self._coverage.add_gap("the mechanisms and CAs of its listeners", reason)
+        for change in self._list_changes_of_trust(name):
+            self._coverage.add_gap(f"the clients of listener {name}", f"it {change}")
+            warning = f"Warning: listener {name} {change}. A client that is not prepared for that cannot connect."
+            for message in self._context.select_unreported([warning]):
+                self._context.emit(EventKind.NOTICE, message, self._node_id)
 
-        if ListenerStage.NAMES in results:
-            subject = f"the certificate of listener {name}"
-            coverage.add_gap(f"the chain of {subject}", "its clients have their own trust stores")
-            if ListenerStage.NAMES not in passed:
-                coverage.add_gap(subject, "it does not match the host, and no match was recorded before the restart")
-            if ListenerStage.DATES not in passed:
-                coverage.add_gap(subject, "its dates are invalid, and no valid ones were recorded before the restart")
-        if ListenerStage.API_VERSIONS not in passed:
-            coverage.add_gap(f"ApiVersions at listener {name}", "it failed before too, as without a client certificate")
-        if self._endpoints[name].security_protocol in SASL_PROTOCOLS:
-            coverage.add_gap(f"the authentication at listener {name}", "the check sends no credentials")
-        return True
-
-    def _explain_omission(self, name: str, passed: AbstractSet[ListenerStage]) -> str | None:
-        if name not in self._before:
+    def _explain_omission(self, result: ProbeResult) -> str | None:
+        """Return why a listener without a new defect is not verified."""
+        name = result.listener.name
+        if name not in self._old_stages:
             return "it is new"
-        if self._context.acceptances.includes(LISTENER, name):
+        if name not in self._judged_names:
             return "a change was accepted"
-        if ListenerStage.CONNECTION not in passed:
+        if ListenerStage.CONNECTION not in result.passed:
             return "it was out of reach from here before the restart"
-        if ListenerStage.OWN_ADDRESS not in passed:
+        if ListenerStage.OWN_ADDRESS not in result.passed:
             return "another node advertises the same address, as before the restart"
-        if passed <= {ListenerStage.OWN_ADDRESS, ListenerStage.CONNECTION}:
-            return "it only accepts a connection, as with required client certificates on TLS 1.2"
-        return None
+        if ListenerStage.OWN_LISTENER not in result.passed:
+            return f"{result.stages[ListenerStage.OWN_LISTENER]}, and no pass was recorded before the restart"
+        return None if result.has_responded else explain_silence(result)
+
+    def _note_certificate(self, result: ProbeResult) -> None:
+        if ListenerStage.NAMES not in result.stages:
+            return
+        coverage = self._coverage
+        subject = f"the certificate of listener {result.listener.name}"
+        coverage.add_gap(f"the chain of {subject}", Limit.CHAINS.reason)
+        if ListenerStage.NAMES not in result.passed:
+            coverage.add_gap(subject, "it does not match the host, and no match was recorded before the restart")
+        if ListenerStage.DATES not in result.passed:
+            coverage.add_gap(subject, "its dates are invalid, and no valid ones were recorded before the restart")

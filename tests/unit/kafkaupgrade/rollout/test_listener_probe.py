@@ -1,18 +1,23 @@
-"""What a client without credentials finds out about a listener."""
+"""What a probe finds out about a listener."""
 
+import socket
+import ssl
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 
 import pytest
+import trio
 import trustme
 from cryptography import x509
-from cryptography.hazmat.primitives.serialization import Encoding
+from OpenSSL import SSL
 
 from kafkaproto.client import ClientConfig
 from kafkaproto.constants import SecurityProtocol
-from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.addresses import Address
+from kafkaupgrade.facts.listeners import Listener
 from kafkaupgrade.inspection.inputs import Inputs
-from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, check_certificate, probe_listeners
+from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, probe_listeners
+from kafkaupgrade.rollout.cluster.tls_offers import describe_offer, find_date_defect, find_name_defect, read_offer
 from mockcontroller import running
 from tests.certificates import Certificates
 
@@ -21,8 +26,8 @@ YESTERDAY = datetime.now(UTC) - timedelta(days=1)
 TOMORROW = datetime.now(UTC) + timedelta(days=1)
 
 
-def list_failures(results):
-    return [str(stage) for stage, reason in results.items() if reason is not None]
+def list_failures(result):
+    return [str(stage) for stage, reason in result.stages.items() if reason is not None]
 
 
 @pytest.mark.parametrize(
@@ -42,21 +47,63 @@ def list_failures(results):
 )
 def test_a_certificate_is_judged_as_by_the_java_client(names, options, host, failures):
     pem = AUTHORITY.issue_cert(*names, **options).cert_chain_pems[0].bytes()
-    der = x509.load_pem_x509_certificate(pem).public_bytes(Encoding.DER)
+    offer = describe_offer(x509.load_pem_x509_certificate(pem), [])
 
-    assert list_failures(check_certificate(der, host, datetime.now(UTC))) == failures
-
-
-def test_a_certificate_that_cannot_be_parsed_passes_nothing():
-    assert list_failures(check_certificate(b"text", "kafka1", datetime.now(UTC))) == ["names", "dates"]
+    defects = {"names": find_name_defect(offer, host), "dates": find_date_defect(offer, datetime.now(UTC))}
+    assert [name for name in defects if defects[name]] == failures
 
 
-async def probe(mock, host, protocol, config=None):
-    """Probe a mock under this advertised host, which only ``--connect-to`` leads to."""
-    port = Address.parse(mock.bootstrap).port
-    config = config or ClientConfig(connect_to={f"{host}:{port}": mock.bootstrap})
-    results = await probe_listeners(Inputs(config=config), {"A": Endpoint("A", host, port, protocol)})
+@pytest.mark.parametrize("version", [SSL.TLS1_2_VERSION, SSL.TLS1_3_VERSION])
+async def test_a_server_that_rejects_the_client_shows_its_certificate_and_cas(tmp_path, version):
+    path = str(tmp_path / "server.pem")
+    AUTHORITY.issue_cert("kafka1.test").private_key_and_cert_chain_pem.write_to_path(path)
+    authority = x509.load_pem_x509_certificate(AUTHORITY.cert_pem.bytes())
+    context = SSL.Context(SSL.TLS_SERVER_METHOD)
+    context.set_max_proto_version(version)
+    context.use_certificate_file(path)
+    context.use_privatekey_file(path)
+    context.set_verify(SSL.VERIFY_PEER | SSL.VERIFY_FAIL_IF_NO_PEER_CERT)
+    context.add_client_ca(authority)
+    client, server = socket.socketpair()
+
+    def accept():
+        with server, suppress(SSL.Error):
+            session = SSL.Connection(context, server)
+            session.set_accept_state()
+            session.do_handshake()
+
+    async with trio.open_nursery() as nursery, trio.SocketStream(trio.socket.from_stdlib_socket(client)) as stream:
+        nursery.start_soon(trio.to_thread.run_sync, accept)
+        offer = await read_offer(stream, "kafka1.test")
+
+    assert (offer.names, offer.authorities) == (["kafka1.test"], [authority.subject.rfc4514_string()])
+
+
+async def probe(mock, host, protocol, config=None, *, is_for_brokers=False):
+    """Probe a mock's controller listener under this advertised host, which only ``--connect-to`` leads to."""
+    address = Address(host, Address.parse(mock.bootstrap).port)
+    config = config or ClientConfig(connect_to={str(address): mock.bootstrap})
+    results = await probe_listeners(Inputs(config=config), [Listener(1, "A", address, protocol, is_for_brokers)])
     return results["A"]
+
+
+@pytest.mark.parametrize("is_trusted", [True, False])
+async def test_the_certificate_of_the_run_is_presented_even_to_a_server_that_it_does_not_trust(tmp_path, is_trusted):
+    properties = Certificates(tmp_path, AUTHORITY).write_controller_properties("127.0.0.1", client_auth="required")
+    key_store = Certificates(tmp_path, AUTHORITY if is_trusted else trustme.CA()).write_key_store("run")
+    config = ClientConfig.from_properties({"security.protocol": "SSL", **key_store})
+    with running(config=properties) as mock:
+        result = await probe(mock, "127.0.0.1", SecurityProtocol.SSL, config)
+
+    assert (result.has_responded, result.client_issuer) == (is_trusted, result.issuer if is_trusted else None)
+    assert config.tls.verify_mode == ssl.CERT_REQUIRED
+
+
+async def test_a_controller_listener_is_not_taken_for_that_of_a_broker():
+    with running() as mock:
+        result = await probe(mock, "kafka1.test", SecurityProtocol.PLAINTEXT, is_for_brokers=True)
+
+    assert "does not offer Metadata and Produce" in result.stages[ListenerStage.OWN_LISTENER]
 
 
 @pytest.mark.parametrize(
@@ -69,7 +116,7 @@ async def test_a_tls_listener_shows_its_certificate_to_an_untrusting_client(tmp_
         assert list_failures(await probe(mock, host, SecurityProtocol.SSL)) == failures
 
 
-async def test_a_sasl_listener_gets_no_credentials():
+async def test_a_sasl_listener_lists_its_mechanisms_and_gets_no_credentials():
     with running(sasl_user="alice=secret") as mock:
         jaas = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="secret";'
         properties = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.jaas.config": jaas}
@@ -79,11 +126,12 @@ async def test_a_sasl_listener_gets_no_credentials():
         )
 
         assert list_failures(results) == []
-        assert {request.body.NAME for request in mock.received} <= {"ApiVersionsRequest"}
+        assert {request.body.NAME for request in mock.received} <= {"ApiVersionsRequest", "SaslHandshakeRequest"}
+        assert results.mechanisms == ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]
 
 
 async def test_a_listener_with_another_protocol_only_accepts_the_connection():
     with running() as mock:
         results = await probe(mock, "kafka1.test", SecurityProtocol.SSL)
 
-    assert [stage for stage in results if results[stage] is None] == [ListenerStage.CONNECTION]
+    assert list_failures(results) == ["names", "dates", "api-versions"]

@@ -44,12 +44,16 @@ def read_endpoints(values: Mapping[str, str]) -> dict[str, Endpoint] | None:
     return endpoints
 
 
+def list_described_values(member: Member) -> dict[str, str]:
+    """Return the static configs that the running node has shown. The operator's file may be for its next start."""
+    if isinstance(member.config.current, Unknown) or member.config.is_from_file:
+        return {}
+    return {name: value for name, value in member.config.current.items() if isinstance(value, str)}
+
+
 def list_endpoints(member: Member) -> dict[str, Endpoint]:
     """Return the advertised endpoints of a running node, as far as its configs and registrations show them."""
-    endpoints: dict[str, Endpoint] = {}
-    if not isinstance(member.config.current, Unknown) and not member.config.is_from_file:
-        values = {name: value for name, value in member.config.current.items() if isinstance(value, str)}
-        endpoints = read_endpoints(values) or {}
+    endpoints = read_endpoints(list_described_values(member)) or {}
     for role in member.roles:
         # A registration has the host and the port that the node has filled in.
         for endpoint in role.endpoints:
@@ -57,6 +61,11 @@ def list_endpoints(member: Member) -> dict[str, Endpoint]:
             if name not in endpoints or not Address(endpoint.host, endpoint.port).is_wildcard:
                 endpoints[name] = endpoint
     return endpoints
+
+
+def normalize_address(host: str, port: int) -> Address:
+    """Return an address that equals each other spelling of it."""
+    return Address(normalize_host(host), port)
 
 
 def normalize_host(host: str) -> str:

@@ -1,0 +1,80 @@
+"""Asks a node through one of its listeners, and finds out whether the advertised endpoint really leads there."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from contextlib import aclosing
+from dataclasses import replace
+
+from kafkaproto.client import ClientConfig, ClientError
+from kafkaproto.client.connect import Connector
+from kafkaproto.client.connection import Connection
+from kafkaproto.client.node_configs import confirm_node_id
+from kafkaproto.client.pool import ConnectionPool
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.sets import SchemaSet
+from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.facts.endpoints import normalize_address
+from kafkaupgrade.facts.goal import Goal
+from kafkaupgrade.facts.listeners import Listener, list_listeners
+from kafkaupgrade.facts.service import ListenerAttempt
+from kafkaupgrade.facts.situation import Situation
+from kafkaupgrade.inspection.broker_partitions import read_metadata
+
+
+def require_broker_apis(connection: Connection) -> None:
+    """Raise ``ClientError`` at a listener that responds to ApiVersions, but is of no use to a client."""
+    if not {ApiKey.METADATA, ApiKey.PRODUCE} <= connection.versions.apis.keys():
+        raise ClientError("it does not offer Metadata and Produce, as if it were a controller listener")
+
+
+async def confirm_listener(connection: Connection, listener: Listener, deadline: float) -> bool:
+    """Raise ``ClientError`` if another listener or broker responds. Returns whether the broker has shown its id."""
+    # Metadata has the endpoints of the listener at which it is requested.
+    metadata = await read_metadata(connection, [], deadline)
+    addresses = {broker.node_id: normalize_address(broker.host, broker.port) for broker in metadata.brokers}
+    if listener.node_id not in addresses:
+        raise ClientError(f"its Metadata lacks broker {listener.node_id}")
+    if addresses[listener.node_id] != normalize_address(*listener.address):
+        raise ClientError(f"the listener that responds there advertises {addresses[listener.node_id]}")
+    has_id = await confirm_node_id(connection, listener.node_id, deadline)
+    if has_id is False:
+        raise ClientError("another broker responds there")
+    return has_id is True
+
+
+async def add_listener_attempts(
+    facts: ClusterFacts, node_ids: Collection[int], clients: Mapping[str, ClientConfig], connect: Connector
+) -> ClusterFacts:
+    """Return the facts with the result of each client at its listener, on each of these brokers that has that."""
+    members = Situation(facts, Goal()).members
+    for node_id in node_ids:
+        if node_id not in members or node_id not in facts.brokers:
+            continue
+        attempts = []
+        for name, listener in list_listeners(members[node_id], members.values()).items():
+            if name not in clients or not listener.is_for_brokers:
+                continue
+            try:
+                attempts.append(await _ask_as_client(listener, clients[name], connect))
+            except ClientError as error:
+                attempts.append(ListenerAttempt(name, failure=str(error)))
+        facts = facts.with_brokers(replace(facts.brokers[node_id], listener_attempts=tuple(attempts)))
+    return facts
+
+
+async def _ask_as_client(listener: Listener, config: ClientConfig, connect: Connector) -> ListenerAttempt:
+    """Raises ``ClientError``. What needs no credentials comes first, so that none go to another listener."""
+    if conflict := listener.node_conflict or listener.listener_conflict:
+        raise ClientError(conflict)
+    if listener.address.is_wildcard:
+        raise ClientError("its host is unknown")
+    if listener.protocol != config.security_protocol:
+        raise ClientError(f"it has {listener.protocol.name}, but the client has {config.security_protocol.name}")
+    async with aclosing(ConnectionPool(replace(config, login=None), connect, SchemaSet.bundled(), ())) as pool:
+        require_broker_apis(await pool.connect(listener.address, pool.make_node_deadline()))
+
+    async with aclosing(ConnectionPool(config, connect, SchemaSet.bundled(), ())) as pool:
+        deadline = pool.make_node_deadline()
+        connection = await pool.connect(listener.address, deadline)
+        return ListenerAttempt(listener.name, has_confirmed_id=await confirm_listener(connection, listener, deadline))

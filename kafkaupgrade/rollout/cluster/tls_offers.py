@@ -1,0 +1,121 @@
+"""Reads and judges what a TLS listener shows before a client presents anything: its certificate, and the CAs it trusts.
+
+This uses pyOpenSSL. Python's ``ssl`` shows no CAs, nor the certificate of a TLS 1.2 server that rejects the client.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from datetime import datetime
+from fnmatch import fnmatchcase
+from typing import NamedTuple
+
+import trio
+from cryptography import x509
+from OpenSSL import SSL
+
+from kafkaupgrade.facts.endpoints import is_address, normalize_host
+
+CIPHERS = "DEFAULT:@SECLEVEL=1"
+"""OpenSSL's defaults are stricter than Java's."""
+_CHUNK_BYTES = 65_536
+_PARSING_ERRORS = (ValueError, x509.DuplicateExtension, x509.InvalidVersion, x509.UnsupportedGeneralNameType)
+
+
+class TlsOffer(NamedTuple):
+    """What a server has shown in its handshake."""
+
+    certificate: x509.Certificate
+    names: list[str]
+    """The hosts of that certificate."""
+    issuer: str
+    authorities: list[str]
+    """The CAs whose client certificates it asks for. A server need not list any."""
+
+
+async def read_offer(stream: trio.abc.Stream, host: str) -> TlsOffer:
+    """Begin a handshake, after which the stream is of no use. Raises ``OSError``."""
+    context = SSL.Context(SSL.TLS_CLIENT_METHOD)
+    context.set_cipher_list(CIPHERS.encode())
+    session = SSL.Connection(context)
+    session.set_connect_state()
+    if not is_address(host):
+        # A router may choose the listener by this name.
+        session.set_tlsext_host_name(host.encode())
+    # A server that rejects this client has made its offer by then.
+    with suppress(SSL.Error, trio.BrokenResourceError):
+        await _shake_hands(session, stream)
+    try:
+        certificate = session.get_peer_certificate(as_cryptography=True)
+        if certificate is None:
+            raise OSError("it has shown no TLS certificate")
+        return describe_offer(certificate, _list_authorities(session))
+    except _PARSING_ERRORS:
+        raise OSError("its certificate cannot be parsed") from None
+
+
+async def _shake_hands(session: SSL.Connection, stream: trio.abc.Stream) -> None:
+    while True:
+        with suppress(SSL.WantReadError):
+            session.do_handshake()
+            return
+        with suppress(SSL.WantReadError):
+            await stream.send_all(session.bio_read(_CHUNK_BYTES))
+        data = await stream.receive_some(_CHUNK_BYTES)
+        if not data:
+            return
+        session.bio_write(bytes(data))
+
+
+def _list_authorities(session: SSL.Connection) -> list[str]:
+    try:
+        return [name.rfc4514_string() for name in session.get_client_ca_list(as_cryptography=True)]
+    except TypeError:
+        # The pyOpenSSL that suits an older cryptography lacks that argument.
+        names = [reversed(name.get_components()) for name in session.get_client_ca_list()]
+        return [b",".join(map(b"=".join, parts)).decode(errors="replace") for parts in names]
+    except ValueError:
+        # One CA with an invalid name must not hide the certificate.
+        return []
+
+
+def describe_offer(certificate: x509.Certificate, authorities: list[str]) -> TlsOffer:
+    """Return the offer of a server with this certificate."""
+    return TlsOffer(certificate, _list_names(certificate), certificate.issuer.rfc4514_string(), sorted(authorities))
+
+
+def find_name_defect(offer: TlsOffer, host: str) -> str | None:
+    """Return why Kafka's Java client would not take the certificate for this host."""
+    if any(_matches(name, normalize_host(host)) for name in offer.names):
+        return None
+    return f"its certificate is for {', '.join(offer.names[:5]) or 'no host'}, not for {host}"
+
+
+def find_date_defect(offer: TlsOffer, now: datetime) -> str | None:
+    """Return why the certificate is not valid at this time."""
+    certificate = offer.certificate
+    if now > certificate.not_valid_after_utc:
+        return f"its certificate expired at {certificate.not_valid_after_utc:%F %R} UTC"
+    if now < certificate.not_valid_before_utc:
+        return f"its certificate is not valid before {certificate.not_valid_before_utc:%F %R} UTC"
+    return None
+
+
+def _list_names(certificate: x509.Certificate) -> list[str]:
+    """Return the hosts of a certificate. Its common name counts only if it has no DNS name, and never as an address."""
+    try:
+        alternatives = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    except x509.ExtensionNotFound:
+        alternatives = x509.SubjectAlternativeName([])
+    common_names = [str(name.value) for name in certificate.subject.get_attributes_for_oid(x509.NameOID.COMMON_NAME)]
+    host_names = alternatives.get_values_for_type(x509.DNSName) or common_names
+    addresses = map(str, alternatives.get_values_for_type(x509.IPAddress))
+    return [*(name for name in host_names if not is_address(name)), *addresses]
+
+
+def _matches(name: str, host: str) -> bool:
+    """Match label by label, since a wildcard stands for no dot."""
+    if is_address(host):
+        return normalize_host(name) == host
+    patterns, labels = normalize_host(name).split("."), host.split(".")
+    return len(patterns) == len(labels) and all(map(fnmatchcase, labels, patterns))

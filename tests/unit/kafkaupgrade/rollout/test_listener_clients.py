@@ -1,0 +1,150 @@
+"""What a run does when a listener changes for its clients. The probes are modelled, and tests/upgrade has real ones."""
+
+import json
+from dataclasses import replace
+
+import pytest
+
+from kafkaproto.constants import SecurityProtocol
+from kafkaproto.kraft.metadata.registrations import Endpoint
+from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResult
+from kafkaupgrade.rollout.endings.gaps import LIMITS_PAGE
+from kafkaupgrade.rollout.verification import authentication, listener_check
+from tests.unit.kafkaupgrade.clusters import build_cluster
+
+PLAINTEXT = {"protocol": "PLAINTEXT"}
+TLS = {"protocol": "SSL", "issuer": "CN=a"}
+MUTUAL = {**TLS, "authorities": ["CN=a", "CN=b"], "client_issuer": "CN=a"}
+UNTRUSTING = {**TLS, "authorities": ["CN=b"]}
+SASL = {"protocol": "SASL_PLAINTEXT", "mechanisms": ["PLAIN", "SCRAM-SHA-256"]}
+
+
+@pytest.fixture
+def change(cluster, monkeypatch):
+    """Return a function that says how listener APPS of each broker is before and after its restart."""
+    states = []
+
+    def get_state(node_id):
+        return states[node_id in cluster.restarted_ids]
+
+    def register(node_id):
+        state = get_state(node_id)
+        endpoints = [Endpoint("PLAINTEXT", f"b{node_id}", 9092)]
+        if state is not None:
+            endpoints.append(
+                Endpoint("APPS", f"b{node_id}", state.get("port", 9094), SecurityProtocol[state["protocol"]])
+            )
+        cluster.facts = cluster.facts.with_brokers(replace(cluster.facts.brokers[node_id], endpoints=tuple(endpoints)))
+
+    def respond(listener):
+        state = get_state(listener.node_id) if listener.name == "APPS" else {}
+        shown = {name: value for name, value in state.items() if name not in ("protocol", "port")}
+        result = replace(ProbeResult.without_probe(listener), **shown)
+        result.stages |= {ListenerStage.CONNECTION: None, ListenerStage.API_VERSIONS: None}
+        if result.issuer:
+            result.stages |= {ListenerStage.NAMES: None, ListenerStage.DATES: None}
+        if result.authorities:
+            result.stages[ListenerStage.API_VERSIONS] = "it needs a certificate"
+            result.stages[ListenerStage.CLIENT_CERTIFICATE] = None if result.client_issuer else "it rejects ours"
+        return result
+
+    async def probe(_inputs, listeners):
+        return {listener.name: respond(listener) for listener in listeners}
+
+    def restart(request):
+        cluster.start(request.planned)
+        register(request.node_id)
+
+    def set_states(before, after):
+        states[:] = [before, after]
+        for node_id in cluster.facts.brokers:
+            register(node_id)
+
+    cluster.facts = build_cluster("4.1", brokers=(1, 2, 3))
+    cluster.restart = restart
+    monkeypatch.setattr(listener_check, "probe_listeners", probe)
+    monkeypatch.setattr(authentication, "probe_listeners", probe)
+    return set_states
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "reason", "acceptance"),
+    [
+        (PLAINTEXT, UNTRUSTING, "it was PLAINTEXT, and is SSL", "change=listener.security.protocol.map"),
+        (PLAINTEXT, SASL, "it was PLAINTEXT, and is SASL_PLAINTEXT", "listener=APPS"),
+        (SASL, {**SASL, "mechanisms": ["PLAIN"]}, "mechanism SCRAM-SHA-256", "change=sasl.enabled.mechanisms"),
+        (TLS, MUTUAL, "it needs a certificate", "change=listener.name.apps.ssl.client.auth"),
+        (MUTUAL, UNTRUSTING, 'it rejects ours. Listener APPS no longer lists CA "CN=a"', "listener=APPS"),
+        (PLAINTEXT, {**PLAINTEXT, "port": 9092}, "the address of listener PLAINTEXT", "listener=APPS,PLAINTEXT"),
+    ],
+)
+def test_change_that_cuts_off_clients_stops_the_run_until_it_is_accepted(
+    cluster, change, before, after, reason, acceptance
+):
+    change(before, after)
+
+    ending = cluster.apply()
+
+    assert (ending.kind, cluster.restarted_ids) == ("failed", [2])
+    assert reason in " ".join(ending.fields["seen"])
+    assert cluster.apply(accept=[acceptance]).kind == "held"
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "gap", "is_verified"),
+    [
+        (None, SASL, "listener APPS: it is new", False),
+        (UNTRUSTING, UNTRUSTING, "listener APPS: it does not accept the run's certificate", False),
+        (MUTUAL, {**MUTUAL, "authorities": ["CN=a"]}, 'it no longer lists CA "CN=b"', True),
+        (TLS, {**TLS, "issuer": "CN=b"}, 'it has a certificate of another issuer, "CN=b"', True),
+        ({**SASL, "mechanisms": ["PLAIN"]}, SASL, "the run has no SASL credentials for it", True),
+    ],
+)
+def test_what_may_be_intended_is_only_named_before_the_limits(cluster, change, before, after, gap, is_verified):
+    change(before, after)
+
+    ending = cluster.apply()
+
+    assert ending.kind == "held"
+    (text,) = [text for text in list_printed_gaps(ending) if "APPS" in text]
+    assert text.endswith(f"{gap}.")
+    assert ("APPS" in cluster.list_events("restarted")[0].message) == is_verified
+
+
+def list_printed_gaps(ending):
+    return [item.text for section in ending.sections if section.title == "Not verified" for item in section.items]
+
+
+def test_limits_of_every_run_take_the_last_line_and_stay_in_json(cluster, change):
+    change(MUTUAL, MUTUAL)
+
+    ending = cluster.apply()
+
+    *gaps, limits = list_printed_gaps(ending)
+    assert limits == f"As in every run: TLS chains, other credentials. See {LIMITS_PAGE}"
+    assert len(ending.fields["notVerified"]) == len(gaps) + 2
+    assert 'but only of issuer "CN=a"' in cluster.list_events("restarted")[0].message
+
+
+@pytest.mark.parametrize(
+    ("state", "is_offered"),
+    [(SASL, True), (UNTRUSTING, True), (MUTUAL, True), ({**MUTUAL, "authorities": ["CN=a"]}, False), (TLS, False)],
+)
+def test_check_is_offered_before_the_question_if_clients_could_be_locked_out(cluster, change, state, is_offered):
+    change(state, state)
+
+    cluster.apply(confirm=lambda _: False)
+
+    offers = [event.fields["unverifiedListeners"] for event in cluster.events if "verify" in event.fields]
+    assert offers == ([["APPS"]] if is_offered else [])
+
+
+def test_record_without_terms_is_listed_as_not_verified(cluster, change):
+    change(MUTUAL, UNTRUSTING)
+    cluster.apply()
+    stored = json.loads(cluster.state_file.read_text())
+    stored["progress"]["pending"][0]["evidence"]["listeners"] = {"listeners": {"APPS": ["own-address", "connection"]}}
+    cluster.state_file.write_text(json.dumps(stored))
+    change(MUTUAL, MUTUAL)
+
+    assert any(gap.startswith("On node 2, the mechanisms and CAs") for gap in cluster.apply().fields["notVerified"])
