@@ -11,14 +11,13 @@ from dataclasses import fields
 from kafkaproto.tools.arguments import int32
 from kafkaproto.tools.runner import ToolError
 from kafkaupgrade.commands import upgrade_options
-from kafkaupgrade.commands.gate_commands import PROGRAM, parse_seconds
+from kafkaupgrade.commands.gate_commands import PROGRAM
 from kafkaupgrade.facts import gate_terms
 from kafkaupgrade.facts.run_options import ACCEPT_FORMS, LEADER_CHOICES, RunOptions
 from kafkaupgrade.rollout.command_line import CommandLine
 
 _SHELL_OPERATOR = re.compile(r"[;|&<>\n]+")
 _QUOTED_TEXT = re.compile(r"""\\[^\n]|'[^']*'|"(\\.|[^"\\])*\"""", re.DOTALL)
-_DURATION = re.compile("".join(rf"(?:([0-9]{{1,9}}(?:\.[0-9]+)?){unit})?" for unit in "hms"))
 
 _DESCRIPTION = """\
 Carry out the plan: restart the nodes with your COMMAND, verify each, and hold before an irreversible step.
@@ -86,19 +85,19 @@ def _add_restart_options(group: argparse._ActionsContainer) -> None:
     group.add_argument(
         "--wait",
         dest="wait_s",
-        metavar="SECONDS",
-        type=parse_seconds,
+        metavar="DURATION",
+        type=upgrade_options.parse_duration,
         default=RunOptions.wait_s,
-        help="how long each gate may take to pass; default: %(default)s",
+        help="how long each gate may take to pass, in seconds or with units, such as 10m; default: %(default)s",
     )
     group.add_argument(
         "--stable-for",
         dest="stable_for_s",
-        metavar="SECONDS",
-        type=parse_seconds,
+        metavar="DURATION",
+        type=upgrade_options.parse_duration,
         default=RunOptions.stable_for_s,
         help="how long the cluster must stay healthy after a restart and before an irreversible step; "
-        "default: %(default)s",
+        "default: %(default)s seconds",
     )
     group.add_argument(
         "--leaders",
@@ -133,20 +132,10 @@ def _add_limit_options(group: argparse._ActionsContainer) -> None:
         "--max-time",
         dest="max_time_s",
         metavar="DURATION",
-        type=_parse_duration,
+        type=upgrade_options.parse_duration,
         help="begin no further restart after this time, such as 90s, 45m or 1h30m; a restart that has begun is "
         "finished and verified, so leave room for one",
     )
-
-
-def _parse_duration(text: str) -> float:
-    # As in the other options, a bare number is seconds. Whoever meant more gets a pause too early, never too late.
-    is_bare_number = text.replace(".", "").isdecimal()
-    match = _DURATION.fullmatch(f"{text}s" if is_bare_number else text)
-    if not text or match is None:
-        raise argparse.ArgumentTypeError(f"expected a duration such as 90s, 45m or 1h30m, not {text!r}")
-    hours, minutes, seconds = (float(number or 0) for number in match.groups())
-    return (hours * 60 + minutes) * 60 + seconds
 
 
 def _parse_command(text: str) -> list[str]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import math
 from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
@@ -81,8 +80,8 @@ def add_health_options(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         "--stable-for",
-        metavar="SECONDS",
-        type=parse_seconds,
+        metavar="DURATION",
+        type=upgrade_options.parse_duration,
         default=0.0,
         help="pass only after being healthy for this long; a failure within --wait starts that time again",
     )
@@ -91,7 +90,11 @@ def add_health_options(parser: argparse.ArgumentParser) -> None:
 
 def _add_common_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
-        "--wait", metavar="SECONDS", type=parse_seconds, default=0.0, help="ask again until it passes; default: once"
+        "--wait",
+        metavar="DURATION",
+        type=upgrade_options.parse_duration,
+        default=0.0,
+        help="ask again until it passes, for at most this long, in seconds or with units, such as 10m; default: once",
     )
     upgrade_options.add_source_options(parser, directory=False)
 
@@ -134,18 +137,6 @@ def _parse_unseen(text: str) -> list[int | str]:
         return [entry if entry in _UNSEEN_KINDS else int32(entry) for entry in entries]
     except argparse.ArgumentTypeError:
         raise argparse.ArgumentTypeError(f"expected node ids, {' or '.join(_UNSEEN_KINDS)}, not {text!r}") from None
-
-
-def parse_seconds(text: str) -> float:
-    """Parse the value of an option that takes a duration."""
-    try:
-        seconds = float(text)
-    except ValueError:
-        seconds = math.nan
-    # NaN fails every comparison, so this also rejects text that is not a number.
-    if not 0 <= seconds < math.inf:
-        raise argparse.ArgumentTypeError(f"expected a number of seconds, not {text!r}")
-    return seconds
 
 
 async def run_gate(options: argparse.Namespace) -> Assessment:

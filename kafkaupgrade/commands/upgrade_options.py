@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 
 EVIDENCE_HELP = "brokers' request logs or packet captures, plain, compressed or in an archive"
 
+_DURATION = re.compile("".join(rf"(?:([0-9]{{1,9}}(?:\.[0-9]+)?){unit})?" for unit in "hms"))
+
 
 def add_source_options(parser: argparse.ArgumentParser, *, directory: bool = True, has_events: bool = False) -> None:
     """Add the options that select the cluster, its client settings, and the report's format.
@@ -166,6 +168,23 @@ def parse_count(text: str) -> int:
     if not re.fullmatch("[0-9]{1,9}", text) or int(text) < 1:
         raise argparse.ArgumentTypeError(f"expected a number of nodes, from 1 up, not {text!r}")
     return int(text)
+
+
+def parse_duration(text: str) -> float:
+    """Return the seconds of a duration, which has units, as in ``1h30m``, or is a bare number of seconds."""
+    if text and (match := _DURATION.fullmatch(text)):
+        hours, minutes, seconds = (float(number or 0) for number in match.groups())
+        return (hours * 60 + minutes) * 60 + seconds
+    try:
+        seconds = float(text)
+    except ValueError:
+        seconds = math.nan
+    # NaN fails every comparison, so this also rejects text that is not a number.
+    if not 0 <= seconds < math.inf:
+        raise argparse.ArgumentTypeError(
+            f"expected a number of seconds, or a duration such as 90s, 45m or 1h30m, not {text!r}"
+        )
+    return seconds
 
 
 def add_gone_option(parser: argparse._ActionsContainer) -> None:

@@ -1,4 +1,4 @@
-"""The values of ``--batch``, ``--max-nodes`` and ``--max-time``, and the output of COMMANDs that run at once."""
+"""The values of ``--batch`` and ``--max-nodes``, and the output of COMMANDs that run at once."""
 
 import pytest
 
@@ -10,14 +10,7 @@ def parse(*options):
     return build_parser().parse_args(["apply", "-C", "c1:9093", *options])
 
 
-@pytest.mark.parametrize(("text", "seconds"), [("90s", 90), ("45m", 2700), ("1h30m", 5400), ("1.5h", 5400), ("20", 20)])
-def test_duration_has_hours_minutes_and_seconds(text, seconds):
-    assert parse("--max-time", text).max_time_s == seconds
-
-
-@pytest.mark.parametrize(
-    "option", ["--max-time=", "--max-time=1h30", "--max-time=2d", "--max-time=-1s", "--max-nodes=0", "--batch=1.5"]
-)
+@pytest.mark.parametrize("option", ["--max-nodes=0", "--batch=1.5"])
 def test_invalid_value_names_its_option(option, capsys):
     with pytest.raises(SystemExit, match="2"):
         parse(option)
