@@ -56,41 +56,47 @@ def add_bootstrap(
 
     Returns their mutually exclusive group, to which the caller may add further alternatives.
     """
+    add_connection_options(parser)
+    if fallback:
+        add_fallback(parser)
+    return add_bootstrap_addresses(parser, short_names=short_names, required=not fallback)
+
+
+def add_bootstrap_addresses(
+    parser: argparse._ActionsContainer, *, short_names: bool = True, required: bool = True
+) -> argparse._ActionsContainer:
+    """Add only the two bootstrap options, and return their mutually exclusive group."""
     server_names = ["--bootstrap-server"]
     controller_names = ["--bootstrap-controller"]
     if short_names:
         server_names.append("-b")
         controller_names.append("-C")
 
-    add_connection_options(parser)
-    if fallback:
-        add_fallback(parser)
-
-    group = parser.add_mutually_exclusive_group(required=not fallback)
+    group = parser.add_mutually_exclusive_group(required=required)
     group.add_argument(*server_names, metavar=_ADDRESSES, help="brokers to connect to first")
     group.add_argument(*controller_names, metavar=_ADDRESSES, help="controllers to connect to first")
     return group
 
 
-def add_command_config(parser: argparse.ArgumentParser, *, deprecated: bool = False) -> None:
+def add_command_config(parser: argparse._ActionsContainer, *, deprecated: bool = False) -> None:
     """Add ``--command-config/-c``. With ``deprecated``, also add ``--config``, its name in older releases."""
     parser.add_argument("--command-config", "-c", metavar="FILE", help="client properties file")
     if deprecated:
         parser.add_argument("--config", metavar="FILE", help="deprecated name of --command-config")
 
 
-def add_connection_options(parser: argparse.ArgumentParser) -> None:
+def add_connection_options(parser: argparse._ActionsContainer) -> None:
     """Add ``--connect-to`` and ``--expect-cluster-id``."""
     add_connect_to(parser)
     add_expect_cluster_id(parser)
 
 
-def add_connect_to(parser: argparse.ArgumentParser) -> None:
+def add_connect_to(parser: argparse._ActionsContainer) -> None:
     """Add ``--connect-to``, which may be repeated."""
     parser.add_argument(CONNECT_TO, metavar="ADVERTISED=LOCAL", action=_AppendMapping, default=[], help=CONNECT_TO_HELP)
 
 
-def add_expect_cluster_id(parser: argparse.ArgumentParser) -> None:
+def add_expect_cluster_id(parser: argparse._ActionsContainer) -> None:
     """Add ``--expect-cluster-id``."""
     parser.add_argument(EXPECT_CLUSTER_ID, metavar="ID", help=EXPECT_CLUSTER_ID_HELP)
 

@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from dataclasses import fields
 
 from kafkaproto.tools.arguments import int32
+from kafkaproto.tools.connection_options import add_bootstrap_addresses, add_connection_options
 from kafkaproto.tools.runner import ToolError
 from kafkaupgrade.commands import upgrade_options
 from kafkaupgrade.commands.gate_commands import PROGRAM
@@ -39,12 +40,27 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     parser.usage = "%(prog)s [OPTIONS] [-- COMMAND...]"
     parser.description = _DESCRIPTION
     parser.epilog = "The lock covers only the state file, not the cluster: let nobody else restart a node."
-    upgrade_options.add_source_options(parser, directory=False, has_events=True)
-    upgrade_options.add_report_options(parser)
-    upgrade_options.add_restart_options(parser)
+    parser.set_defaults(source=None)
+    _add_goal_options(parser.add_argument_group("the goal"))
+    _add_cluster_options(parser.add_argument_group("how it reaches the cluster"))
     _add_approval_options(parser.add_argument_group("what the run may do"))
     _add_restart_options(parser.add_argument_group("how it restarts nodes"))
+    _add_verification_options(parser.add_argument_group("how it verifies nodes"))
     _add_limit_options(parser.add_argument_group("when it pauses; the same command goes on"))
+    _add_planning_options(parser.add_argument_group("further input for the plan"))
+    _add_output_options(parser.add_argument_group("what it prints"))
+
+
+def _add_goal_options(group: argparse._ActionsContainer) -> None:
+    upgrade_options.add_target_option(group, needs_target=False)
+    upgrade_options.add_restart_all_option(group)
+    upgrade_options.add_membership_options(group)
+
+
+def _add_cluster_options(group: argparse._ActionsContainer) -> None:
+    add_bootstrap_addresses(group)
+    upgrade_options.add_client_options(group)
+    add_connection_options(group)
 
 
 def _add_approval_options(group: argparse._ActionsContainer) -> None:
@@ -82,6 +98,10 @@ def _add_restart_options(group: argparse._ActionsContainer) -> None:
         action="store_true",
         help="COMMAND returns only after the new process has started; needed where Kafka cannot show a restart",
     )
+    upgrade_options.add_batch_option(group)
+
+
+def _add_verification_options(group: argparse._ActionsContainer) -> None:
     group.add_argument(
         "--wait",
         dest="wait_s",
@@ -113,12 +133,6 @@ def _add_restart_options(group: argparse._ActionsContainer) -> None:
         help="your own check, with the same placeholders and no shell; it must exit with 0 within --wait before the "
         "first restart, after each node, and before an irreversible step",
     )
-    group.add_argument(
-        "--state-file",
-        metavar="FILE",
-        default=RunOptions.state_file,
-        help="what the next run needs to resume; default: %(default)s",
-    )
 
 
 def _add_limit_options(group: argparse._ActionsContainer) -> None:
@@ -136,6 +150,23 @@ def _add_limit_options(group: argparse._ActionsContainer) -> None:
         help="begin no further restart after this time, such as 90s, 45m or 1h30m; a restart that has begun is "
         "finished and verified, so leave room for one",
     )
+    group.add_argument(
+        "--state-file",
+        metavar="FILE",
+        default=RunOptions.state_file,
+        help="what the next run needs to resume; default: %(default)s",
+    )
+
+
+def _add_planning_options(group: argparse._ActionsContainer) -> None:
+    upgrade_options.add_evidence_options(group)
+    upgrade_options.add_supplementary_options(group)
+    upgrade_options.add_validation_options(group)
+
+
+def _add_output_options(group: argparse._ActionsContainer) -> None:
+    upgrade_options.add_format_option(group, has_events=True)
+    upgrade_options.add_verbose_option(group)
 
 
 def _parse_command(text: str) -> list[str]:

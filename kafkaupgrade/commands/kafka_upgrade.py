@@ -116,7 +116,8 @@ def _add_check_options(parser: argparse.ArgumentParser) -> None:
 
 def _add_plan_options(parser: argparse.ArgumentParser) -> None:
     _add_check_options(parser)
-    upgrade_options.add_restart_options(parser)
+    upgrade_options.add_restart_all_option(parser)
+    upgrade_options.add_batch_option(parser)
     parser.add_argument(
         "--downgrade", action="store_true", help="for a lower --release-version, plan the downgrade if Kafka allows it"
     )

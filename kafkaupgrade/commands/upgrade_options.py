@@ -29,19 +29,18 @@ EVIDENCE_HELP = "brokers' request logs or packet captures, plain, compressed or 
 _DURATION = re.compile("".join(rf"(?:([0-9]{{1,9}}(?:\.[0-9]+)?){unit})?" for unit in "hms"))
 
 
-def add_source_options(parser: argparse.ArgumentParser, *, directory: bool = True, has_events: bool = False) -> None:
+def add_source_options(parser: argparse.ArgumentParser, *, directory: bool = True) -> None:
     """Add the options that select the cluster, its client settings, and the report's format.
 
-    With ``directory``, ``--from`` can replace the bootstrap options. ``has_events`` is for a command that reports
-    its progress instead of one result.
+    With ``directory``, ``--from`` can replace the bootstrap options.
     """
     _add_cluster_options(parser, directory=directory)
-    _add_supplementary_options(parser)
-    add_format_option(parser, has_events=has_events)
+    add_supplementary_options(parser)
+    add_format_option(parser)
 
 
-def add_format_option(parser: argparse.ArgumentParser, *, has_events: bool = False) -> None:
-    """Add ``--format``."""
+def add_format_option(parser: argparse._ActionsContainer, *, has_events: bool = False) -> None:
+    """Add ``--format``. ``has_events`` is for a command that reports its progress instead of one result."""
     formats = ("text", "json") if has_events else ("text", "json", "markdown")
     summary = "json has one event per line" if has_events else "markdown is for a ticket"
     parser.add_argument("--format", choices=formats, default="text", help=f"{summary}; default: %(default)s")
@@ -59,6 +58,11 @@ def _add_cluster_options(parser: argparse.ArgumentParser, *, directory: bool) ->
             "__cluster_metadata-0, a copy or archive of it, or a snapshot",
         )
     parser.set_defaults(source=None)
+    add_client_options(parser)
+
+
+def add_client_options(parser: argparse._ActionsContainer) -> None:
+    """Add the options that name client properties files."""
     add_command_config(parser)
     for role in ("broker", "controller"):
         parser.add_argument(
@@ -66,7 +70,7 @@ def _add_cluster_options(parser: argparse.ArgumentParser, *, directory: bool) ->
         )
 
 
-def _add_supplementary_options(parser: argparse.ArgumentParser) -> None:
+def add_supplementary_options(parser: argparse._ActionsContainer) -> None:
     """Add the options that supply facts which an inspection may be unable to read."""
     parser.add_argument(
         "--static-voters",
@@ -98,7 +102,7 @@ def _add_supplementary_options(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def add_target_option(parser: argparse.ArgumentParser, *, needs_target: bool) -> None:
+def add_target_option(parser: argparse._ActionsContainer, *, needs_target: bool) -> None:
     """Add ``--release-version``."""
     target_help = "the target version: 4.2, or 4.2-IV1"
     if not needs_target:
@@ -109,12 +113,22 @@ def add_target_option(parser: argparse.ArgumentParser, *, needs_target: bool) ->
 def add_goal_options(parser: argparse.ArgumentParser, *, needs_target: bool) -> None:
     """Add the options that describe the upgrade. ``needs_target`` makes ``--release-version`` required."""
     add_target_option(parser, needs_target=needs_target)
+    add_membership_options(parser)
+    add_validation_options(parser)
+
+
+def add_membership_options(parser: argparse._ActionsContainer) -> None:
+    """Add the options that let a plan remove nodes, or change the kind of the quorum."""
     add_gone_option(parser)
     parser.add_argument(
         "--dynamic-quorum",
         action="store_true",
         help="make a static quorum dynamic, which cannot be undone, if each voter's endpoint is verified",
     )
+
+
+def add_validation_options(parser: argparse._ActionsContainer) -> None:
+    """Add the options that validate configs against metadata.version."""
     parser.add_argument(
         "--config-validation",
         metavar="on|off",
@@ -128,8 +142,14 @@ def add_goal_options(parser: argparse.ArgumentParser, *, needs_target: bool) -> 
 
 
 def add_report_options(parser: argparse.ArgumentParser) -> None:
-    """Add the options of the report that ``check``, ``plan`` and ``apply`` print."""
+    """Add the options of the report that ``check`` and ``plan`` print."""
     add_goal_options(parser, needs_target=False)
+    add_evidence_options(parser)
+    add_verbose_option(parser)
+
+
+def add_evidence_options(parser: argparse._ActionsContainer) -> None:
+    """Add the options that show what the target will reject."""
     parser.add_argument(
         "--kafka-home",
         metavar="DIR",
@@ -143,16 +163,24 @@ def add_report_options(parser: argparse.ArgumentParser) -> None:
         nargs="+",
         help=f"{EVIDENCE_HELP}; a client in them that the target will reject needs a decision",
     )
+
+
+def add_verbose_option(parser: argparse._ActionsContainer) -> None:
+    """Add ``--verbose``."""
     parser.add_argument("--verbose", action="store_true", help="also list the assumptions and the sources")
 
 
-def add_restart_options(parser: argparse.ArgumentParser) -> None:
-    """Add ``--restart-all`` and ``--batch``."""
+def add_restart_all_option(parser: argparse._ActionsContainer) -> None:
+    """Add ``--restart-all``."""
     parser.add_argument(
         "--restart-all",
         action="store_true",
         help="restart every node, also without an upgrade: for a patch release, a certificate or a config",
     )
+
+
+def add_batch_option(parser: argparse._ActionsContainer) -> None:
+    """Add ``--batch``."""
     parser.add_argument(
         "--batch",
         metavar="N",
