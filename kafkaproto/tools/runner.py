@@ -93,22 +93,24 @@ def load_config(arguments: argparse.Namespace, tool: str) -> ClientConfig:
     return ClientConfig() if path is None else read_config(path, tool)
 
 
-def read_config(path: str, tool: str) -> ClientConfig:
+def read_config(path: str, tool: str, *, warn: Callable[[str, str], None] = print_error) -> ClientConfig:
     """Read client settings from a file, and warn about unused ones. Raises ``ConfigError`` if it is invalid."""
     from kafkaproto.client import ClientConfig
     from kafkaproto.client.librdkafka_names import add_java_names
 
     config = ClientConfig.from_file(path)
     if names := config.unknown_settings + config.unused_settings:
-        print_error(tool, add_java_names(f"warning: {path}: settings that have no effect: {', '.join(names)}", names))
-    print_config_warnings(config, path, tool)
+        warn(tool, add_java_names(f"warning: {path}: settings that have no effect: {', '.join(names)}", names))
+    print_config_warnings(config, path, tool, warn=warn)
     return config
 
 
-def print_config_warnings(config: ClientConfig, path: str, tool: str) -> None:
+def print_config_warnings(
+    config: ClientConfig, path: str, tool: str, *, warn: Callable[[str, str], None] = print_error
+) -> None:
     """Warn about the settings with which Kafka's Java client may behave differently."""
     for warning in config.warnings:
-        print_error(tool, f"warning: {path}: {warning}")
+        warn(tool, f"warning: {path}: {warning}")
 
 
 def apply_connection_options(config: ClientConfig, arguments: argparse.Namespace) -> ClientConfig:

@@ -14,6 +14,7 @@ from kafkaproto.tools.output_errors import redirect_to_devnull
 from kafkaproto.tools.runner import visible
 from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.commands.status_line import StatusLine
+from kafkaupgrade.commands.terminal import fit_paragraph, measure_width
 from kafkaupgrade.inspection.wait_clock import WaitStatus
 from kafkaupgrade.rendering.report import render_text
 from kafkaupgrade.rollout.events import Event, EventKind
@@ -90,20 +91,23 @@ class EventPrinter:
                 redirect_to_devnull(self._streams.pop(0))
 
     def _iter_lines(self, event: Event, now: datetime) -> Iterator[str]:
+        # A terminal may be resized during a run.
+        terminal_width = measure_width(self._streams[0]) if self._streams else None
+        width = terminal_width or document.WIDTH
         if event.plan is not None:
-            yield render_text(_hide_gates(event.plan), verbose=self._verbose)
+            yield render_text(_hide_gates(event.plan), verbose=self._verbose, width=terminal_width)
         elif event.kind is EventKind.WOULD_RESTART:
             if self._previous_kind is not event.kind:
                 yield "\nCOMMAND"
             yield f"  node {event.node_id}: {visible(shlex.join(event.fields['command']))}"
         elif event.exit_code is not None:
             yield ""
-            yield from document.wrap_paragraph(f"{capitalize(event.kind)}: {event.message}", document.WIDTH)
-            yield from document.render_text(event.sections, document.WIDTH)
+            yield from document.wrap_paragraph(f"{capitalize(event.kind)}: {event.message}", width)
+            yield from document.render_text(event.sections, width)
         else:
             if self._previous_kind in (EventKind.PLAN, EventKind.WOULD_RESTART):
                 yield ""
-            yield from _iter_progress_lines(event, now)
+            yield from _iter_progress_lines(event, now, terminal_width)
 
 
 def _hide_gates(plan: Assessment) -> Assessment:
@@ -112,18 +116,19 @@ def _hide_gates(plan: Assessment) -> Assessment:
     return replace(plan, steps=tuple(steps))
 
 
-def _iter_progress_lines(event: Event, now: datetime) -> Iterator[str]:
+def _iter_progress_lines(event: Event, now: datetime, terminal_width: int | None) -> Iterator[str]:
+    width = terminal_width or document.WIDTH
     prefix = f"{now.astimezone():%H:%M:%S} "
     if event.node_id is not None:
         prefix += f"[node {event.node_id}] "
     elif node_ids := event.fields.get("nodeIds"):
         prefix += f"[{format_names('node', node_ids, _MAX_NODES_IN_PREFIX)}] "
     label = "(waiting) " if event.kind is EventKind.WAITING else ""
-    yield from document.wrap_paragraph(label + event.message, document.WIDTH, prefix)
+    yield from document.wrap_paragraph(label + event.message, width, prefix)
     for section in event.sections:
-        yield f"{_INDENT}{section.title}:"
+        yield from document.wrap_paragraph(f"{section.title}:", terminal_width, _INDENT)
         for item in section.items:
-            yield from document.wrap_paragraph(item.text, document.WIDTH, f"{_INDENT}- ")
+            yield from document.wrap_paragraph(item.text, width, f"{_INDENT}- ")
             yield from (f"{_INDENT}    {visible(command)}" for command in item.commands)
 
 
@@ -139,7 +144,7 @@ def has_terminal_input() -> bool:
 
 def _ask(question: str) -> bool:
     """Ask on stderr. The end of the input means no."""
-    print(f"{question} [yes/no] ", end="", file=sys.stderr, flush=True)
+    print(fit_paragraph(f"{question} [yes/no]", sys.stderr), end=" ", file=sys.stderr, flush=True)
     try:
         # A thread that waits in sys.stdin would keep an interrupted process from exiting.
         answer = os.read(_STDIN, _MAX_ANSWER_BYTES)

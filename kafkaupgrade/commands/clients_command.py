@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import argparse
 import json
+import sys
 
 from kafkaupgrade.commands import upgrade_options
 from kafkaupgrade.commands.gate_commands import PROGRAM
+from kafkaupgrade.commands.terminal import measure_width
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
@@ -30,5 +32,5 @@ def run(options: argparse.Namespace) -> int:
     elif options.format == "markdown":
         print(client_report.render_markdown(evidence))
     else:
-        print(client_report.render_text(evidence))
+        print(client_report.render_text(evidence, width=measure_width(sys.stdout)))
     return EXIT_CODES[client_report.judge_evidence(evidence)]

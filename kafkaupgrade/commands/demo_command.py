@@ -8,8 +8,8 @@ import sys
 from typing import NoReturn
 
 from kafkaproto.tools.arguments import USAGE
-from kafkaproto.tools.runner import print_error
 from kafkaupgrade.commands.gate_commands import PROGRAM
+from kafkaupgrade.commands.terminal import print_message
 
 _DESCRIPTION = """\
 Show a whole upgrade on three simulated nodes, in about half a minute. It needs no Java and no cluster.
@@ -31,7 +31,7 @@ def run() -> NoReturn:
     if sys.platform == "win32":
         from kafkaupgrade.rollout.errors import UNSUPPORTED_PLATFORM
 
-        print_error(PROGRAM, UNSUPPORTED_PLATFORM)
+        print_message(PROGRAM, UNSUPPORTED_PLATFORM)
         raise SystemExit(USAGE)
     # Without -P, a module in the working directory could take the place of one that the demo imports.
     os.execv(sys.executable, [sys.executable, "-P", "-m", "mockcontroller.demo"])

@@ -7,9 +7,9 @@ import sys
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
-from kafkaproto.tools.arguments import OneLineParser
 from kafkaproto.tools.runner import run_printing
 from kafkaupgrade.commands import apply_command, clients_command, demo_command, gate_commands, upgrade_options
+from kafkaupgrade.commands.terminal import WrappingParser
 from kafkaupgrade.facts import gate_terms
 from kafkaupgrade.facts.run_options import COMMAND_PLACEHOLDERS
 from kafkaupgrade.rollout.command_line import CommandLine
@@ -87,9 +87,9 @@ def _reject_command_without_separator(arguments: Sequence[str]) -> None:
         apply_parser.reject(message)
 
 
-def build_parser() -> OneLineParser:
+def build_parser() -> WrappingParser:
     """Build the argument parser, with a subparser for each command."""
-    parser = OneLineParser(prog=PROGRAM, description=_DESCRIPTION, allow_abbrev=False)
+    parser = WrappingParser(prog=PROGRAM, description=_DESCRIPTION, allow_abbrev=False)
     parser.set_defaults(verbose=False)
     subparsers = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
     commands = {}

@@ -6,6 +6,7 @@ import argparse
 import json
 import math
 import re
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cache
@@ -16,7 +17,8 @@ from kafkaproto.kraft.controller_rules import options as rule_options
 from kafkaproto.protocol.addresses import parse_voter, parse_voter_id
 from kafkaproto.tools.arguments import USAGE
 from kafkaproto.tools.connection_options import add_bootstrap, add_command_config
-from kafkaproto.tools.runner import ToolError, apply_connection_options, print_error, read_config
+from kafkaproto.tools.runner import ToolError, apply_connection_options, read_config
+from kafkaupgrade.commands.terminal import measure_width, print_message
 
 if TYPE_CHECKING:
     from kafkaupgrade.assessment import Assessment
@@ -240,7 +242,7 @@ def exit_on_error(program: str) -> Iterator[None]:
     try:
         yield
     except (ClientError, GoalError, ToolError) as error:
-        print_error(program, str(error))
+        print_message(program, str(error))
         raise SystemExit(USAGE) from None
 
 
@@ -305,7 +307,7 @@ def build_inputs(options: argparse.Namespace, program: str, *, leader_wait_s: fl
     read_once = cache(read_config)
     for name, path in files.items():
         if path is not None:
-            inputs[name] = apply_connection_options(read_once(path, program), options)
+            inputs[name] = apply_connection_options(read_once(path, program, warn=print_message), options)
             inputs[f"{name}_file"] = str(path)
     return inputs | describe_source(options) | {"leader_wait_s": leader_wait_s}
 
@@ -369,7 +371,7 @@ def show_inspection(source: Path | None, inputs: dict[str, Any], program: str) -
 
     def notify(text: str) -> None:
         progress.end()
-        print_error(program, text)
+        print_message(program, text)
 
     try:
         yield {"on_progress": progress, "on_replay_progress": replay_progress, "on_notice": notify}
@@ -393,4 +395,4 @@ def print_assessment(assessment: Assessment, form: str, *, verbose: bool = False
     elif form == "markdown":
         print(render_markdown(assessment, verbose=verbose))
     else:
-        print(render_text(assessment, verbose=verbose))
+        print(render_text(assessment, verbose=verbose, width=measure_width(sys.stdout)))

@@ -34,10 +34,13 @@ def judge_evidence(evidence: ClientEvidence) -> Outcome:
     return Outcome.PASSED if evidence.is_complete else Outcome.INCOMPLETE
 
 
-def render_text(evidence: ClientEvidence) -> str:
-    """Render the report as plain text."""
-    lines = [_describe_verdict(evidence), *document.wrap_paragraph(_describe_coverage(evidence), document.WIDTH)]
-    return "\n".join([*lines, *document.render_text(_build_sections(evidence), document.WIDTH)])
+def render_text(evidence: ClientEvidence, *, width: int | None = None) -> str:
+    """Render the report as plain text. Without a terminal's ``width``, the verdict is one line."""
+    body_width = width or document.WIDTH
+    lines = document.wrap_paragraph(_describe_verdict(evidence), width)
+    lines += document.wrap_paragraph(_describe_coverage(evidence), body_width)
+    lines += document.render_text(_build_sections(evidence), body_width)
+    return "\n".join(lines)
 
 
 def render_markdown(evidence: ClientEvidence) -> str:

@@ -23,9 +23,12 @@ _STOP_CAUTION = "This check takes no lock: stop one node at a time, and ask agai
 _GROUP_STOP_CAUTION = "This check takes no lock: stop no other node, and ask again before the next stop."
 
 
-def render_text(assessment: Assessment, *, verbose: bool = False) -> str:
-    """Render the report as plain text. ``verbose`` adds the assumptions and sources of a check or plan."""
-    return "\n".join(iter_text_lines(assessment, verbose=verbose))
+def render_text(assessment: Assessment, *, verbose: bool = False, width: int | None = None) -> str:
+    """Render the report as plain text. ``verbose`` adds the assumptions and sources of a check or plan.
+
+    ``width`` wraps all prose at that column, as for a terminal. Without it, the verdict is always one line.
+    """
+    return "\n".join(iter_text_lines(assessment, verbose=verbose, width=width))
 
 
 def render_markdown(assessment: Assessment, *, verbose: bool = False) -> str:
@@ -33,15 +36,16 @@ def render_markdown(assessment: Assessment, *, verbose: bool = False) -> str:
     return "\n".join(iter_markdown_lines(assessment, verbose=verbose))
 
 
-def iter_text_lines(assessment: Assessment, *, verbose: bool = False) -> Iterator[str]:
+def iter_text_lines(assessment: Assessment, *, verbose: bool = False, width: int | None = None) -> Iterator[str]:
     """Yield the lines of the plain text report."""
     # The control port returns these lines for a prediction, and its clients get one finding per line.
-    width = None if assessment.situation.goal.predicts_kafka else document.WIDTH
+    default_width = None if assessment.situation.goal.predicts_kafka else document.WIDTH
+    body_width = width or default_width
     headline, *remarks = _list_header_lines(assessment, verbose=verbose)
-    yield headline
+    yield from document.wrap_paragraph(headline, width)
     for remark in remarks:
-        yield from document.wrap_paragraph(visible(remark), width)
-    yield from document.render_text(build_sections(assessment, verbose=verbose), width)
+        yield from document.wrap_paragraph(visible(remark), body_width)
+    yield from document.render_text(build_sections(assessment, verbose=verbose), body_width)
 
 
 def iter_markdown_lines(assessment: Assessment, *, verbose: bool = False) -> Iterator[str]:

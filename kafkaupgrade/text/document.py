@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 WIDTH = 100
-"""The column at which prose wraps."""
+"""The column at which prose wraps, except on a narrower terminal."""
 
 _MARKDOWN_SPECIAL = (
     r"[\\`*_<>|\[\]&~$@]"  # formatting, links, images, entities and mentions

@@ -12,8 +12,9 @@ from functools import partial
 
 from rich.console import Console
 
-from kafkaproto.tools.runner import NOBODY_READS, print_error
+from kafkaproto.tools.runner import NOBODY_READS
 from kafkaupgrade.commands import kafka_upgrade
+from kafkaupgrade.commands.terminal import measure_width, print_message
 from kafkaupgrade.rollout.events import EXIT_CODES, EventKind
 from kafkaupgrade.text.document import WIDTH
 from mockcontroller.demo.restart_script import COMMAND, serve_restart_script
@@ -56,7 +57,7 @@ def run_demo() -> int:
         try:
             _upgrade(cluster)
         except _UnexpectedExitError as error:
-            print_error(kafka_upgrade.PROGRAM, str(error))
+            print_message(kafka_upgrade.PROGRAM, str(error))
             return 1
     _comment(
         f"The simulated cluster ran Kafka {_NEW_RELEASE}. It is now stopped, and its files are deleted. "
@@ -122,7 +123,8 @@ def _run(arguments: list[str], *, expected_code: int) -> None:
 
 
 def _comment(text: str) -> None:
-    lines = textwrap.wrap(text, WIDTH, initial_indent="# ", subsequent_indent="# ", break_on_hyphens=False)
+    width = measure_width(sys.stdout) or WIDTH
+    lines = textwrap.wrap(text, width, initial_indent="# ", subsequent_indent="# ", break_on_hyphens=False)
     _print("\n".join(lines), style="cyan")
 
 

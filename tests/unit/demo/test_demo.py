@@ -6,11 +6,13 @@ import signal
 import subprocess
 import sys
 from contextlib import contextmanager
+from itertools import takewhile
 from pathlib import Path
 
 import pytest
 
 from scripts.site.demo_picture import PICTURE, draw, select_excerpt
+from tests.terminals import ROWS, list_wide_prose, running_on_terminal
 
 PROGRAM = Path(sys.executable).with_name("kafka-upgrade")
 TIMEOUT_S = 180
@@ -52,6 +54,18 @@ def test_demo_stops_at_the_broken_node_then_holds_and_completes(output):
         *("$ kafka-upgrade apply", "Restart node 1", "Held"),
         *("$ kafka-upgrade apply", "Completed"),
     ]
+
+
+def test_demo_fits_a_terminal_and_pauses_with_the_cause_on_screen(tmp_path):
+    columns = 80
+    with running_on_terminal(["demo"], columns, tmp_path) as screen:
+        lines = list(takewhile(lambda line: not re.fullmatch(r"#.* command\.", line), screen))
+    rows = [line[start : start + columns] for line in lines for start in range(0, len(line) or 1, columns)]
+    # The comment's last line and the cursor take a row each.
+    visible_rows = rows[-(ROWS - 2) :]
+
+    assert list_wide_prose(lines, columns) == []
+    assert "Node 3 has returned without its data." in "\n".join(visible_rows)
 
 
 def test_picture_shows_what_the_demo_prints(output):
