@@ -21,6 +21,7 @@ MAX_FILE_BYTES = 16 * 1024 * 1024
 MAX_NESTING = 100
 """Maximum depth of JSON and TOML. The deepest message that a definition can describe needs 65 levels."""
 
+_DEFAULT_KIND = "a configuration file"
 _READ_CHUNK_BYTES = 2**16
 _UTF16_SAMPLE_BYTES = 8
 
@@ -80,18 +81,18 @@ def read_up_to(file: IO[bytes], limit: int) -> bytes:
     return data.getvalue()
 
 
-def read_small_file(path: str | PathLike[str]) -> bytes:
+def read_small_file(path: str | PathLike[str], *, kind: str = _DEFAULT_KIND) -> bytes:
     """Return the content of a file or pipe. Raises ``OSError``, or ``TextFileError`` above ``MAX_FILE_BYTES``."""
     with Path(path).open("rb") as file:
         data = read_up_to(file, MAX_FILE_BYTES + 1)
     if len(data) > MAX_FILE_BYTES:
-        raise TextFileError(f"larger than {MAX_FILE_BYTES // 2**20} MiB, the limit for a configuration file")
+        raise TextFileError(f"larger than {MAX_FILE_BYTES // 2**20} MiB, the limit for {kind}")
     return data
 
 
-def read_text_file(path: str | PathLike[str], default: str = "UTF-8") -> str:
-    """Read and decode a configuration file. Raises ``OSError`` or ``TextFileError``."""
-    text = decode_text(read_small_file(path), default)
+def read_text_file(path: str | PathLike[str], default: str = "UTF-8", *, kind: str = _DEFAULT_KIND) -> str:
+    """Read and decode a file, which an error calls ``kind``. Raises ``OSError`` or ``TextFileError``."""
+    text = decode_text(read_small_file(path, kind=kind), default)
     if "\0" in text:
         raise TextFileError("contains NUL bytes; expected a text file")
     return text

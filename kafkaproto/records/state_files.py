@@ -41,7 +41,7 @@ _INT32_MAX = 2**31 - 1
 def _read_lines(path: Path) -> list[str]:
     """Read the lines of a file. Raises ``OSError`` if it is unreadable, and ``FileError`` if it is not UTF-8."""
     try:
-        return read_text_file(path).splitlines()
+        return read_text_file(path, kind="a state file").splitlines()
     except TextFileError as error:
         raise FileError(str(error), path) from None
 
@@ -65,7 +65,7 @@ def read_meta_properties(path: Path) -> MetaProperties:
     than 1.
     """
     try:
-        text = read_text_file(path, "ISO-8859-1")
+        text = read_text_file(path, "ISO-8859-1", kind="a state file")
         entries = {entry.key: entry for entry in properties.entries(text)}
     except TextFileError as error:
         raise FileError(str(error), path) from None

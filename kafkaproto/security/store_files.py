@@ -217,7 +217,7 @@ class _Store:
     def read(cls, source: Source, password_setting: str, password: str) -> _Store:
         """Read the file of ``source``. Raises ``ConfigError`` if it is unreadable or a JCEKS store."""
         try:
-            data = read_small_file(source.file)
+            data = read_small_file(source.file, kind="a key store or trust store")
             text = decode_text(data, "ISO-8859-1")
         except OSError as error:
             raise source.error(f"can't be read: {error.strerror or error}") from None

@@ -54,7 +54,7 @@ def _expand_argument_files(parser: ToolParser, arguments: Sequence[str]) -> list
 
         file_argument = expanded[index]
         try:
-            text = read_text_file(Path(file_argument.removeprefix("@")))
+            text = read_text_file(Path(file_argument.removeprefix("@")), kind="a file of arguments")
         except (OSError, ValueError) as error:
             parser.error(f"{file_argument}: {getattr(error, 'strerror', error)}")
         expanded[index : index + 1] = [line for line in re.split(r"\r?\n", text) if line]

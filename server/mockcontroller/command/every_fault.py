@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
+from kafkaproto.text_files import MAX_FILE_BYTES
 from kafkaproto.tools.arguments import USAGE, OneLineParser
 from kafkaproto.tools.runner import print_error
 from mockcontroller.command.arguments import add_options
@@ -252,7 +253,7 @@ def _add_delivery_options(parser: argparse.ArgumentParser) -> None:
         "--input",
         metavar="FILE",
         help="fill {input_topic} with the lines of this file that are not blank, each with its line number as the key; "
-        "default: the numbers 1 to 20",
+        f"at most {MAX_FILE_BYTES // 2**20} MiB; default: the numbers 1 to 20",
     )
     group.add_argument(
         "--compare",

@@ -193,7 +193,7 @@ def _load_keys(url: str) -> Iterator[_VerificationKey]:
 
     path = unquote(url_parts.path)
     try:
-        text = read_text_file(path)
+        text = read_text_file(path, kind="a file of keys")
     except TextFileError as error:
         raise ConfigError(_JWKS_URL_SETTING, f"{path}: {error}") from None
     except OSError as error:

@@ -33,7 +33,7 @@ def load_input_records(path: str | PathLike[str] | None) -> list[Record]:
 def _read_lines(path: str | PathLike[str]) -> list[str]:
     try:
         # splitlines() would also split at the separators that a JSON string may contain.
-        return read_text_file(path).split("\n")
+        return read_text_file(path, kind="a file of input records").split("\n")
     except OSError as error:
         raise OptionError(f"--input {path}: {error.strerror}") from None
     except TextFileError as error:

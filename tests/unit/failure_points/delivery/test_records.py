@@ -2,16 +2,19 @@
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages import EndTxnMarker
 from kafkaproto.messages.fetch_response import AbortedTransaction, PartitionData
 from kafkaproto.protocol.prefixes import ControlRecordType
 from kafkaproto.records import Record, encode_batch
 from kafkaproto.records.entries import encode_control_record
+from kafkaproto.text_files import MAX_FILE_BYTES
 from mockcontroller.failure_points.client_under_test import ClientResult
 from mockcontroller.failure_points.delivery.input_records import load_input_records
 from mockcontroller.failure_points.delivery.output import OutputReader
 from mockcontroller.failure_points.delivery.topics import decode_committed
 from mockcontroller.failure_points.settings import Settings
+from tests.unit.docs.pages import read_manual
 
 ORDER = b'{"id": 7, "at": 1234}'
 
@@ -24,6 +27,17 @@ def test_input_has_a_record_for_each_line_that_is_not_blank(tmp_path, encoding):
     records = [(record.key, record.value.decode()) for record in load_input_records(path)]
 
     assert records == [(b"1", "first ä"), (b"3", "second\u2028half")]
+
+
+def test_oversized_input_is_rejected_with_the_limit_that_the_manual_states(tmp_path):
+    path = tmp_path / "orders.txt"
+    path.write_bytes(b"x" * (MAX_FILE_BYTES + 1))
+
+    with pytest.raises(OptionError) as raised:
+        load_input_records(path)
+
+    assert str(raised.value) == f"--input {path}: larger than 16 MiB, the limit for a file of input records"
+    assert "`every-fault --input` | 16 MiB" in read_manual()["docs/reference/limits.md"]
 
 
 @pytest.mark.parametrize(
