@@ -28,13 +28,24 @@ def describe_verdict(assessment: Assessment) -> str:
     """State the outcome, which the exit code also has."""
     if assessment.situation.stopped_ids:
         return _describe_stop_verdict(assessment.situation.stopped_ids, assessment.outcome)
-    if (terms := assessment.situation.health) is not None:
-        return (
-            _describe_listener_verdict(assessment, terms)
-            if terms.listener_names
-            else _describe_health_verdict(assessment)
-        )
+    terms = assessment.situation.health
+    if terms is not None and terms.listener_names:
+        return _describe_listener_verdict(assessment, terms)
+    if terms is not None:
+        return _describe_health_verdict(assessment)
+    return f"{_describe_subject(assessment, format_metadata_version)}: {_describe_outcome(assessment)}"
 
+
+def describe_prediction(assessment: Assessment) -> str:
+    """State the outcome for a reader who has chosen no target, and whose cluster may already be at that level."""
+    situation = assessment.situation
+    if isinstance(situation.facts.levels, Unknown) or situation.goal.level != situation.level:
+        return describe_verdict(assessment)
+    version = format_metadata_version(situation.level)
+    return f"The cluster is already at {version}. Finalizing its features: {_describe_outcome(assessment)}"
+
+
+def _describe_outcome(assessment: Assessment) -> str:
     if assessment.outcome is Outcome.PASSED:
         result = "not blocked"
     elif assessment.outcome is Outcome.INCOMPLETE:
@@ -47,7 +58,7 @@ def describe_verdict(assessment: Assessment) -> str:
 
     if assessment.warnings:
         result += f"; {format_count(len(assessment.warnings), 'warning')}"
-    return f"{_describe_subject(assessment, format_metadata_version)}: {result}"
+    return result
 
 
 def _describe_stop_verdict(node_ids: Collection[int], outcome: Outcome) -> str:

@@ -133,9 +133,10 @@ class RealBrokerShape(TypedDict):
 
 
 class UpgradeShape(TypedDict):
-    """The upgrade report. ``lines`` is the report as text, and ``sections`` its layout after the verdict."""
+    """The upgrade report. ``lines`` is the report as text, and ``headline`` and ``sections`` are its layout."""
 
     blocked: bool
+    headline: str
     lines: list[str]
     obstacles: list[Mapping[str, Any]]
     sections: list[Mapping[str, Any]]

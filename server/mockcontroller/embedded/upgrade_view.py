@@ -13,6 +13,7 @@ from kafkaupgrade.facts.goal import Goal, GoalError
 from kafkaupgrade.facts.image_facts import build_facts
 from kafkaupgrade.facts.roles import Controller
 from kafkaupgrade.inspection.file_facts import add_listed_controllers
+from kafkaupgrade.rendering.headlines import describe_prediction
 from kafkaupgrade.rendering.report import build_sections, iter_text_lines
 from kafkaupgrade.text.remedies import Connection
 from mockcontroller.decisions.configs.static_configs import list_static_configs
@@ -62,6 +63,7 @@ class UpgradeView:
         assessment = plan_upgrade(self._build_facts(), self._goal)
         return {
             "blocked": bool(assessment.blockers),
+            "headline": describe_prediction(assessment),
             "lines": list(iter_text_lines(assessment)),
             "obstacles": list_overridable_obstacles(assessment.situation),
             "sections": [section.as_json() for section in build_sections(assessment)],

@@ -211,3 +211,19 @@ def test_no_route_rejects_a_null_body(port: ControlPortClient, operation: Operat
     path = re.sub(r"\{\w+\}", "99999", operation.path)
 
     assert port.request(operation.method, path, b"null").status in (operation.status, 404)
+
+
+@pytest.mark.parametrize(
+    ("version", "subject"),
+    [
+        ("4.0", "Upgrade from 25 (4.0-IV3) to 29 (4.2-IV1)"),
+        ("4.2", "The cluster is already at 29 (4.2-IV1). Finalizing its features"),
+    ],
+)
+def test_headline_names_an_upgrade_only_to_another_level(port, version, subject):
+    cluster = port.start_cluster(release="4.2", metadata_version=version, register=["9990=4.0"])
+
+    report = port.request("GET", f"/clusters/{cluster['id']}/upgrade").body
+
+    assert report["headline"].startswith(f"{subject}: blocked by ")
+    assert report["lines"][0].startswith("Upgrade from "), "scripts read this line"

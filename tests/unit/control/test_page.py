@@ -91,7 +91,7 @@ def test_submitted_fault_rejects_one_request_whose_details_are_shown(page, clust
 
 
 def test_upgrade_verdict_expands_to_name_the_blocking_controller(page):
-    wait_for_text(page, "#verdict.bad", text="").click()
+    wait_for_text(page, "#verdict.bad", "blocked by").click()
     wait_for_text(page, "#upgrade li", "9990")
 
 

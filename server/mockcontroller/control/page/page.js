@@ -168,7 +168,7 @@ async function refreshState() {
 
 async function refreshUpgrade() {
   const upgrade = await callCluster("GET", "/upgrade");
-  Object.assign(byId("verdict"), { textContent: upgrade.lines[0], className: upgrade.blocked ? "bad" : "good" });
+  Object.assign(byId("verdict"), { textContent: upgrade.headline, className: upgrade.blocked ? "bad" : "good" });
   setChildren(byId("upgrade"), upgrade.sections.flatMap(renderReportSection));
 }
 
