@@ -56,7 +56,8 @@ def _read_root_page(name: str) -> str:
 
 
 def _add_captions(page: str) -> str:
-    """Show the file name that follows a code block's language, which Markdown would hide."""
+    """Show the file name that follows a code block's language, unless only the tests need it."""
+    page = re.sub(r"^(```\w+) test:\S+$", r"\1", page, flags=re.MULTILINE)
     return re.sub(r"^```(\w+) (\S+)$", r"```{code-block} \1\n:caption: \2\n", page, flags=re.MULTILINE)
 
 

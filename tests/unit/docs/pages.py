@@ -14,8 +14,9 @@ from typing import Any
 
 from .console import PATH, ROOT, Session, parse_steps
 
-# A fenced code block, whose language may be followed by a file name.
-_BLOCK = re.compile(r"^```(?P<language>\w*)(?: (?P<name>\S+))?\n(?P<text>.*?)^```$", re.MULTILINE | re.DOTALL)
+# A fenced code block, whose language may be followed by a file name. Rendered Markdown hides that name, so the text
+# before the block must state it. A name that only tests need has the prefix "test:".
+_BLOCK = re.compile(r"^```(?P<language>\w*)(?: (?:test:)?(?P<name>\S+))?\n(?P<text>.*?)^```$", re.MULTILINE | re.DOTALL)
 _DOCTEST_OPTIONS = doctest.ELLIPSIS | doctest.NORMALIZE_WHITESPACE
 
 

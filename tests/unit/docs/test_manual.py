@@ -1,6 +1,8 @@
-"""The manual's pages can be found, and the errors that it quotes exist."""
+"""The manual's pages and files can be found, and the errors that it quotes exist."""
 
 import re
+
+from scripts.site import conf
 
 from .console import ROOT
 from .pages import read_manual
@@ -22,3 +24,25 @@ def test_each_error_under_troubleshooting_occurs_in_the_source():
 
     assert errors
     assert [error for error in errors if error not in source] == ["only supports versions"], "that one is Kafka's"
+
+
+def test_text_before_a_file_states_its_name():
+    unnamed = []
+    for path in [ROOT / "README.md", *(ROOT / "docs").rglob("*.md")]:
+        for part in path.read_text("utf-8").split("\n```\n"):
+            file = re.search(r"^```\w+ (?!test:)(\S+)$", part, re.MULTILINE)
+            if file and f"`{file[1]}`" not in part[: file.start()]:
+                unnamed.append((path.name, file[1]))
+
+    assert unnamed == [], "name each file in the text, or write test:NAME if no reader needs the name"
+
+
+def test_no_page_relies_on_a_name_that_only_tests_see():
+    for page in MANUAL.values():
+        names = re.findall(r"^```\w+ test:(\S+)$", page, re.MULTILINE)
+
+        assert [name for name in names if page.count(name) > 1] == []
+
+
+def test_site_has_the_title_of_the_readme():
+    assert MANUAL["README.md"].startswith(f"# {conf.html_title}\n")
