@@ -235,7 +235,7 @@ class Report(NamedTuple):
             notes.append("the client changes no state, and prints or returns nothing, so only the exit code was judged")
         if any(result.right and result.outcome is Outcome.DUPLICATED for result in self.results):
             notes.append(
-                "duplicated without a count is allowed; --exactly-once makes it wrong, unless it comes from "
+                "some cases have passed with duplicated records; --exactly-once rejects duplicates, except those from "
                 "restarting a command that reads no input"
             )
         if any(result.offline for result in self.results):
