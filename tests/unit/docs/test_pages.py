@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import logging
 import subprocess
 from pathlib import Path
 
 import pytest
 
 from mockcontroller import running, running_cluster
+from mockcontroller.decisions.configs import loggers
 from tests.golden.captures import load_capture
 from tests.unit.control.harness import control_port
 from tests.unit.kafkaupgrade.inspection.client_evidence.logs import RECORDED_LOG
@@ -82,12 +84,18 @@ def test_operator_examples_work_with_a_mock_as_the_readers_cluster(name: str, op
         Reader(tmp_path, session).read(page.replace("kafka1:9093", cluster.bootstrap))
 
 
-def test_examples_on_old_clients_work_with_a_recorded_log(tmp_path: Path) -> None:
+def test_examples_on_old_clients_work_with_a_recorded_log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    # The mock has none of Kafka's loggers.
+    request_logger = logging.getLogger("kafka.request.logger")
+    monkeypatch.setattr(loggers, "list_loggers", lambda: {request_logger.name: request_logger})
     (tmp_path / "kafka-request.log").write_bytes(RECORDED_LOG.read_bytes())
     (tmp_path / "admin.properties").touch()
     page = (ROOT / CLIENTS_PAGE).read_text("utf-8")
     with running_cluster(nodes="1=3.9", broker_listen="127.0.0.1:0") as cluster, Session(tmp_path) as session:
+        page = page.replace("kafka1:9092", cluster.bootstrap_server)
         Reader(tmp_path, session).read(page.replace("kafka1:9093", cluster.bootstrap))
+
+    assert request_logger.level == logging.WARNING, "the guide must end the log"
 
 
 def test_rehearsal_of_a_roll_works_on_mock_nodes(tmp_path: Path) -> None:
