@@ -283,7 +283,7 @@ pictures: setup ## retake the pictures in docs, and draw the plots of docs/bench
 	KAFKAPROTO_PICTURES=docs/pictures $(BIN)/pytest -q tests/unit/control/test_page.py tests/unit/failure_points/test_page.py
 
 # Its own directory holds only the newest wheel, whose path is the only output.
-wheel: setup ## write a wheel for this machine, and print where it is: docs/guides/installing.md
+wheel: setup ## write a wheel for this machine, and print where it is
 	@rm -rf build/wheel
 	@$(BIN)/python -m hatchling build --target wheel --directory build/wheel
 	@echo "$(CURDIR)"/build/wheel/*.whl
