@@ -48,8 +48,6 @@ def render_performance_page() -> str:
         f"The {memory['what']} is {_format_quantity(memory, 'own')}.",
         "## Inspection tools",
         _render_comparisons(_select(rows, operation="inspection")),
-        "## Missed targets",
-        _render_missed_targets(figures["targets"]),
     ]
     return replace_generated_part(PERFORMANCE_PAGE, "\n\n".join(map(str.strip, blocks)) + "\n")
 
@@ -85,19 +83,6 @@ def _render_large_cluster(rows: Sequence[_Row]) -> str:
         smaller = "" if row["against"] == "loading" else _format_quantity(row, "yardstick")
         lines.append([_name_job(row), _format_quantity(row, "own"), smaller])
     return render_table(["Job", "Time", "Time with 20,000 partitions"], lines)
-
-
-def _render_missed_targets(verdicts: Sequence[str]) -> str:
-    """Return a table of the benchmark's verdicts of the form ``TITLE: RATIO, must be BOUND: MISSED``."""
-    lines = []
-    for verdict in verdicts:
-        result, missed, _ = verdict.partition(": MISSED")
-        if missed:
-            measurement, _, bound = result.partition(", must be ")
-            title, _, ratio = measurement.rpartition(": ")
-            job, _, load = title.partition("requests a second against kfake, ")
-            lines.append([job or f"{_describe_load(load)}, against kfake", ratio, bound])
-    return render_table(["Job", "Ratio to the baseline", "Target"], lines)
 
 
 def _name_job(row: _Row) -> str:
