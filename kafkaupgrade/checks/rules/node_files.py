@@ -12,6 +12,7 @@ from dataclasses import replace
 
 from kafkaproto.config import node_listeners
 from kafkaproto.config.node_rules.endpoints import INTER_BROKER_LISTENER, INTER_BROKER_PROTOCOL
+from kafkaproto.config.precedence import DIRECTORY_CONFIGS, LOG_DIRS, METADATA_LOG_DIR, list_directories
 from kafkaproto.constants import PROCESS_ROLES, QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, report_unknown_setting, rule
@@ -226,6 +227,8 @@ def files_keep_directories_and_listeners(situation: Situation) -> Iterator[Findi
             continue
         setting_names = _PLACEMENT_SETTINGS if member.broker is None else _BROKER_PLACEMENT_SETTINGS
         for name in setting_names:
+            if name in DIRECTORY_CONFIGS and _keeps_directories(member):
+                continue
             running_value = read_setting(member.config.current, name)
             file_value = read_setting(member.config.next, name)
             if isinstance(running_value, Unknown) or isinstance(file_value, Unknown):
@@ -233,6 +236,21 @@ def files_keep_directories_and_listeners(situation: Situation) -> Iterator[Findi
             if node_listeners.split_list(running_value) != node_listeners.split_list(file_value):
                 yield report_unknown(f"the {name}", _EDITED, member.node_id)
     yield from _report_omitted_directories(situation)
+
+
+def _keeps_directories(member: Member) -> bool:
+    """Return whether a node's file is known to give the directories in effect, under whichever names."""
+    if member.config.current is member.config.next:
+        return True
+    directories = []
+    for properties in (member.config.current, member.config.next):
+        if isinstance(properties, Unknown) or any(
+            isinstance(properties.get(name), Unknown) for name in DIRECTORY_CONFIGS
+        ):
+            return False
+        values = {name: str(properties[name]) for name in DIRECTORY_CONFIGS if name in properties}
+        directories.append([list_directories(values, name) for name in (LOG_DIRS, METADATA_LOG_DIR)])
+    return directories[0] == directories[1]
 
 
 def _report_omitted_directories(situation: Situation) -> Iterator[Finding]:

@@ -16,6 +16,7 @@ from kafkaupgrade.facts.unknown import UnknownFactError, require
 from kafkaupgrade.inspection import waiting
 from kafkaupgrade.planning.restart_steps import SNAPSHOT_INTERVAL_CONFIG
 from kafkaupgrade.rollout.actions import SNAPSHOTS_PERMIT, list_edited_configs
+from kafkaupgrade.rollout.approval.acceptances import LISTENER
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.events import Event, EventKind
@@ -26,9 +27,11 @@ from kafkaupgrade.rollout.verification.config_comparison import (
     compare_settings,
     list_announced,
     list_hidden,
+    list_missing_texts,
     list_values,
     record_announcements,
     record_settings,
+    recover_texts,
 )
 from kafkaupgrade.rollout.verification.config_harms import find_harms
 from kafkaupgrade.rollout.verification.config_settings import (
@@ -134,6 +137,9 @@ class ConfigCheck(Check[ConfigRecord]):
         self._coverage.add(self.name)
         if hidden_names := list_hidden(self._old_settings):
             self._coverage.add_gap(f"the values of {format_names('config', hidden_names)}", "Kafka hides them")
+        if names := list_missing_texts(recover_texts(self._old_settings, settings)):
+            reason = "an earlier release of this tool has not recorded the old values"
+            self._coverage.add_gap(f"the change of {format_names('config', names)}", reason)
         self._report(node_id, self._changes, hidden_names)
 
     async def confirm_first_changes(self) -> None:
@@ -170,8 +176,8 @@ class ConfigCheck(Check[ConfigRecord]):
 
     def _judge(self, facts: ClusterFacts, settings: Mapping[str, Setting]) -> list[Change]:
         """Return the changes. Raises ``StepError`` if any is a loss or does harm, and is not expected."""
-        old_settings = self._old_settings
-        assert old_settings is not None
+        assert self._old_settings is not None
+        old_settings = recover_texts(self._old_settings, settings)
         node_id = self._node_id
         changes = compare_settings(old_settings, settings, facts, node_id)
         expected_names = self._list_expected(settings)
@@ -183,6 +189,8 @@ class ConfigCheck(Check[ConfigRecord]):
         # COMMAND has caused neither a new default nor a change of a dynamic value.
         suspect_names = {change.name for change in unexpected if change.cause is Cause.FILE and not change.is_loss}
         for harm in find_harms(list_values(old_settings), list_values(settings)):
+            if harm.listener is not None and self._context.acceptances.includes(LISTENER, harm.listener):
+                continue
             causes = [name for name in harm.names if name in suspect_names]
             # Whoever expects the value in effect also expects the removal of its synonym.
             set_names = [
@@ -194,6 +202,8 @@ class ConfigCheck(Check[ConfigRecord]):
         if not names:
             return changes
 
+        # Several listeners may take their value from one config.
+        seen = list(dict.fromkeys(seen))
         repair = "Restore the values"
         is_dynamic_loss = any(old_settings[loss.name].origin is Origin.DYNAMIC for loss in losses)
         if is_dynamic_loss:

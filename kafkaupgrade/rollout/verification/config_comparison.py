@@ -8,13 +8,15 @@ from __future__ import annotations
 import hashlib
 import re
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from enum import Enum, auto
+from itertools import permutations
 from typing import NamedTuple
 
-from kafkaproto.config import node_listeners
+from kafkaproto.config import node_listeners, precedence
 from kafkaproto.config.builtin import definitions, synonyms
-from kafkaproto.config.effective import find_effective_value
 from kafkaproto.config.node_listeners import split_list
+from kafkaproto.config.precedence import DIRECTORY_CONFIGS, LOG_DIRS, METADATA_LOG_DIR
 from kafkaproto.constants import ConfigResourceType, ConfigSource
 from kafkaproto.kraft.controller_rules.release_changes import REMOVED_BROKER_CONFIGS
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
@@ -24,16 +26,27 @@ from kafkaproto.secrets import HIDDEN, shown
 from kafkaupgrade.checks.start_replay import StoredConfigs
 from kafkaupgrade.checks.static_validation import is_whole_file
 from kafkaupgrade.facts.cluster import ClusterFacts, StaticConfig
+from kafkaupgrade.facts.endpoints import read_endpoints
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.rollout.verification.config_harms import can_do_harm, is_judged_by_value
-from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
+from kafkaupgrade.rollout.verification.config_harms import (
+    ENDPOINT_CONFIGS,
+    RULES,
+    can_do_harm,
+    is_judged_by_value,
+    list_judged_scopes,
+)
+from kafkaupgrade.rollout.verification.config_settings import DIGEST_PREFIX, Origin, Setting, is_readable
 
 _DYNAMIC_SOURCES = (ConfigSource.DYNAMIC_BROKER_CONFIG, ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG)
-_DIRECTORY_CONFIGS = ("log.dirs", "log.dir", "metadata.log.dir")
 _NUMBER_OR_FLAG = re.compile(r"(-?[\d.]+(E-?\d+)?|true|false)?")
 _URL_CREDENTIALS = re.compile(r"(?<=://)[^/@\s]*@")
-_DIGEST_PREFIX = "sha256:"
 _DIGEST_LENGTH = 16
+_USUAL_ENTRIES = {
+    "log.cleanup.policy": ("compact", "delete"),
+    "ssl.enabled.protocols": ("TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"),
+    precedence.CLIENT_AUTH: ("none", "requested", "required"),
+    precedence.MECHANISMS: ("GSSAPI", "OAUTHBEARER", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"),
+}
 
 
 class Cause(Enum):
@@ -85,7 +98,7 @@ def _record_value(config: DescribeConfigsResourceResult) -> str:
 def _record_text(name: str, text: str, *, is_default: bool = False) -> str:
     # Some strings became lists in later releases, which print them without spaces and duplicates.
     text = ",".join(dict.fromkeys(split_list(text)))
-    is_public = name in _DIRECTORY_CONFIGS or is_judged_by_value(name) or _NUMBER_OR_FLAG.fullmatch(text)
+    is_public = name in DIRECTORY_CONFIGS or is_judged_by_value(name) or _NUMBER_OR_FLAG.fullmatch(text)
     return text if is_public or is_default else _digest(text)
 
 
@@ -109,7 +122,7 @@ def record_announcements(config: StaticConfig, settings: Mapping[str, Setting]) 
 
 def _is_safe_to_remove(name: str) -> bool:
     is_for_security = (listener_suffix(name) or name).startswith(("ssl.", "sasl.", "principal."))
-    return name not in _DIRECTORY_CONFIGS and not is_for_security and not can_do_harm(name) and not _may_be_hidden(name)
+    return name not in DIRECTORY_CONFIGS and not is_for_security and not can_do_harm(name) and not _may_be_hidden(name)
 
 
 def _may_be_hidden(name: str) -> bool:
@@ -146,7 +159,25 @@ def _digest_stored(facts: ClusterFacts, node_id: int, name: str) -> str | None:
 def _digest(text: str) -> str:
     # A digest would help to guess the password in a URL.
     text = _URL_CREDENTIALS.sub("", text)
-    return _DIGEST_PREFIX + hashlib.sha256(text.encode(errors="backslashreplace")).hexdigest()[:_DIGEST_LENGTH]
+    return DIGEST_PREFIX + hashlib.sha256(text.encode(errors="backslashreplace")).hexdigest()[:_DIGEST_LENGTH]
+
+
+def list_missing_texts(settings: Mapping[str, Setting]) -> list[str]:
+    """Return the configs whose texts a rule needs, and of which a state file of 0.5.0 has only digests."""
+    digested = [name for name, setting in settings.items() if setting.value.startswith(DIGEST_PREFIX)]
+    return sorted(filter(is_judged_by_value, digested))
+
+
+def recover_texts(before: Mapping[str, Setting], after: Mapping[str, Setting]) -> dict[str, Setting]:
+    """Return the old settings with those of `list_missing_texts` that are usual, or that the node still has."""
+    recovered = dict(before)
+    for name in list_missing_texts(before):
+        entries = _USUAL_ENTRIES.get(listener_suffix(name) or name, ())
+        usual_texts = [",".join(order) for count in range(len(entries)) for order in permutations(entries, count + 1)]
+        for text in (*usual_texts, *list_values(after).values()):
+            if _digest(text) == before[name].value:
+                recovered[name] = replace(before[name], value=text)
+    return recovered
 
 
 def compare_settings(
@@ -166,13 +197,26 @@ def compare_settings(
                 text = f"The dynamic value of {name} now takes effect{_format_values(old.value, new.value)}."
                 cause = Cause.FILE if node_id in facts.brokers else Cause.ALTERATION
                 change = Change(name, text, is_loss=False, cause=cause)
-            if change is not None and change.is_loss and _is_replaced_by_synonym(name, before, after):
-                change = change._replace(is_loss=False)
+            if change is not None and change.is_loss and _is_replaced(name, before, after):
+                change = Change(name, f"{name} is no longer set, and other configs apply in its place.", is_loss=False)
             changes += [] if change is None else [change]
         elif new is not None and new.origin is not Origin.DEFAULT:
             cause = Cause.ALTERATION if new.origin is Origin.DYNAMIC else Cause.FILE
             changes.append(Change(name, f"{name} is now set.", is_loss=False, cause=cause))
-    return changes
+    return _mark_lost_directories(changes, list_values(before), list_values(after))
+
+
+def _mark_lost_directories(changes: list[Change], before: Mapping[str, str], after: Mapping[str, str]) -> list[Change]:
+    """Turn each change into a loss that takes away a directory in effect."""
+    changes_by_name = {change.name: change for change in changes}
+    for name, content in ((METADATA_LOG_DIR, "the metadata log"), (LOG_DIRS, "partitions")):
+        old, new = (precedence.list_directories(values, name) for values in (before, after))
+        missing = [path for path in old if path not in new]
+        cause = next((source for source in precedence.list_sources(name) if source in changes_by_name), None)
+        if missing and cause is not None:
+            text = f"{cause} has changed: the node no longer uses {', '.join(missing)} for {content}."
+            changes_by_name[cause] = Change(cause, text, is_loss=True)
+    return list(changes_by_name.values())
 
 
 def _is_stored(facts: ClusterFacts, node_id: int, name: str, setting: Setting) -> bool:
@@ -184,24 +228,47 @@ def _is_stored(facts: ClusterFacts, node_id: int, name: str, setting: Setting) -
     return text is not None and setting.origin is Origin.DYNAMIC and setting.value == _record_text(name, text)
 
 
+def _is_replaced(name: str, before: Mapping[str, Setting], after: Mapping[str, Setting]) -> bool:
+    """Return whether a line that a file has lost no longer matters."""
+    if before[name].origin is Origin.DYNAMIC or name == node_listeners.LISTENERS:
+        return False
+    if name in DIRECTORY_CONFIGS:
+        # `_mark_lost_directories` judges them together.
+        return True
+    if len(synonyms(name)) > 1:
+        return _is_replaced_by_synonym(name, before, after)
+
+    old, new = list_values(before), list_values(after)
+    base_name, _ = precedence.split_override(name)
+    if base_name in RULES or precedence.has_overrides(base_name):
+        scopes = list_judged_scopes(base_name, old, new)
+        affected = [scope for scope in scopes if name in precedence.list_sources(base_name, scope)]
+        pairs = [[precedence.resolve_text(values, base_name, scope) for values in (old, new)] for scope in affected]
+        return all(HIDDEN not in pair and _is_same_text(*pair) for pair in pairs)
+    readers = (read_endpoints, precedence.map_protocols, precedence.name_inter_broker_listener)
+    return (
+        name in ENDPOINT_CONFIGS and is_readable(before[name].value) and all(read(old) == read(new) for read in readers)
+    )
+
+
 def _is_replaced_by_synonym(name: str, before: Mapping[str, Setting], after: Mapping[str, Setting]) -> bool:
     """Return whether a config no longer matters, as when ``log.retention.ms`` is set in place of the hours."""
-    names = synonyms(name)
-    if len(names) == 1 or before[name].origin is Origin.DYNAMIC:
-        return False
-    old, new = (find_effective_value(list_values(settings), names[0]) for settings in (before, after))
+    old, new = (precedence.resolve(list_values(settings), name) for settings in (before, after))
     if old is None or new is None:
         return False
     return old.text == new.text or after[new.source].origin is not Origin.DEFAULT
 
 
 def list_values(settings: Mapping[str, Setting]) -> dict[str, str]:
-    """Return the values that are not empty, with `HIDDEN` for one that is set but cannot be read."""
-    return {
-        name: HIDDEN if setting.value.startswith(_DIGEST_PREFIX) else setting.value
-        for name, setting in settings.items()
-        if setting.value and (setting.value != HIDDEN or setting.origin is not Origin.DEFAULT)
-    }
+    """Return the `Setting.value` of each config that has one."""
+    return {name: setting.value for name, setting in settings.items() if _has_value(name, setting)}
+
+
+def _has_value(name: str, setting: Setting) -> bool:
+    if setting.origin is Origin.DEFAULT:
+        return setting.value not in ("", HIDDEN)
+    # A record has null as empty. Only for these can a node run with an empty value that hides a fallback.
+    return bool(setting.value or listener_suffix(name)) or name == METADATA_LOG_DIR
 
 
 def _compare(name: str, old: Setting, new: Setting | None, *, was_altered: bool) -> Change | None:
@@ -222,8 +289,9 @@ def _compare(name: str, old: Setting, new: Setting | None, *, was_altered: bool)
         return Change(name, f"{name} does not exist in this release.", is_loss=False, cause=Cause.RELEASE)
     if old.origin is Origin.STATIC and (new is None or new.origin is Origin.DEFAULT):
         return Change(name, f"{name} has fallen back to its default{values}.", is_loss=True)
-    if new is not None and not was_altered:
-        missing = _list_parts(name, old.value) - _list_parts(name, new.value)
+    if name == node_listeners.LISTENERS and new is not None and not was_altered:
+        old_names, new_names = (set(precedence.list_listener_names({name: setting.value})) for setting in (old, new))
+        missing = old_names - new_names
         if missing:
             return Change(name, f"{name} no longer has {', '.join(sorted(missing))}.", is_loss=True)
     if new is not None and old.origin is new.origin is Origin.DEFAULT:
@@ -237,21 +305,16 @@ def _compare(name: str, old: Setting, new: Setting | None, *, was_altered: bool)
 def _differs(old: Setting, new: Setting) -> bool:
     if HIDDEN in (old.value, new.value):
         return old.origin is not new.origin
+    return not _is_same_text(old.value, new.value)
+
+
+def _is_same_text(old: str, new: str) -> bool:
     # The same text is a digest where it is set, and plain where it is the default.
-    return old.value not in (new.value, _digest(new.value)) and new.value != _digest(old.value)
-
-
-def _list_parts(name: str, value: str) -> set[str]:
-    """Return the listener names or the directories in a value. Clients or records depend on each."""
-    if name == node_listeners.LISTENERS:
-        return {entry.partition("://")[0].upper() for entry in split_list(value)}
-    if name in _DIRECTORY_CONFIGS:
-        return {path.rstrip("/") for path in split_list(value)}
-    return set()
+    return old in (new, _digest(new)) or new == _digest(old)
 
 
 def _format_values(old: str, new: str) -> str:
-    if any(value == HIDDEN or value.startswith(_DIGEST_PREFIX) for value in (old, new)):
+    if not is_readable(old) or not is_readable(new):
         return ""
     return f": it was {old or 'unset'}, and is {new or 'unset'}"
 

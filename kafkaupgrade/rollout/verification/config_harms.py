@@ -1,7 +1,7 @@
 """Which changes of a node's configs delete data sooner, give less durability or security, or cut off clients.
 
 `RULES` has each such config. A test holds the list of all others, so that a release cannot add one without a decision.
-The functions take *values*: the configs that are not empty, with `HIDDEN` for one that is set but cannot be read.
+The functions take *values*: the `Setting.value` of each config that has one.
 """
 
 from __future__ import annotations
@@ -11,15 +11,16 @@ from collections.abc import Callable, Iterator, Mapping
 from enum import StrEnum
 from typing import NamedTuple
 
-from kafkaproto.config import node_listeners
+from kafkaproto.config import node_listeners, precedence
 from kafkaproto.config.builtin import synonyms
-from kafkaproto.config.effective import find_effective_value
-from kafkaproto.config.node_listeners import build_config_prefix, split_list
+from kafkaproto.config.node_listeners import split_list
+from kafkaproto.config.node_rules.endpoints import INTER_BROKER_LISTENER, INTER_BROKER_PROTOCOL
+from kafkaproto.config.precedence import CLIENT_AUTH, MECHANISMS, OAUTHBEARER, SERVER_HANDLER, Scope
 from kafkaproto.constants import SecurityProtocol
 from kafkaproto.kraft.metadata.registrations import Endpoint
-from kafkaproto.schema.config_facts import listener_suffix
 from kafkaproto.secrets import HIDDEN
 from kafkaupgrade.facts.endpoints import SASL_PROTOCOLS, TLS_PROTOCOLS, is_loopback, read_endpoints
+from kafkaupgrade.rollout.verification.config_settings import is_readable
 
 Values = Mapping[str, str]
 
@@ -39,6 +40,8 @@ class Harm(NamedTuple):
     kind: HarmKind
     names: tuple[str, ...]
     text: str
+    listener: str | None = None
+    """The listener whose ``--accept listener=NAME`` covers it too."""
 
 
 class HarmRule(NamedTuple):
@@ -86,6 +89,8 @@ def _gains_entry(old: str, new: str) -> bool:
 
 
 def _gains_older_tls(old: str, new: str) -> bool:
+    # An empty list leaves the choice to Java.
+    old, new = (text or "TLSv1.2,TLSv1.3" for text in (old, new))
     return _gains_entry(f"{old},TLSv1.3", new)
 
 
@@ -95,9 +100,6 @@ def _asks_less_of_clients(old: str, new: str) -> bool:
 
 
 _AUTHORIZER = "authorizer.class.name"
-_MECHANISMS = "sasl.enabled.mechanisms"
-_INTER_BROKER_LISTENER = "inter.broker.listener.name"
-_INTER_BROKER_PROTOCOL = "security.inter.broker.protocol"
 
 RULES: Mapping[str, HarmRule] = {
     "log.retention.ms": HarmRule(HarmKind.DELETION, _falls),
@@ -132,69 +134,84 @@ RULES: Mapping[str, HarmRule] = {
     "create.topic.policy.class.name": HarmRule(HarmKind.SECURITY, _is_unset),
     "alter.config.policy.class.name": HarmRule(HarmKind.SECURITY, _is_unset),
     "delete.topic.enable": HarmRule(HarmKind.SECURITY, _is_enabled),
-    "ssl.client.auth": HarmRule(HarmKind.SECURITY, _asks_less_of_clients),
+    CLIENT_AUTH: HarmRule(HarmKind.SECURITY, _asks_less_of_clients),
     "ssl.enabled.protocols": HarmRule(HarmKind.SECURITY, _gains_older_tls),
     "ssl.cipher.suites": HarmRule(HarmKind.SECURITY, _is_unset),
     "ssl.endpoint.identification.algorithm": HarmRule(HarmKind.SECURITY, _is_unset),
     "connections.max.reauth.ms": HarmRule(HarmKind.SECURITY, _rises_unless_zero),
     "delegation.token.expiry.time.ms": HarmRule(HarmKind.SECURITY, _rises),
     "delegation.token.max.lifetime.ms": HarmRule(HarmKind.SECURITY, _rises),
-    "sasl.server.callback.handler.class": HarmRule(HarmKind.SECURITY, _is_unset),
+    SERVER_HANDLER: HarmRule(HarmKind.SECURITY, _is_unset),
     "sasl.oauthbearer.expected.audience": HarmRule(HarmKind.SECURITY, _is_unset),
     "sasl.oauthbearer.expected.issuer": HarmRule(HarmKind.SECURITY, _is_unset),
     "sasl.oauthbearer.allow.unverified.audience": HarmRule(HarmKind.SECURITY, _is_enabled),
     "sasl.oauthbearer.allow.unverified.issuer": HarmRule(HarmKind.SECURITY, _is_enabled),
 }
-"""The rule of each config. It also covers the config's synonyms, and its overrides for listeners."""
+"""The rule of each config. It also covers the config's synonyms, and the overrides that Kafka reads."""
 
 ENDPOINT_CONFIGS = (
     node_listeners.LISTENERS,
     node_listeners.ADVERTISED,
     node_listeners.PROTOCOLS,
     node_listeners.OF_CONTROLLERS,
-    _INTER_BROKER_LISTENER,
-    _INTER_BROKER_PROTOCOL,
-    _MECHANISMS,
+    INTER_BROKER_LISTENER,
+    INTER_BROKER_PROTOCOL,
+    MECHANISMS,
 )
 """The configs that are judged together, by the endpoints that they give."""
 
 
 def can_do_harm(name: str) -> bool:
     """Return whether any rule judges this config."""
-    base_name = listener_suffix(name) or name
+    base_name, _ = precedence.split_override(name)
     return base_name in ENDPOINT_CONFIGS or any(base_name in synonyms(judged_name) for judged_name in RULES)
 
 
 def is_judged_by_value(name: str) -> bool:
     """Return whether a comparison needs the config's text. Being set is all that matters for the others."""
-    base_name = listener_suffix(name) or name
+    base_name, _ = precedence.split_override(name)
     rule = RULES.get(base_name)
     return base_name in ENDPOINT_CONFIGS or (rule is not None and rule.is_worse is not _is_unset)
 
 
 def find_harms(before: Values, after: Values) -> Iterator[Harm]:
     """Yield each change for the worse, whatever has caused it."""
-    overrides = sorted(name for name in {*before, *after} if listener_suffix(name) in RULES)
-    for name in (*RULES, *overrides):
-        base_name = listener_suffix(name) or name
-        rule = RULES[base_name]
-        old, new = (_find_value(values, name, base_name) for values in (before, after))
-        if old != new and (rule.needs is None or rule.needs in before) and _may_be_worse(rule, old, new):
-            names = tuple(dict.fromkeys([name, *synonyms(base_name)]))
-            old_text, new_text = (_describe_value(values, names) for values in (before, after))
-            yield Harm(rule.kind, names, f"It {rule.kind}: it had {old_text}, and has {new_text}.")
+    # A state file of 0.5.0 has only digests of these. `ConfigCheck` reports that they were not compared.
+    kept_names = (node_listeners.PROTOCOLS, node_listeners.OF_CONTROLLERS, INTER_BROKER_LISTENER)
+    before = {**before, **{name: after.get(name, "") for name in kept_names if not is_readable(before.get(name, ""))}}
+    for name, rule in RULES.items():
+        if rule.needs is not None and rule.needs not in before:
+            continue
+        for scope in list_judged_scopes(name, before, after):
+            old, new = (precedence.resolve_text(values, name, scope) for values in (before, after))
+            if old != new and _may_be_worse(rule, old, new):
+                names = precedence.list_sources(name, scope)
+                old_text, new_text = (_describe_value(values, names) for values in (before, after))
+                yield Harm(rule.kind, names, f"It {rule.kind}: it had {old_text}, and has {new_text}.")
     yield from _compare_endpoints(before, after)
+    yield from _compare_client_access(before, after)
 
 
-def _find_value(values: Values, name: str, base_name: str) -> str:
-    effective = find_effective_value(values, name) or find_effective_value(values, base_name)
-    return "" if effective is None else effective.text
+def list_judged_scopes(name: str, before: Values, after: Values) -> list[Scope]:
+    """Return the scopes that use a config.
+
+    A setting for TLS or SASL that the node does not use is judged as it is written, since the same template may
+    configure nodes that do.
+    """
+    scopes = precedence.list_scopes(after, name) or [precedence.NODE]
+    if not precedence.has_overrides(name):
+        return scopes
+    used_names = {source for scope in scopes for source in precedence.list_sources(name, scope)}
+    unused = [other for other in {*before, *after} - used_names if other.endswith(f".{name}")]
+    overrides = map(precedence.split_override, sorted(unused))
+    return scopes + [scope for base_name, scope in overrides if base_name == name]
 
 
 def _may_be_worse(rule: HarmRule, old: str, new: str) -> bool:
     """Apply a rule. A value that cannot be read is not taken for a harmless one."""
-    if new == HIDDEN and rule.is_worse is not _is_unset:
-        return True
+    if new == HIDDEN:
+        # It may even be empty.
+        return bool(old) or rule.is_worse is not _is_unset
     try:
         return rule.is_worse(old, new)
     except ValueError:
@@ -205,14 +222,12 @@ def _describe_value(values: Values, names: tuple[str, ...]) -> str:
     name = next((name for name in names if name in values), None)
     if name is None:
         return f"no {names[0]}"
-    return f"{name} set to a value that is not shown" if values[name] == HIDDEN else f"{name}={values[name]}"
+    if not values[name]:
+        return f"an empty {name}"
+    return f"{name}={values[name]}" if is_readable(values[name]) else f"{name} set to a value that is not shown"
 
 
 def _compare_endpoints(before: Values, after: Values) -> Iterator[Harm]:
-    # A state file of an earlier release has only digests of some of these.
-    if any(before.get(name) == HIDDEN for name in (node_listeners.PROTOCOLS, node_listeners.OF_CONTROLLERS)):
-        kept_names = (node_listeners.PROTOCOLS, node_listeners.OF_CONTROLLERS, _INTER_BROKER_LISTENER)
-        before = {**before, **{name: after.get(name, "") for name in kept_names}}
     old_endpoints, new_endpoints = read_endpoints(before), read_endpoints(after)
     if not old_endpoints or new_endpoints is None:
         return
@@ -246,9 +261,10 @@ def _compare_endpoints(before: Values, after: Values) -> Iterator[Harm]:
                 HarmKind.SECURITY, protocol_names, f"It {HarmKind.SECURITY}: listener {name} is new, and PLAINTEXT."
             )
 
-    old_peer, new_peer = old_endpoints.get(_name_peer_listener(before)), new_endpoints.get(_name_peer_listener(after))
+    old_peer = old_endpoints.get(precedence.name_inter_broker_listener(before))
+    new_peer = new_endpoints.get(precedence.name_inter_broker_listener(after))
     if old_peer is not None and new_peer is not None and old_peer.name != new_peer.name:
-        peer_names = (_INTER_BROKER_LISTENER, _INTER_BROKER_PROTOCOL)
+        peer_names = (INTER_BROKER_LISTENER, INTER_BROKER_PROTOCOL)
         yield from _compare_protocols("The inter-broker listener", peer_names, old_peer, new_peer, after)
 
 
@@ -257,16 +273,12 @@ def _is_bound_everywhere(endpoint: Endpoint) -> bool:
     return endpoint.host in ("0.0.0.0", "::")
 
 
-def _name_peer_listener(values: Values) -> str:
-    return (values.get(_INTER_BROKER_LISTENER) or values.get(_INTER_BROKER_PROTOCOL, "")).upper()
-
-
 def _compare_protocols(
     subject: str, names: tuple[str, ...], old: Endpoint, new: Endpoint, after: Values
 ) -> Iterator[Harm]:
     loses_encryption = old.security_protocol in TLS_PROTOCOLS and new.security_protocol not in TLS_PROTOCOLS
     loses_sasl = old.security_protocol in SASL_PROTOCOLS and new.security_protocol not in SASL_PROTOCOLS
-    client_auth = _find_value(after, f"{build_config_prefix(new.name)}ssl.client.auth", "ssl.client.auth")
+    client_auth = precedence.resolve_text(after, CLIENT_AUTH, Scope(new.name))
     has_mutual_tls = new.security_protocol in TLS_PROTOCOLS and client_auth.lower() == "required"
     if loses_encryption or (loses_sasl and not has_mutual_tls):
         old_name, new_name = (SecurityProtocol(endpoint.security_protocol).name for endpoint in (old, new))
@@ -275,15 +287,37 @@ def _compare_protocols(
 
 def _compare_mechanisms(listener: str, before: Values, after: Values, *, had_sasl: bool) -> Iterator[Harm]:
     """PLAIN is weaker than other mechanisms. Without a handler, OAUTHBEARER even accepts tokens without a signature."""
-    prefix = build_config_prefix(listener)
-    override = f"{prefix}{_MECHANISMS}"
-    old, new = (set(split_list(_find_value(values, override, _MECHANISMS).upper())) for values in (before, after))
-    has_handler = f"{prefix}oauthbearer.sasl.server.callback.handler.class" in after
-    weak = set() if has_handler else {"OAUTHBEARER"}
-    names: tuple[str, ...] = (override, _MECHANISMS)
+    if had_sasl and not _are_mechanisms_known(before, listener):
+        return
+    old, new = (set(precedence.list_mechanisms(values, listener)) for values in (before, after))
+    has_handler = precedence.resolve_text(after, SERVER_HANDLER, Scope(listener, OAUTHBEARER))
+    weak = set() if has_handler else {OAUTHBEARER}
+    names = precedence.list_sources(MECHANISMS, Scope(listener))
     if had_sasl:
         weak = (weak | {"PLAIN"}) - old
     else:
         names += (node_listeners.PROTOCOLS, node_listeners.LISTENERS)
     for mechanism in sorted(weak & new):
         yield Harm(HarmKind.SECURITY, names, f"Listener {listener} {HarmKind.SECURITY}: it now accepts {mechanism}.")
+
+
+def _are_mechanisms_known(values: Values, listener: str) -> bool:
+    return is_readable(precedence.resolve_text(values, MECHANISMS, Scope(listener)))
+
+
+def _compare_client_access(before: Values, after: Values) -> Iterator[Harm]:
+    """A client is configured for one protocol and one mechanism, so even a more secure one cuts it off."""
+    kind = HarmKind.ADDRESS
+    old_protocols, new_protocols = precedence.map_protocols(before), precedence.map_protocols(after)
+    kept_listeners = set(precedence.list_listener_names(before)).intersection(precedence.list_listener_names(after))
+    for listener in sorted(kept_listeners):
+        old, new = old_protocols[listener], new_protocols[listener]
+        if old != new:
+            text = f"Listener {listener} {kind}: it was {old}, and is {new}."
+            yield Harm(kind, (node_listeners.PROTOCOLS,), text, listener)
+        if "SASL" not in old or "SASL" not in new or not _are_mechanisms_known(before, listener):
+            continue
+        offered = precedence.list_mechanisms(after, listener)
+        if lost := [name for name in precedence.list_mechanisms(before, listener) if name not in offered]:
+            text = f"Listener {listener} {kind}: it no longer offers {', '.join(lost)}."
+            yield Harm(kind, precedence.list_sources(MECHANISMS, Scope(listener)), text, listener)

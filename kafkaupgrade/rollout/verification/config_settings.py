@@ -7,6 +7,10 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Literal, TypedDict
 
+from kafkaproto.secrets import HIDDEN
+
+DIGEST_PREFIX = "sha256:"
+
 
 class Origin(StrEnum):
     """Where a node's value comes from."""
@@ -25,6 +29,11 @@ class Setting:
     """``secrets.HIDDEN`` if the node hides it. Most text that is set is a digest, since it may hold a secret."""
     stored: str | None = None
     """A digest of the dynamic values in the metadata log, if those were read."""
+
+
+def is_readable(value: str) -> bool:
+    """Return whether a `Setting.value` is the config's own text."""
+    return value != HIDDEN and not value.startswith(DIGEST_PREFIX)
 
 
 class StoredSetting(TypedDict):

@@ -1,5 +1,7 @@
 """Which changed configs stop a run, because they delete data sooner or give less durability or security."""
 
+import hashlib
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -12,7 +14,7 @@ from kafkaupgrade.facts.cluster import StaticConfig
 from kafkaupgrade.rollout.entry_points import Console
 from kafkaupgrade.rollout.verification.config_comparison import record_announcements, record_settings
 from kafkaupgrade.rollout.verification.config_harms import ENDPOINT_CONFIGS, RULES
-from tests.unit.kafkaupgrade.clusters import build_cluster
+from tests.unit.kafkaupgrade.clusters import build_cluster, configure, edit_file
 
 HOURS = "log.retention.hours"
 MILLISECONDS = "log.retention.ms"
@@ -31,6 +33,21 @@ OPEN = {
     "listeners": "INTERNAL://:9092,CLIENT://:9094,OPEN://:9095",
     ADVERTISED: f"{LISTENERS[ADVERTISED]},OPEN://kafka2:9095",
 }
+MECHANISMS = "sasl.enabled.mechanisms"
+CLIENT = "listener.name.client."
+HOST_CHECK = "ssl.endpoint.identification.algorithm"
+REAUTH = "connections.max.reauth.ms"
+HANDLER = "sasl.server.callback.handler.class"
+ISSUER = "sasl.oauthbearer.expected.issuer"
+SASL = LISTENERS | {MECHANISMS: "PLAIN,OAUTHBEARER"}
+CUT_OFF = [
+    (LISTENERS | OPEN, {PROTOCOLS: "INTERNAL:SSL,CLIENT:SASL_SSL,OPEN:SSL"}, "OPEN"),
+    (LISTENERS | OPEN, {PROTOCOLS: "INTERNAL:SSL,CLIENT:SASL_SSL,OPEN:SASL_PLAINTEXT"}, "OPEN"),
+    (LISTENERS | {CLIENT_AUTH: "required"}, {PROTOCOLS: "INTERNAL:SSL,CLIENT:SSL"}, "CLIENT"),
+    (SASL, {MECHANISMS: "OAUTHBEARER"}, "CLIENT"),
+    (SASL, {CLIENT + MECHANISMS: "PLAIN"}, "CLIENT"),
+    (SASL, {CLIENT + MECHANISMS: ""}, "CLIENT"),
+]
 
 
 def describe(properties, defaults=()):
@@ -87,6 +104,20 @@ def change_in_restarts(cluster, before, changes, defaults=()):
         (LISTENERS, {ADVERTISED: "INTERNAL://[::1]:9092,CLIENT://kafka2:9094"}, "loopback"),
         (LISTENERS, {ADVERTISED: "INTERNAL://kafka2:9092"}, "no longer advertises listener CLIENT"),
         ({"listeners": "PLAINTEXT://:9092"}, {"listeners": "PLAINTEXT://127.0.0.1:9092"}, "loopback"),
+        ({}, {f"listener.name.replication.{HOST_CHECK}": ""}, f"it had {HOST_CHECK}=https, and has an empty listener."),
+        (LISTENERS, {HOST_CHECK: ""}, "less security"),
+        (LISTENERS | {"ssl.cipher.suites": "A"}, {f"{CLIENT}ssl.cipher.suites": ""}, "an empty"),
+        (LISTENERS | {"ssl.enabled.protocols": "TLSv1.3"}, {f"{CLIENT}ssl.enabled.protocols": ""}, "an empty"),
+        (SASL | {ISSUER: "a"}, {CLIENT + ISSUER: ""}, "an empty"),
+        (SASL | {ISSUER: "a"}, {f"{CLIENT}oauthbearer.{ISSUER}": ""}, "not shown"),
+        (SASL | {CLIENT + REAUTH: "1000"}, {f"{CLIENT}plain.{REAUTH}": "0"}, f"it had {CLIENT}{REAUTH}=1000"),
+        (SASL | {HANDLER: "a.B", f"{CLIENT}plain.{HANDLER}": "a.B"}, {f"{CLIENT}plain.{HANDLER}": None}, "default"),
+        (LISTENERS | {"ssl.client.auth": "required", CLIENT_AUTH: "required"}, {CLIENT_AUTH: None}, "default"),
+        ({"log.dir": "/a"}, {"log.dirs": "/b"}, "no longer uses /a for partitions"),
+        ({"log.dirs": "/a"}, {"log.dirs": None}, "no longer uses /a for partitions"),
+        ({"log.dirs": "/a"}, {"metadata.log.dir": "/b"}, "no longer uses /a for the metadata log"),
+        ({"log.dirs": "/a,/b"}, {"log.dirs": "/b,/a"}, "no longer uses /a for the metadata log"),
+        *((before, changes, f"Listener {name} cuts off its clients") for before, changes, name in CUT_OFF),
     ],
 )
 def test_a_harmful_change_stops_the_run_at_the_first_node_until_it_is_accepted(cluster, before, changes, text):
@@ -97,6 +128,62 @@ def test_a_harmful_change_stops_the_run_at_the_first_node_until_it_is_accepted(c
     assert (ending.fields["accept"], cluster.restarted_ids) == ([f"change={name}" for name in changes], [2])
     assert text in ending.fields["seen"][0]
     assert cluster.apply(accept=ending.fields["accept"]).kind == "held"
+
+
+@pytest.mark.parametrize(("before", "changes", "listener"), CUT_OFF)
+def test_accepting_a_listener_covers_only_its_own_protocol_and_mechanisms(cluster, before, changes, listener):
+    change_in_restarts(cluster, before, changes)
+
+    assert cluster.apply(accept=["listener=INTERNAL"]).kind == "failed"
+    assert cluster.apply(accept=[f"listener={listener.lower()}"]).kind == "held"
+
+
+def test_accepting_a_listener_does_not_cover_its_loss_of_tls(cluster):
+    change_in_restarts(cluster, LISTENERS, {PROTOCOLS: "INTERNAL:SSL,CLIENT:SASL_PLAINTEXT"})
+
+    assert cluster.apply(accept=["listener=CLIENT"]).fields["accept"] == [f"change={PROTOCOLS}"]
+
+
+@pytest.mark.parametrize(("before", "changes"), [case[:2] for case in CUT_OFF])
+def test_an_announced_protocol_or_mechanism_stops_nothing(cluster, before, changes):
+    announced = {name: f"{text},CONTROLLER:PLAINTEXT" if name == PROTOCOLS else text for name, text in changes.items()}
+    for node_id in (1, 2, 3):
+        cluster.facts = edit_file(cluster.facts, node_id, announced)
+    change_in_restarts(cluster, before, announced)
+
+    assert cluster.apply(accept=["incomplete"]).kind == "held"
+
+
+def test_a_file_may_give_its_directory_under_another_name(cluster):
+    facts = configure(cluster.facts, 2, {"log.dir": "/a"})
+    cluster.facts = edit_file(facts, 2, {"log.dir": None, "log.dirs": "/a"})
+
+    assert cluster.apply().kind == "held"
+
+
+@pytest.mark.parametrize(
+    ("mechanisms", "changes", "kind", "has_gap"),
+    [
+        ("PLAIN,CUSTOM", {}, "held", False),
+        ("PLAIN", {MECHANISMS: "PLAIN,GSSAPI", CLIENT_AUTH: "required"}, "held", False),
+        ("PLAIN,CUSTOM", {MECHANISMS: "PLAIN,CUSTOM,GSSAPI"}, "held", True),
+        ("PLAIN", {PROTOCOLS: "CLIENT:SASL_SSL,INTERNAL:SSL"}, "held", True),
+        ("PLAIN,GSSAPI", {MECHANISMS: "PLAIN"}, "failed", False),
+    ],
+)
+def test_the_digests_of_release_0_5_give_no_false_stop(cluster, mechanisms, changes, kind, has_gap):
+    before = LISTENERS | {MECHANISMS: mechanisms, CLIENT_AUTH: "requested"}
+    change_in_restarts(cluster, before, changes)
+    settings = cluster.settings[2] = describe(before)
+    for name in before.keys() - {"listeners", ADVERTISED}:
+        settings[name] = replace(
+            settings[name], value=f"sha256:{hashlib.sha256(before[name].encode()).hexdigest():.16}"
+        )
+
+    ending = cluster.apply()
+
+    assert ending.kind == kind
+    assert any("the old values" in gap for gap in ending.fields["notVerified"]) == has_gap
 
 
 def test_a_new_plaintext_listener_of_a_secured_node_stops_the_run(cluster):
@@ -120,7 +207,37 @@ def test_a_new_plaintext_listener_of_a_secured_node_stops_the_run(cluster):
         (LISTENERS, {"sasl.enabled.mechanisms": "GSSAPI,SCRAM-SHA-512"}),
         ({}, {"sasl.enabled.mechanisms": "PLAIN"}),
         (LISTENERS, {ADVERTISED: "INTERNAL://kafka2.example:9092,CLIENT://kafka2:19094"}),
-        (LISTENERS, {PROTOCOLS: "INTERNAL:SASL_SSL,CLIENT:SSL", CLIENT_AUTH: "required"}),
+        (
+            SASL,
+            {
+                **OPEN,
+                PROTOCOLS: "INTERNAL:SSL,CLIENT:SASL_SSL,OPEN:SASL_SSL",
+                f"listener.name.open.{MECHANISMS}": "GSSAPI",
+            },
+        ),
+        (SASL, {MECHANISMS: None, CLIENT + MECHANISMS: SASL[MECHANISMS]}),
+        (LISTENERS | {"ssl.client.auth": "required"}, {CLIENT_AUTH: "none"}),
+        (
+            LISTENERS | {"ssl.client.auth": "required"},
+            {"ssl.client.auth": None, "listener.name.internal.ssl.client.auth": "required"},
+        ),
+        (LISTENERS | {CLIENT + HOST_CHECK: "https"}, {CLIENT + HOST_CHECK: None}),
+        (SASL | {REAUTH: "10", CLIENT + REAUTH: "1000"}, {f"{CLIENT}plain.{REAUTH}": "500"}),
+        (SASL | {HANDLER: "a.B"}, {HANDLER: None}),
+        ({"min.insync.replicas": "2"}, {f"{CLIENT}min.insync.replicas": "1"}),
+        ({"log.dir": "/srv/kafka"}, {"log.dir": None, "log.dirs": "/srv/kafka"}),
+        ({"log.dirs": "/srv/kafka"}, {"log.dirs": None, "log.dir": "/srv/kafka/"}),
+        ({"log.dirs": "/a", "log.dir": "/b"}, {"log.dir": "/c"}),
+        ({"log.dirs": "/a,/b", "metadata.log.dir": "/a"}, {"metadata.log.dir": None}),
+        ({"log.dirs": "/a,/b"}, {"log.dirs": "/b,/a", "metadata.log.dir": "/a"}),
+        (
+            {"listeners": "SSL://a:1", ADVERTISED: "SSL://a:1", PROTOCOLS: "SSL:SSL"},
+            {ADVERTISED: None, PROTOCOLS: None},
+        ),
+        (
+            {"security.inter.broker.protocol": "SSL"},
+            {"security.inter.broker.protocol": None, "inter.broker.listener.name": "SSL"},
+        ),
         ({"listeners": "PLAINTEXT://localhost:9092"}, {"listeners": "PLAINTEXT://127.0.0.1:9092"}),
     ],
 )
