@@ -17,6 +17,7 @@ from .cases import CASES
 from .claims import HAZARD_CHECKS
 from .client_cases import CLIENT_CHECKS
 from .cluster import Cluster
+from .effective_cases import EFFECTIVE_CHECKS
 from .fallback import FALLBACK_CHECKS
 from .gates import GATE_CHECKS
 from .listener_cases import LISTENER_CHECKS
@@ -48,6 +49,7 @@ def list_checks(seed, random_count):
         | LISTENER_CHECKS
         | START_CHECKS
         | PEER_CHECKS
+        | EFFECTIVE_CHECKS
         | random_cases
         | CASES
         | HAZARD_CHECKS

@@ -22,6 +22,7 @@ from kafkaupgrade.rollout.endings import rollback_script
 from kafkaupgrade.rollout.endings.balance import Imbalance
 from kafkaupgrade.rollout.endings.gaps import list_gaps, summarize_gaps
 from kafkaupgrade.rollout.endings.next_commands import list_missing_acceptances, list_remedies, offer_command
+from kafkaupgrade.rollout.endings.overrides import OverrideReport, report_overrides
 from kafkaupgrade.rollout.endings.rollback import Rollback, plan_rollback
 from kafkaupgrade.rollout.errors import RESUME, CommandError, RefusalError, RolloutError, StepError
 from kafkaupgrade.rollout.events import Event, EventKind
@@ -219,6 +220,7 @@ def _build(
 ) -> Event:
     state = context.state
     has_begun = state.approval is not None and kind is not EventKind.REFUSED and not context.options.dry_run
+    overrides = report_overrides(context, kind) if has_begun else OverrideReport()
     rollback = Rollback()
     script = None
     go_back: list[Item] = []
@@ -234,6 +236,7 @@ def _build(
         Section("Restarts", list(map(Item, describe_progress(context))) if has_begun else []),
         Section("Not verified", summarize_gaps(state) if has_begun else []),
         Section("Leaders", _describe_imbalance(imbalance, has_restarted=bool(state.restarted))),
+        overrides.as_section(),
         Section("To go back", go_back),
         Section("Reasons" if kind is EventKind.REFUSED else "Seen", reasons if shows_seen else []),
         Section("To go on", go_on),
@@ -250,6 +253,7 @@ def _build(
         "goBack": _join(go_back),
         "goBackRestarts": [node.restart.as_json() for node in rollback.nodes],
         "goBackScript": script,
+        **overrides.as_json(),
     }
     if node_id is None and state.begun_ids:
         node_id = state.begun_ids[0]

@@ -12,6 +12,7 @@ from kafkaupgrade.rollout.verification.coordinator_check import CoordinatorCheck
 from kafkaupgrade.rollout.verification.data_check import DataCheck
 from kafkaupgrade.rollout.verification.leadership import LeadershipCheck
 from kafkaupgrade.rollout.verification.listener_check import ListenerCheck
+from kafkaupgrade.rollout.verification.override_check import OverrideCheck
 
 CHECKS: Sequence[type[Check[Any]]] = (
     # This one is first, since a wrong retention deletes records within seconds, and the others use its results.
@@ -20,6 +21,7 @@ CHECKS: Sequence[type[Check[Any]]] = (
     ListenerCheck,
     LeadershipCheck,
     CoordinatorCheck,
+    OverrideCheck,
 )
 """Each stage runs them in this order."""
 

@@ -23,6 +23,7 @@ from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
 from kafkaproto.schema.config_facts import listener_suffix
 from kafkaproto.secrets import HIDDEN, shown
+from kafkaupgrade.checks.overridden_edits import SECURITY_PREFIXES
 from kafkaupgrade.checks.start_replay import StoredConfigs
 from kafkaupgrade.checks.static_validation import is_whole_file
 from kafkaupgrade.facts.cluster import ClusterFacts, StaticConfig
@@ -92,10 +93,11 @@ def _record_value(config: DescribeConfigsResourceResult) -> str:
     if config.is_sensitive:
         return HIDDEN
     is_default = config.config_source == ConfigSource.DEFAULT_CONFIG and _find_origin(config) is Origin.DEFAULT
-    return _record_text(config.name, config.value or "", is_default=is_default)
+    return record_text(config.name, config.value or "", is_default=is_default)
 
 
-def _record_text(name: str, text: str, *, is_default: bool = False) -> str:
+def record_text(name: str, text: str, *, is_default: bool = False) -> str:
+    """Return the `Setting.value` of a config that is not sensitive."""
     # Some strings became lists in later releases, which print them without spaces and duplicates.
     text = ",".join(dict.fromkeys(split_list(text)))
     is_public = name in DIRECTORY_CONFIGS or is_judged_by_value(name) or _NUMBER_OR_FLAG.fullmatch(text)
@@ -116,12 +118,12 @@ def record_announcements(config: StaticConfig, settings: Mapping[str, Setting]) 
         is_hidden = settings[name].value == HIDDEN if name in settings else _may_be_hidden(name)
         # A node prints a flag in lower case.
         flag = text.strip().lower()
-        announced[name] = HIDDEN if is_hidden else _record_text(name, flag if flag in ("true", "false") else text)
+        announced[name] = HIDDEN if is_hidden else record_text(name, flag if flag in ("true", "false") else text)
     return announced
 
 
 def _is_safe_to_remove(name: str) -> bool:
-    is_for_security = (listener_suffix(name) or name).startswith(("ssl.", "sasl.", "principal."))
+    is_for_security = (listener_suffix(name) or name).startswith(SECURITY_PREFIXES)
     return name not in DIRECTORY_CONFIGS and not is_for_security and not can_do_harm(name) and not _may_be_hidden(name)
 
 
@@ -225,7 +227,7 @@ def _is_stored(facts: ClusterFacts, node_id: int, name: str, setting: Setting) -
         return False
     stored = StoredConfigs.of(facts.dynamic_configs, node_id)
     text = stored.own.get(name, stored.cluster_wide.get(name))
-    return text is not None and setting.origin is Origin.DYNAMIC and setting.value == _record_text(name, text)
+    return text is not None and setting.origin is Origin.DYNAMIC and setting.value == record_text(name, text)
 
 
 def _is_replaced(name: str, before: Mapping[str, Setting], after: Mapping[str, Setting]) -> bool:

@@ -1,0 +1,157 @@
+"""Finds the edits of a node's file that have no effect, because a dynamic config takes precedence.
+
+docs/dev/kafka-behaviour.md has the measurements.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from typing import NamedTuple
+
+from kafkaproto.config.builtin import cluster_wide_at_listeners, definitions, only_at_listeners
+from kafkaproto.config.precedence import list_sources, resolve, split_override
+from kafkaproto.config.values import ConfigError
+from kafkaproto.constants import LISTENER_PREFIX, MIN_INSYNC_REPLICAS
+from kafkaproto.protocol.releases import is_since
+from kafkaproto.schema.config_facts import listener_suffix
+from kafkaproto.secrets import HIDDEN, shown
+from kafkaupgrade.checks.start_replay import SNAPSHOT_CONFIGS, StoredConfigs, choose_known_release, select_applied
+from kafkaupgrade.checks.static_validation import is_whole_file
+from kafkaupgrade.facts.cluster import Properties
+from kafkaupgrade.facts.members import Member
+from kafkaupgrade.facts.situation import Situation
+from kafkaupgrade.facts.unknown import Unknown
+from kafkaupgrade.text.wording import format_names
+
+ELECTION_CONFIGS = (MIN_INSYNC_REPLICAS, "unclean.leader.election.enable")
+"""The controller elects leaders by these, so one value must serve all nodes."""
+SECURITY_PREFIXES = ("ssl.", "sasl.", "principal.")
+"""Apart from its stores, a listener reads such configs only when it starts."""
+_CONTROLLER_PREFIXES = (*ELECTION_CONFIGS, LISTENER_PREFIX, "max.connection", "metric.", "num.io.", "num.network.")
+
+
+class FileValue(NamedTuple):
+    """What a file gives a config."""
+
+    text: str | None = None
+    """The value in the config's own unit, `HIDDEN` if it cannot be read, or ``None`` if the file has none."""
+    source: str = ""
+    source_text: str = ""
+
+
+class OverriddenEdit(NamedTuple):
+    """A value of a file, and the dynamic config ``name`` that overrides it. Either may be a secret."""
+
+    node_id: int
+    name: str
+    stored: StoredConfigs
+    value: FileValue
+    is_certain: bool = True
+    """Whether the value is known to be new. Kafka hides the old one of a sensitive config."""
+
+    @property
+    def dynamic_text(self) -> str:
+        """The value in effect."""
+        return {**self.stored.cluster_wide, **self.stored.own}[self.name]
+
+    @property
+    def is_overridden(self) -> bool:
+        """Whether the two values differ."""
+        return normalize(self.name, self.dynamic_text) != normalize(self.name, self.value.text)
+
+
+def select_overrides(situation: Situation, member: Member) -> StoredConfigs:
+    """Return the dynamic configs that a node is known to prefer to its file after its next start."""
+    configs = situation.facts.dynamic_configs
+    if isinstance(configs, Unknown) or not (stored := StoredConfigs.of(configs, member.node_id)).names:
+        return StoredConfigs({}, {})
+    release = choose_known_release(situation.get_next_release(member))
+
+    def has_effect(name: str) -> bool:
+        if member.broker is None and not name.startswith(_CONTROLLER_PREFIXES):
+            return False
+        if suffix := listener_suffix(name):
+            return only_at_listeners(suffix) or cluster_wide_at_listeners(suffix)
+        return not name.startswith(SECURITY_PREFIXES) or is_since(release, SNAPSHOT_CONFIGS)
+
+    layers = select_applied(stored, release)
+    return StoredConfigs(*({name: text for name, text in layer.items() if has_effect(name)} for layer in layers))
+
+
+def read_file_value(file: Properties | Unknown, name: str) -> FileValue:
+    """Return the value that would apply without the dynamic config ``name``."""
+    base_name, scope = split_override(name)
+    sources = list_sources(base_name, scope)
+    if name not in sources:
+        # A listener's connection limit applies beside that of the node.
+        base_name, sources = name, (name,)
+    if isinstance(file, Unknown):
+        return FileValue(HIDDEN, name, HIDDEN)
+    source = next((source for source in sources if source in file), None)
+    if source is None:
+        return FileValue()
+    text = file[source]
+    if isinstance(text, Unknown) or (value := resolve({source: text}, base_name, scope)) is None:
+        return FileValue(HIDDEN, source, HIDDEN)
+    return FileValue(value.text.strip(), source, text.strip())
+
+
+def normalize(name: str, text: str | None) -> str | None:
+    """Return one spelling for each value of a config."""
+    if text is not None and text != HIDDEN and definitions("broker").is_open(name):
+        with suppress(ConfigError):
+            return str(definitions("broker").parse(name, text))
+    return text
+
+
+def list_store_configs(name: str) -> list[str]:
+    """Return all configs of the key store or trust store to which a listener's config belongs, if it does."""
+    suffix = listener_suffix(name)
+    if not only_at_listeners(suffix):
+        return []
+    store = "ssl.trust" if suffix.startswith("ssl.trust") else "ssl.key"
+    others = (other for other in definitions("broker").keys if other.startswith(store) and only_at_listeners(other))
+    return sorted(name.removesuffix(suffix) + other for other in others)
+
+
+def find_overridden_edits(member: Member, stored: StoredConfigs) -> Iterator[OverriddenEdit]:
+    """Yield each value in which a node's next file differs both from its last one and from these overrides."""
+    running, file = member.config.current, member.config.next
+    if not stored.names or isinstance(running, Unknown) or isinstance(file, Unknown):
+        return
+    if not is_whole_file(file):
+        file = {**running, **file}
+    for name in sorted(stored.names):
+        old, new = read_file_value(running, name), read_file_value(file, name)
+        if new.text == HIDDEN or normalize(name, old.text) == normalize(name, new.text):
+            continue
+        edit = OverriddenEdit(member.node_id, name, stored, new, is_certain=old.text != HIDDEN or new.text is None)
+        # Two stores may well have two passwords, so only the location shows an edit.
+        locations = [other for other in list_store_configs(name) if other.endswith(".location") and other != name]
+        if edit.is_overridden and (edit.is_certain or stored.names.isdisjoint(locations)):
+            yield edit
+
+
+def group_by_name(edits: Iterable[OverriddenEdit]) -> dict[str, list[OverriddenEdit]]:
+    """Return the edits of each dynamic config."""
+    groups: dict[str, list[OverriddenEdit]] = {}
+    for edit in edits:
+        groups.setdefault(edit.name, []).append(edit)
+    return dict(sorted(groups.items()))
+
+
+def describe_edits(edits: Iterable[OverriddenEdit]) -> str:
+    """Say which values apply in place of which, without any secret."""
+    ids_by_text: dict[str, list[int]] = {}
+    for edit in edits:
+        value = edit.value
+        subject = "default" if value.text is None else _format_setting(value.source, value.source_text)
+        layer = "per-broker" if edit.name in edit.stored.own else "cluster-wide"
+        text = f"the {layer} dynamic {_format_setting(edit.name, edit.dynamic_text)} applies, not the file's {subject}"
+        ids_by_text.setdefault(text if edit.is_certain else f"{text}, which may be new", []).append(edit.node_id)
+    return " ".join(f"On {format_names('node', node_ids)}, {text}." for text, node_ids in ids_by_text.items())
+
+
+def _format_setting(name: str, text: str) -> str:
+    return f"{name}={shown(name, text)}"
