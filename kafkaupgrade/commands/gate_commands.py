@@ -11,6 +11,7 @@ from kafkaproto.config.node_listeners import split_list
 from kafkaproto.tools.arguments import int32
 from kafkaproto.tools.runner import ToolError, apply_connection_options, read_config
 from kafkaupgrade.commands import upgrade_options
+from kafkaupgrade.commands.terminal import print_message
 from kafkaupgrade.facts import gate_terms
 from kafkaupgrade.facts.gate_terms import ONLY_LISTENER, UNSEEN_DIRECTORIES, UNSEEN_TOPICS, Tolerances
 
@@ -150,7 +151,8 @@ async def run_gate(options: argparse.Namespace) -> Assessment:
     if options.command == "health" and options.only_listener:
         inputs["listener_node_ids"] = options.node_id
         inputs["listener_clients"] = {
-            name: apply_connection_options(read_config(path, PROGRAM), options) for name, path in options.only_listener
+            name: apply_connection_options(read_config(path, PROGRAM, warn=print_message), options)
+            for name, path in options.only_listener
         }
     elif options.command == "health" and not options.accept_impaired:
         inputs["coordinator_ids"] = options.node_id

@@ -41,6 +41,7 @@ from kafkaupgrade.rollout.verification.config_settings import (
     decode_settings,
     encode_settings,
 )
+from kafkaupgrade.rollout.verification.coverage import Limit
 from kafkaupgrade.rollout.verification.gates import pass_start_gate
 from kafkaupgrade.text.document import Item, Section
 from kafkaupgrade.text.wording import format_names
@@ -136,7 +137,7 @@ class ConfigCheck(Check[ConfigRecord]):
         self._node.expected_configs = self._list_expected(settings)
         self._coverage.add(self.name)
         if hidden_names := list_hidden(self._old_settings):
-            self._coverage.add_gap(f"the values of {format_names('config', hidden_names)}", "Kafka hides them")
+            self._coverage.add_gap(f"the values of {format_names('config', hidden_names)}", Limit.HIDDEN_VALUES.reason)
         if names := list_missing_texts(recover_texts(self._old_settings, settings)):
             reason = "an earlier release of this tool has not recorded the old values"
             self._coverage.add_gap(f"the change of {format_names('config', names)}", reason)

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import NotRequired, TypedDict
 
 from kafkaproto.config import node_listeners
+from kafkaproto.config.precedence import CLIENT_AUTH, MECHANISMS
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.listeners import Listener, list_listeners
 from kafkaupgrade.facts.members import Member
@@ -160,7 +161,7 @@ class ListenerCheck(Check[ListenerRecord]):
     def _find_failed_stage(self, result: ProbeResult) -> str | None:
         name = result.listener.name
         required = set(self._old_stages[name])
-        has_new_demands = self._has_new_protocol(result.listener) or self._expects(name, "ssl.client.auth")
+        has_new_demands = self._has_new_protocol(result.listener) or self._expects(name, CLIENT_AUTH)
         if has_new_demands and result.asks_for_certificate:
             required.discard(ListenerStage.API_VERSIONS)
         return next((reason for stage, reason in result.stages.items() if reason and stage in required), None)
@@ -168,7 +169,7 @@ class ListenerCheck(Check[ListenerRecord]):
     def _find_lost_mechanism(self, result: ProbeResult) -> str | None:
         name = result.listener.name
         terms = self._old_terms.get(name)
-        if terms is None or result.mechanisms is None or self._expects(name, "sasl.enabled.mechanisms"):
+        if terms is None or result.mechanisms is None or self._expects(name, MECHANISMS):
             return None
         lost = [mechanism for mechanism in terms["mechanisms"] or () if mechanism not in result.mechanisms]
         return f"it no longer offers {format_names('SASL mechanism', lost)}" if lost else None
