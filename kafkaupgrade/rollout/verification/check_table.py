@@ -13,11 +13,13 @@ from kafkaupgrade.rollout.verification.data_check import DataCheck
 from kafkaupgrade.rollout.verification.leadership import LeadershipCheck
 from kafkaupgrade.rollout.verification.listener_check import ListenerCheck
 from kafkaupgrade.rollout.verification.override_check import OverrideCheck
+from kafkaupgrade.rollout.verification.rack_check import RackCheck
 
 CHECKS: Sequence[type[Check[Any]]] = (
     # This one is first, since a wrong retention deletes records within seconds, and the others use its results.
     ConfigCheck,
     DataCheck,
+    RackCheck,
     ListenerCheck,
     LeadershipCheck,
     CoordinatorCheck,

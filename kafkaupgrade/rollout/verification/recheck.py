@@ -1,6 +1,6 @@
-"""Checks the release, directories and listeners of a verified node that has restarted between two runs.
+"""Checks the release, directories, rack and listeners of a verified node that has restarted between two runs.
 
-Its configs are not compared, since the operator may have restarted it in order to change one.
+Its other configs are not compared, since the operator may have restarted it in order to change one.
 """
 
 from __future__ import annotations
