@@ -14,6 +14,7 @@ from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.roles import Broker
 from kafkaupgrade.rollout.cluster.partition_requests import PartitionState, read_partitions
 from kafkaupgrade.rollout.context import RunContext
+from kafkaupgrade.rollout.errors import StepError
 from kafkaupgrade.rollout.state.records import Evidence, PendingRestart
 from kafkaupgrade.rollout.verification.config_settings import Setting
 from kafkaupgrade.rollout.verification.coverage import Coverage
@@ -108,6 +109,9 @@ class Check(Generic[Record]):
     async def compare_early(self, facts: ClusterFacts) -> None:
         """Look for a loss that cannot wait until the cluster is healthy. This runs in each round of each wait."""
 
+    async def add_advice(self, facts: ClusterFacts, failure: StepError) -> None:
+        """Add to the early failure of any check what else its repair needs."""
+
     async def compare(self, facts: ClusterFacts) -> None:
         """Compare the node with the record, once it has passed its gate and before it leads."""
 
@@ -117,6 +121,10 @@ class Check(Generic[Record]):
 
     async def check_round(self, facts: ClusterFacts) -> None:
         """Look for a failure that the watch would wait out."""
+
+    async def extend_watch(self, facts: ClusterFacts) -> float:
+        """Return for how many more seconds the cluster must be watched. This is repeated until no check needs any."""
+        return 0
 
     async def end_watch(self, facts: ClusterFacts) -> bool:
         """Return whether this check has changed the cluster after the watch, so that the gate must pass again."""

@@ -36,6 +36,11 @@ _LAG_TIMES_TO_SHRINK = 1.5
 """A leader looks for lagging followers at each half of the lag time."""
 _MARGIN_S = 5
 """Lets the leader learn of its election, and the controller of the smaller ISR."""
+_MAX_PROBES = 3
+"""Bounds the watch where topics come and go all the time."""
+_PROBE_LOST = "its partition was moved or deleted during the watch"
+_OUTDATED_CHOICE = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE)
+"""The errors of an election whose partition has been deleted or reassigned since it was read."""
 
 
 class LeadershipRecord(TypedDict):
@@ -60,7 +65,9 @@ class LeadershipCheck(Check[LeadershipRecord]):
     def __init__(self, node: RestartedNode) -> None:
         super().__init__(node)
         self._led = None if self.before is None else self.before["led_partitions"]
-        self._probe: PartitionKey | None = None
+        self._probe: PartitionState | None = None
+        self._tried: list[PartitionKey] = []
+        self._watch_s = 0.0
         self._followers: set[int] = set()
         self._leads_probe = False
         self._knows_lag_time = False
@@ -80,16 +87,29 @@ class LeadershipCheck(Check[LeadershipRecord]):
         settings = self._node.settings
         lag_time_ms = settings[_LAG_TIME].value if settings is not None and _LAG_TIME in settings else ""
         self._knows_lag_time = lag_time_ms.isdecimal()
-        watch_s = _find_watch_time(lag_time_ms if self._knows_lag_time else get_broker_default(_LAG_TIME))
-        reason = self._find_reason_to_keep(facts, watch_s)
-        if reason is None:
-            try:
-                reason = await self._elect_probe(facts)
-            except ClientError as error:
-                reason = _explain(error)
+        self._watch_s = _find_watch_time(lag_time_ms if self._knows_lag_time else get_broker_default(_LAG_TIME))
+        if reason := self._find_reason_to_keep(facts, self._watch_s):
+            self._coverage.add_gap(LEADERSHIP, reason)
+            return 0
+        return await self._begin_probe(facts)
+
+    async def extend_watch(self, facts: ClusterFacts) -> float:
+        """Replace a probe that was deleted or moved, and so has proved nothing."""
+        if self._probe is None or self._leads_probe:
+            return 0
+        message = f"Partition {self._probe.key} was moved or deleted during the watch."
+        self._context.emit(EventKind.NOTICE, message, self._node_id)
+        self._probe = None
+        return await self._begin_probe(facts)
+
+    async def _begin_probe(self, facts: ClusterFacts) -> float:
+        try:
+            reason = await self._elect_probe(facts)
+        except ClientError as error:
+            reason = _explain(error)
         if reason is not None:
             self._coverage.add_gap(LEADERSHIP, reason)
-        return watch_s if reason is None else 0
+        return self._watch_s if reason is None else 0
 
     def _find_reason_to_keep(self, facts: ClusterFacts, watch_s: float) -> str | None:
         context = self._context
@@ -120,19 +140,34 @@ class LeadershipCheck(Check[LeadershipRecord]):
     async def _elect_probe(self, facts: ClusterFacts) -> str | None:
         """Elect the broker for one partition, or return why that is not possible."""
         candidates = [state for state in await self._list_earlier_partitions(facts) if self._can_be_probe(state)]
-        if not candidates:
-            return "it led no partition that has a follower and is not internal"
-        # An application's own state is often in a topic with one underscore, as in _schemas.
-        probe = min(candidates, key=lambda state: (state.topic.startswith("_"), -len(state.isr), state.key))
+        if not candidates or len(self._tried) >= _MAX_PROBES:
+            return _PROBE_LOST if self._tried else "it led no partition that has a follower and is not internal"
+        probe = min(candidates, key=self._rank)
+        self._tried.append(probe.key)
         if probe.leader != self._node_id:
             errors = await elect_preferred(self._context.access, facts, [probe.key])
+            if errors.get(probe.key) in _OUTDATED_CHOICE and len(self._tried) < _MAX_PROBES:
+                return await self._elect_probe(facts)
             if errors:
                 return f"the election returned {error_name(errors[probe.key])}"
-        self._probe = probe.key
+        self._probe = probe
         self._followers = set(probe.isr) - {self._node_id}
         message = f"It leads partition {probe.key} again. It gets the others once the followers have stayed in sync."
         self._context.emit(EventKind.NOTICE, message, self._node_id)
         return None
+
+    def _rank(self, state: PartitionState) -> tuple[bool, bool, bool, int, PartitionKey]:
+        """Sort the best probe first."""
+        # What has happened to one partition is likely to happen to the rest of its topic.
+        is_topic_tried = any(key.topic == state.topic for key in self._tried)
+        # An application's own state is often in a topic with one underscore, as in _schemas.
+        return state.key in self._tried, is_topic_tried, state.topic.startswith("_"), -len(state.isr), state.key
+
+    def _is_intact_probe(self, state: PartitionState) -> bool:
+        """Return whether this is the probe, and not its namesake, with a follower that was there from the start."""
+        assert self._probe is not None
+        is_same = state.key == self._probe.key and state.topic_id == self._probe.topic_id
+        return is_same and not self._followers.isdisjoint(state.replicas)
 
     def _can_be_probe(self, state: PartitionState) -> bool:
         return not state.topic.startswith("__") and self._node_id in state.isr and len(state.isr) > 1
@@ -146,7 +181,7 @@ class LeadershipCheck(Check[LeadershipRecord]):
         except ClientError:
             # The gate reports that.
             return
-        state = next((state for state in states if state.key == self._probe), None)
+        state = next(filter(self._is_intact_probe, states), None)
         self._leads_probe = state is not None and state.leader == self._node_id
         if state is None or not self._leads_probe:
             return
@@ -170,9 +205,6 @@ class LeadershipCheck(Check[LeadershipRecord]):
         """Give the broker its other partitions after the watch, and return whether any has moved."""
         probe, self._probe = self._probe, None
         if probe is None:
-            return False
-        if not self._leads_probe:
-            self._coverage.add_gap(LEADERSHIP, "its partition was moved or deleted during the watch")
             return False
         if self._knows_lag_time:
             self._coverage.add(LEADERSHIP)

@@ -8,12 +8,14 @@ nodes of a batch pass each stage together, so that they share its gates and one 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 from kafkaproto.client.address_book import BROKER
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.processes import ProcessIdentity
 from kafkaupgrade.rollout.context import RunContext
+from kafkaupgrade.rollout.errors import StepError
 from kafkaupgrade.rollout.state.records import Evidence, NodeAccount, PendingRestart
 from kafkaupgrade.rollout.verification.change_check import find_deviation
 from kafkaupgrade.rollout.verification.check import Check, RestartedNode, StoppingNode
@@ -61,10 +63,9 @@ async def verify_together(
         await node.configs.confirm_first_changes()
 
     watch_s = max(stable_for_s, *await run_for_each(lambda node: node.begin_watch(facts), nodes))
-    if watch_s:
+    while watch_s:
         facts = await pass_gate(watch_s)
-        # A node may also change its configs after its start.
-        await run_for_each(lambda node: node.configs.compare(facts), nodes)
+        watch_s = max(await run_for_each(partial(Verification.extend_watch, facts=facts), nodes))
     if any(await run_for_each(lambda node: node.end_watch(facts), nodes)):
         # A broker that has yet to learn of its partitions would have no coordinator to fail.
         facts = await pass_gate()
@@ -108,6 +109,12 @@ class Verification:
         """Return for how many seconds the checks need the cluster to be watched."""
         return max([await check.begin_watch(facts) for check in self._checks])
 
+    async def extend_watch(self, facts: ClusterFacts) -> float:
+        """Return for how many more seconds the checks need the cluster to be watched."""
+        # A node may also change its configs after its start.
+        await self.configs.compare(facts)
+        return max([await check.extend_watch(facts) for check in self._checks])
+
     async def end_watch(self, facts: ClusterFacts) -> bool:
         """Return whether any check has changed the cluster after the watch."""
         changes = [await check.end_watch(facts) for check in self._checks]
@@ -144,8 +151,13 @@ class Verification:
     async def compare_early(self, facts: ClusterFacts) -> None:
         """Look for the losses that cannot wait until the cluster is healthy."""
         self._node.is_new_process = self._is_new_process(facts)
-        for check in self._checks:
-            await check.compare_early(facts)
+        try:
+            for check in self._checks:
+                await check.compare_early(facts)
+        except StepError as failure:
+            for check in self._checks:
+                await check.add_advice(facts, failure)
+            raise
 
     def is_broker_awaited(self, facts: ClusterFacts) -> bool:
         """Return whether `compare_early` has yet to see the node's new broker."""

@@ -1,9 +1,14 @@
 """A restarted broker gets back its partitions, once it has proved with one that it can lead."""
 
+import re
+import uuid
+from functools import partial
+
 import pytest
 import trio
 
 from kafkaproto.client import ClientError
+from kafkaproto.messages import PartitionChangeRecord, PartitionRecord, RemoveTopicRecord, TopicRecord
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaupgrade import RunOptions, check_stop, inspect_cluster_async
 from kafkaupgrade.rollout.endings import balance
@@ -171,3 +176,67 @@ async def test_a_node_is_not_done_if_followers_drop_out_once_its_other_partition
         ending = await cluster.apply()
 
     assert (ending.kind, ending.fields["pendingNodeIds"]) == ("failed", [FIRST])
+
+
+def delete(topic):
+    return [RemoveTopicRecord(topic_id=topic.topic_id)]
+
+
+def recreate(topic):
+    topic_id = uuid.uuid4()
+    partition = PartitionRecord(topic_id=topic_id, partition_id=0, replicas=[2, 3], isr=[2, 3], leader=2)
+    return [*delete(topic), TopicRecord(name=topic.name, topic_id=topic_id), partition]
+
+
+def reassign(topic, replicas):
+    return [
+        PartitionChangeRecord(
+            topic_id=topic.topic_id, partition_id=0, replicas=replicas, isr=replicas, leader=replicas[0]
+        )
+    ]
+
+
+async def disturb_probes(cluster, make_records):
+    """Restart the first node, change each probe of a topic "ci-..." during its watch, and return the probed topics."""
+    names = []
+
+    async def disturb(name):
+        await trio.sleep(3)
+        await cluster.simulated.write(*make_records(cluster.simulated.image.topics.find(name)))
+
+    def on_event(event):
+        if match := re.search(r"leads partition (\S+)-\d", event.message):
+            names.append(match[1])
+            if match[1].startswith("ci-"):
+                nursery.start_soon(disturb, match[1])
+
+    cluster.on_event = on_event
+    async with trio.open_nursery() as nursery:
+        await cluster.apply(max_nodes=1, accept=["incomplete"], command_waits=True)
+    return names
+
+
+@pytest.mark.parametrize("access", [{}, HIDDEN_LOG])
+@pytest.mark.parametrize(
+    "change", [delete, recreate, partial(reassign, replicas=[1, 3]), partial(reassign, replicas=[2, 1])]
+)
+@virtually
+async def test_a_probe_that_disappears_is_replaced_and_watched_again(tmp_path, access, change):
+    topics = [TopicSpec(name, ((2, 3), (2, 3)), min_isr=1) for name in ("ci-run", "orders")]
+    async with serve(tmp_path, *topics, **access) as cluster:
+        assert await disturb_probes(cluster, change) == ["ci-run", "orders"]
+        assert cluster.list_leaders() == [FIRST, FIRST]
+
+    assert sum("stays healthy" in event.message for event in cluster.list_events("gate")) == 2
+    assert "leadership" in cluster.list_events("restarted")[0].fields["verified"]
+
+
+@pytest.mark.parametrize(("topic_count", "probe_count"), [(1, 1), (5, 3)])
+@virtually
+async def test_leadership_is_not_verified_if_each_probe_disappears(tmp_path, topic_count, probe_count):
+    topics = [TopicSpec(f"ci-{number}", ((2, 3, 1),)) for number in range(topic_count)]
+    async with serve(tmp_path, *topics) as cluster:
+        assert len(await disturb_probes(cluster, delete)) == probe_count
+
+    gaps = cluster.list_events("restarted")[0].fields["notVerified"]
+    assert gaps == ["leadership: its partition was moved or deleted during the watch"]
