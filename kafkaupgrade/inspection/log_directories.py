@@ -30,6 +30,9 @@ from kafkaupgrade.inspection.probing import explain_failure
 MAX_CONCURRENT_BROKERS = 16
 """Bounds the number of requests in flight in a cluster with many brokers."""
 
+Placement = dict[str, dict[str, list[int]]]
+"""The partition indexes of a broker's replicas, by the path of their log directory and by topic."""
+
 
 @dataclass(frozen=True, slots=True)
 class LogDirectories:
@@ -39,6 +42,8 @@ class LogDirectories:
     volumes: tuple[Volume, ...]
     online_replicas: frozenset[tuple[str, int]]
     """The topic and partition index of each replica in the other directories, if the replicas were requested."""
+    placement: Placement
+    """Where those replicas are."""
 
     @property
     def topics(self) -> frozenset[str]:
@@ -62,6 +67,7 @@ async def read_directories(connection: Connection, deadline: float, *, with_repl
     failed_paths = []
     volumes = []
     replicas: set[tuple[str, int]] = set()
+    placement: Placement = {}
     for directory in response.results:
         # Besides KAFKA_STORAGE_ERROR, a broker returns UNKNOWN_SERVER_ERROR for a directory that it cannot access.
         if directory.error_code:
@@ -70,12 +76,14 @@ async def read_directories(connection: Connection, deadline: float, *, with_repl
         # A broker returns -1 for a size that it cannot measure.
         if directory.total_bytes > 0 and directory.usable_bytes >= 0:
             volumes.append(Volume(directory.log_dir, directory.total_bytes, directory.usable_bytes))
+        placement[directory.log_dir] = {}
         for topic in directory.topics:
             if topic.name != METADATA_TOPIC:
                 # A future replica is an unfinished copy from another directory.
-                current = [partition for partition in topic.partitions if not partition.is_future_key]
-                replicas.update((topic.name, partition.partition_index) for partition in current)
-    return LogDirectories(tuple(sorted(failed_paths)), tuple(sorted(volumes)), frozenset(replicas))
+                indexes = [partition.partition_index for partition in topic.partitions if not partition.is_future_key]
+                replicas.update((topic.name, index) for index in indexes)
+                placement[directory.log_dir][topic.name] = indexes
+    return LogDirectories(tuple(sorted(failed_paths)), tuple(sorted(volumes)), frozenset(replicas), placement)
 
 
 class DirectoryReader:

@@ -6,7 +6,9 @@ empty. Sizes show nothing, since retention and compaction shrink them too.
 
 from __future__ import annotations
 
-from typing import TypedDict
+from typing import NotRequired, TypedDict
+
+import trio
 
 from kafkaproto.client import ClientError, UnsupportedByServerError
 from kafkaproto.client.errors import error_name
@@ -15,6 +17,7 @@ from kafkaproto.uuids import uuid_to_text
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.roles import Broker
 from kafkaupgrade.facts.unknown import Unknown
+from kafkaupgrade.inspection.log_directories import Placement
 from kafkaupgrade.rollout.approval.acceptances import DATA_LOSS, NEW_DIRECTORY
 from kafkaupgrade.rollout.cluster.partition_requests import (
     PartitionKey,
@@ -25,6 +28,9 @@ from kafkaupgrade.rollout.cluster.partition_requests import (
 from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.verification.check import Check, RestartedNode, StoppingNode
 from kafkaupgrade.rollout.verification.retries import retry_check
+from kafkaupgrade.rollout.verification.stranded_partitions import build_restart_request, list_stranded_topics
+from kafkaupgrade.rollout.verification.volume_repair import describe_restoration, read_placement
+from kafkaupgrade.text.document import Item
 from kafkaupgrade.text.wording import format_names
 
 FULL_DISK = "full-disk"
@@ -32,6 +38,8 @@ _OFFSETS = "end offsets"
 _DIRECTORIES = "directory ids"
 _SPACE = "free space"
 _DENIED = "that needs DESCRIBE permission on each topic"
+_ELECTION_S = 15
+"""How long a broker that serves may seem to have stranded partitions, since the metadata of others may lag."""
 
 
 class EndOffset(TypedDict):
@@ -58,6 +66,14 @@ class DataRecord(TypedDict):
     end_offsets: list[TopicOffsets]
     offsets_gap: str | None
     """Why ``end_offsets`` may lack partitions."""
+    placement: NotRequired[Placement]
+    """Where its replicas were, if it has several directories and has described them."""
+
+
+def _count_directories(broker: Broker) -> int:
+    """Return the number of a broker's log directories, or 0 if nothing shows it."""
+    failed_paths = () if isinstance(broker.failed_directories, Unknown) else broker.failed_directories
+    return max(len(broker.directory_ids), len(broker.volumes) + len(failed_paths))
 
 
 def _record_directories(broker: Broker | None) -> DataRecord:
@@ -104,6 +120,7 @@ class DataCheck(Check[DataRecord]):
         super().__init__(node)
         self._record = self.before or _record_directories(None)
         self._losses: list[tuple[PartitionKey, str]] = []
+        self._stranded_since: float | None = None
 
     @classmethod
     async def record(cls, node: StoppingNode) -> DataRecord:
@@ -111,6 +128,10 @@ class DataCheck(Check[DataRecord]):
         record = _record_directories(node.broker)
         if node.broker is None:
             return record
+        if _count_directories(node.broker) > 1 and (
+            placement := await read_placement(node.context.access, node.broker)
+        ):
+            record["placement"] = placement
         if node.context.approval.tolerances.unseen_topics:
             record["offsets_gap"] = "some topics may be hidden from this principal"
         try:
@@ -131,8 +152,18 @@ class DataCheck(Check[DataRecord]):
             return
         if self._find_lost_directories(broker):
             # The failure should say what is lost too, but not wait for that.
-            self._reject_losses(broker, are_offsets_unread=bool(await self._try_offsets()))
+            await self._reject_losses(broker, are_offsets_unread=bool(await self._try_offsets()))
         self._reject_full_volumes(broker)
+
+    async def add_advice(self, facts: ClusterFacts, failure: StepError) -> None:
+        """Explain the return of a directory that ``log.dirs`` has lost, at which the check of the configs stops."""
+        broker = facts.brokers.get(self._node_id)
+        if broker is None or failure.preparation is not None or self._accepts(NEW_DIRECTORY):
+            return
+        paths = {volume.path for volume in broker.volumes}
+        has_lost_path = bool(paths) and not paths.issuperset(self._record.get("placement", ()))
+        if has_lost_path or self._find_lost_directories(broker):
+            failure.preparation = await self._describe_restoration(broker)
 
     async def compare(self, facts: ClusterFacts) -> None:
         """Judge a broker that has passed its gate."""
@@ -143,7 +174,7 @@ class DataCheck(Check[DataRecord]):
             return
         on_round = self._node.on_round
         reasons = await retry_check(self._context, self._try_offsets, "Reading its offsets.", self._node_id, on_round)
-        self._reject_losses(broker, are_offsets_unread=bool(reasons))
+        await self._reject_losses(broker, are_offsets_unread=bool(reasons))
         if reasons and not self._accepts(DATA_LOSS):
             raise StepError(
                 f"The records of node {self._node_id} cannot be verified.",
@@ -167,6 +198,21 @@ class DataCheck(Check[DataRecord]):
             self._note_directories(broker)
             self._note_offsets(reasons)
         self._note_space(broker)
+
+    async def check_round(self, facts: ClusterFacts) -> None:
+        """Stop at stranded partitions, which would be offline for as long as the gate waits."""
+        topics = list_stranded_topics(self._context, facts, self._node_id)
+        now = trio.current_time()
+        if not topics:
+            self._stranded_since = None
+        elif self._stranded_since is None:
+            self._stranded_since = now
+        elif now - self._stranded_since >= min(_ELECTION_S, self._context.options.wait_s / 2):
+            broker = facts.brokers[self._node_id]
+            # Without the ids, this may be the only sign of a lost volume.
+            are_ids_compared = bool(self._record["directory_ids"] and broker.directory_ids)
+            restoration = None if are_ids_compared else await self._describe_restoration(broker)
+            raise build_restart_request(self._context, self._node_id, topics, restoration)
 
     def _accepts(self, kind: str) -> bool:
         return self._context.acceptances.includes(kind, self._node_id)
@@ -226,7 +272,7 @@ class DataCheck(Check[DataRecord]):
                 remaining[state.key] = end
         return remaining
 
-    def _reject_losses(self, broker: Broker, *, are_offsets_unread: bool) -> None:
+    async def _reject_losses(self, broker: Broker, *, are_offsets_unread: bool) -> None:
         node_id = self._node_id
         seen = []
         accept = []
@@ -246,14 +292,30 @@ class DataCheck(Check[DataRecord]):
             seen[:0] = [f"Its log directory {path} has failed." for path in broker.failed_directories]
         is_pending = node_id in self._context.state.pending
         correction = "Correct COMMAND, which may do the same to each node, and" if is_pending else "Then"
-        remedy = (
-            f"Act now: node {node_id} is still running. If its volume is only missing, stop the node and start it with "
-            f"that volume; restart it once more if a partition stays without a leader. {correction} {RESUME}."
-        )
-        message = f"Node {node_id} has returned without its data."
+        preparation = await self._describe_restoration(broker)
+        start = f"Start node {node_id}, and wait until it serves"
+        if preparation is None:
+            start = (
+                f"Act now: node {node_id} is still running. If its volume is only missing, stop the node and start it "
+                "with that volume, but keep the new directory, which may have records of its own"
+            )
         raise StepError(
-            message, seen, node_id=node_id, remedy=remedy, condition="If the loss is intended", accept=accept
+            f"Node {node_id} has returned without its data.",
+            seen,
+            node_id=node_id,
+            preparation=preparation,
+            remedy=f"{start}. {correction} {RESUME}.",
+            condition="If the loss is intended",
+            accept=accept,
         )
+
+    async def _describe_restoration(self, broker: Broker) -> Item | None:
+        """Return what must precede a start on the original volume, unless the broker is known to have no other."""
+        before = self._record.get("placement")
+        count = max(len(before or ()), len(self._record["directory_ids"]), _count_directories(broker))
+        if count == 1:
+            return None
+        return describe_restoration(self._node_id, before, await read_placement(self._context.access, broker))
 
     def _reject_full_volumes(self, broker: Broker) -> None:
         full = [volume for volume in broker.volumes if volume.is_full and volume.path not in self._record["full_paths"]]

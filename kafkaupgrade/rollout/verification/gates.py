@@ -23,6 +23,7 @@ from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.state.records import PendingRestart
 from kafkaupgrade.rollout.verification.node_states import has_seen_start_fail
+from kafkaupgrade.rollout.verification.stranded_partitions import list_stranded_topics
 from kafkaupgrade.text.wording import capitalize, format_all_nodes
 
 RoundCheck = Callable[[ClusterFacts], Awaitable[None]]
@@ -66,12 +67,17 @@ async def pass_stop_gate(context: RunContext, node_ids: Sequence[int], *, remain
         rules = BatchRules(Situation(facts, Goal(gone=approval.tolerances.gone)))
         batch = rules.select(first_id, other_ids, limit=len(node_ids))
         announced = [value for node_id in batch for value in approval.announced.get(node_id, ())]
+        # For stranded partitions, the restart is the recovery.
+        accept_recovering = all(
+            context.acceptances.includes(RECOVERING, node_id) or list_stranded_topics(context, facts, node_id)
+            for node_id in batch
+        )
         return check_stop(
             facts,
             batch,
             accept_unavoidable=bool(announced),
             announced=announced,
-            accept_recovering=all(context.acceptances.includes(RECOVERING, node_id) for node_id in batch),
+            accept_recovering=accept_recovering,
             has_failed_start=has_seen_start_fail(context, facts, first_id),
             require_healthy=True,
             expected_ids=approval.expected_ids,
