@@ -22,6 +22,7 @@ from .fallback import FALLBACK_CHECKS
 from .gates import GATE_CHECKS
 from .listener_cases import LISTENER_CHECKS
 from .peer_cases import PEER_CHECKS
+from .placement_cases import PLACEMENT_CHECKS
 from .random_clusters import make_random_cases
 from .reports import REPORT_CHECKS
 from .rollouts import ROLLOUT_CHECKS
@@ -50,6 +51,7 @@ def list_checks(seed, random_count):
         | START_CHECKS
         | PEER_CHECKS
         | EFFECTIVE_CHECKS
+        | PLACEMENT_CHECKS
         | random_cases
         | CASES
         | HAZARD_CHECKS
