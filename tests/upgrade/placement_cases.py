@@ -55,7 +55,7 @@ def check_restored_volume(cluster, *, release, goal, is_even):
         volume.rename(broker.folder / "replacement")
         original.rename(volume)
         (script,) = re.findall(r"(?ms)^LOG_DIRS=.*^done\)$", ending["goOn"])
-        result = cluster.shell.run(f"RESTORED={shlex.quote(str(volume))}\nKEEP={shlex.quote(str(keep))}\n{script}")
+        result = cluster.shell.run(f"ORIGINAL={shlex.quote(str(volume))}\nKEEP={shlex.quote(str(keep))}\n{script}")
         assert result.returncode == 0, result.stderr
         moved = {path.name for path in keep.iterdir()}
         assert moved == set(re.findall(r"(?m)^(\S+): from ", ending["goOn"]))

@@ -27,6 +27,7 @@ from kafkaupgrade.rollout.cluster.partition_requests import (
 )
 from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.verification.check import Check, RestartedNode, StoppingNode
+from kafkaupgrade.rollout.verification.coverage import Limit
 from kafkaupgrade.rollout.verification.retries import retry_check
 from kafkaupgrade.rollout.verification.stranded_partitions import build_restart_request, list_stranded_topics
 from kafkaupgrade.rollout.verification.volume_repair import describe_restoration, read_placement
@@ -128,9 +129,8 @@ class DataCheck(Check[DataRecord]):
         record = _record_directories(node.broker)
         if node.broker is None:
             return record
-        if _count_directories(node.broker) > 1 and (
-            placement := await read_placement(node.context.access, node.broker)
-        ):
+        has_several = _count_directories(node.broker) > 1
+        if has_several and (placement := await read_placement(node.context.access, node.broker)):
             record["placement"] = placement
         if node.context.approval.tolerances.unseen_topics:
             record["offsets_gap"] = "some topics may be hidden from this principal"
@@ -170,7 +170,7 @@ class DataCheck(Check[DataRecord]):
         broker = self._node.find_broker(facts)
         if broker is None:
             # The gates compare the directory ids of a dynamic quorum, but --initial-controllers repeats them.
-            self._coverage.add_gap("its volume", "a controller shows neither its free space nor each loss of its log")
+            self._coverage.add_gap("its volume", Limit.CONTROLLER_VOLUMES.reason)
             return
         on_round = self._node.on_round
         reasons = await retry_check(self._context, self._try_offsets, "Reading its offsets.", self._node_id, on_round)

@@ -11,7 +11,6 @@ import shlex
 from collections.abc import Sequence
 
 from kafkaproto.client import ClientError
-from kafkaproto.constants import METADATA_TOPIC
 from kafkaupgrade.facts.roles import Broker
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.log_directories import Placement, read_directories
@@ -25,19 +24,25 @@ _WARNING = (
     "to delete one, since the restored copy may have the only records."
 )
 _SCRIPT = (
-    '(set -e; cd "${KEEP:?}"; cd "${RESTORED:?}"; IFS=,',
+    '(set -e; cd "${KEEP:?}"; cd "${ORIGINAL:?}"; IFS=,; found=',
     "for dir in ${LOG_DIRS:?}; do",
     '  ls -d "$dir" >/dev/null',
+    '  case "$KEEP/" in "${dir%/}"/*) echo "KEEP is inside $dir"; exit 1;; esac',
+    '  if [ "$dir" -ef . ]; then found=yes; fi',
+    "done",
+    '[ "$found" ] || { echo "ORIGINAL must be back at its path, and in LOG_DIRS"; exit 1; }',
+    "for dir in $LOG_DIRS; do",
     '  if [ "$dir" -ef . ]; then continue; fi',
     # A topic's name may begin with a dot.
     "  for name in *-[0-9]* .*-[0-9]*; do",
-    f'    if [ "$name" != {METADATA_TOPIC}-0 ] && [ -d "$dir/$name" ]; then',
-    '      mv -v "$dir/$name" "$KEEP/."',
-    "    fi",
+    '    if [ -d "$dir/$name" ]; then mv -v "$dir/$name" "$KEEP/."; fi',
     "  done",
     "done)",
 )
-"""It fails at a path that does not exist, since a typing error would otherwise leave copies behind."""
+"""It first checks the paths, since a mistake would leave copies behind, or move the originals.
+
+The metadata log counts as a partition: a broker that has lost the first of its ``log.dirs`` begins another.
+"""
 
 
 async def read_placement(access: ClusterAccess, broker: Broker) -> Placement | None:
@@ -56,16 +61,18 @@ def describe_restoration(node_id: int, before: Placement | None, after: Placemen
     """Return all that must precede the broker's start on its original volumes."""
     variables = (
         "Move the new copies out of all other log directories, by running this script in sh on its host, once for each "
-        "restored directory. Set RESTORED to that directory, and KEEP to an empty one outside all log directories."
+        "restored directory. Set ORIGINAL to that directory, and KEEP to an empty one outside all log directories."
     )
     script: Sequence[str] = _SCRIPT
     if after:
-        script = [f"LOG_DIRS={shlex.quote(','.join(after))}", *_SCRIPT]
+        paths = {**(before or {}), **after}
+        script = [f"LOG_DIRS={shlex.quote(','.join(paths))}", *_SCRIPT]
     else:
         variables += " Set LOG_DIRS to its log.dirs."
     return Item(
         f"Act now: node {node_id} is still running, and creates any lost partition again, in any log directory. "
-        "These new copies may have records of their own, so delete nothing. If a volume is only missing:",
+        "These new copies may have records of their own, so delete nothing. If a volume is only missing, "
+        "do this before you go on or back:",
         details=[
             "Stop the node. Set aside any directory that has replaced a volume, and put each original volume back.",
             Detail(f"{variables} Use absolute paths.", script),

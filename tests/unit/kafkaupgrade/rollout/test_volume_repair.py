@@ -5,6 +5,7 @@ import os
 import re
 import subprocess
 import uuid
+from itertools import product
 
 import pytest
 import trio
@@ -109,11 +110,11 @@ def test_thousands_of_moves_are_counted():
 @pytest.mark.parametrize("is_described", [True, False])
 def test_the_script_moves_only_the_other_copies_of_the_restored_partitions(tmp_path, is_described):
     staying = {
-        "it's $a": ["t-0", "__cluster_metadata-0"],
+        "it's $a": ["t-0"],
         "b": ["t-1", "t-2", ".t-0", "-t-10", "__cluster_metadata-0"],
         "c": ["t-11"],
     }
-    copies = {"it's $a": ["t-1", ".t-0"], "c": ["-t-10"]}
+    copies = {"it's $a": ["t-1", ".t-0", "__cluster_metadata-0"], "c": ["-t-10"]}
     for directory, names in [*staying.items(), *copies.items()]:
         for name in names:
             (tmp_path / directory / name).mkdir(parents=True)
@@ -122,20 +123,22 @@ def test_the_script_moves_only_the_other_copies_of_the_restored_partitions(tmp_p
     advice = describe_restoration(FIRST, None, {path: {} for path in paths} if is_described else None)
     variables = {} if is_described else {"LOG_DIRS": ",".join(paths)}
 
-    result = run_script(advice, RESTORED=f"{tmp_path}/b/", KEEP=tmp_path / "keep", **variables)
+    result = run_script(advice, ORIGINAL=f"{tmp_path}/b/", KEEP=tmp_path / "keep", **variables)
 
     assert result.returncode == 0, result.stderr
-    for directory, names in {**staying, "keep": ["t-1", ".t-0", "-t-10"]}.items():
+    for directory, names in {**staying, "keep": ["t-1", ".t-0", "-t-10", "__cluster_metadata-0"]}.items():
         assert {path.name for path in (tmp_path / directory).iterdir()} == set(names)
 
 
-@pytest.mark.parametrize("name", ["RESTORED", "KEEP", "LOG_DIRS"])
-@pytest.mark.parametrize("is_set", [True, False])
-def test_the_script_fails_at_a_missing_path(tmp_path, name, is_set):
-    for directory in ("a/t-0", "b/t-0", "keep"):
+@pytest.mark.parametrize(
+    ("name", "path"),
+    [*product(["ORIGINAL", "KEEP", "LOG_DIRS"], ["missing", ""]), ("ORIGINAL", "replacement"), ("KEEP", "b/keep")],
+)
+def test_the_script_moves_nothing_at_a_mistaken_path(tmp_path, name, path):
+    for directory in ("a/t-0", "b/t-0", "keep", "replacement/t-0", "b/keep"):
         (tmp_path / directory).mkdir(parents=True)
-    variables = {"RESTORED": tmp_path / "b", "KEEP": tmp_path / "keep", "LOG_DIRS": tmp_path / "a"}
-    variables[name] = tmp_path / "missing" if is_set else ""
+    variables = {"ORIGINAL": tmp_path / "b", "KEEP": tmp_path / "keep", "LOG_DIRS": f"{tmp_path}/a,{tmp_path}/b"}
+    variables[name] = tmp_path / path if path else ""
 
     assert run_script(describe_restoration(FIRST, None, None), **variables).returncode != 0
     assert (tmp_path / "a/t-0").exists()
