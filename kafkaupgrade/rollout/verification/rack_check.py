@@ -120,7 +120,7 @@ class RackCheck(Check[RackRecord]):
         """Raise ``StepError`` if a partition has lost a rack. Returns why that cannot be ruled out, if it cannot."""
         own = histories[self._node_id]
         joined_ids = {
-            node_id for node_id, other in histories.items() if other.present == own.present and other.first != own.first
+            node_id for node_id, other in histories.items() if other.present == own.present and node_id != self._node_id
         }
         states: list[PartitionState] = []
 

@@ -148,3 +148,9 @@ async def test_a_missing_record_is_a_gap_only_for_a_broker_that_shares_its_rack(
         cluster.state_file.write_text(json.dumps(stored))
 
         assert len(list_rack_gaps(await roll(cluster))) == gap_count
+
+
+@virtually
+async def test_a_merger_that_a_renaming_has_hidden_stops_the_run_once_it_shows(tmp_path):
+    async with serve_racks(tmp_path, "abca", "xccx", ((2, 3, 4, 5),)) as cluster:
+        assert (await roll(cluster)).fields["accept"] == [CHANGE]
