@@ -1,5 +1,6 @@
-"""Chooses the changes of dynamic configs that put overridden edits into effect, and change no other node's value.
+"""Chooses the changes of dynamic configs that put overridden edits into effect.
 
+Another node's value changes only if its file already has the new one, and a remark then names it.
 The edited nodes must run with their new files. docs/dev/kafka-behaviour.md has the deletions that Kafka rejects.
 """
 
@@ -61,6 +62,29 @@ def list_bystanders(situation: Situation, edits: Sequence[OverriddenEdit]) -> li
 
 def plan_removal(situation: Situation, edits: Sequence[OverriddenEdit]) -> Removal:
     """Plan the changes for the edits of one config."""
+    removal = _choose_changes(situation, edits)
+    other_ids = _list_other_affected(situation, edits) if ALL_BROKERS in removal.changes else []
+    if not other_ids:
+        return removal
+    remark = f"The new value will also apply to {format_names('node', other_ids)}, where no edit was seen."
+    return removal._replace(remark=f"{removal.remark} {remark}".lstrip())
+
+
+def _list_other_affected(situation: Situation, edits: Sequence[OverriddenEdit]) -> list[int]:
+    """Return the unedited nodes whose files the cluster-wide value overrides too."""
+    name = edits[0].name
+    node_ids = []
+    for node_id in sorted(situation.members.keys() - {edit.node_id for edit in edits}):
+        member = situation.members[node_id]
+        stored = select_overrides(situation, member)
+        uses_cluster_wide = name in stored.cluster_wide and name not in stored.own
+        value = read_file_value(member.config.current, name)
+        if uses_cluster_wide and OverriddenEdit(node_id, name, stored, value).is_overridden:
+            node_ids.append(node_id)
+    return node_ids
+
+
+def _choose_changes(situation: Situation, edits: Sequence[OverriddenEdit]) -> Removal:
     name = edits[0].name
     if any(edit.value.text is None for edit in edits):
         return Removal(

@@ -11,16 +11,18 @@ from kafkaupgrade.checks.overridden_edits import (
     find_overridden_edits,
     group_by_name,
     list_store_configs,
+    normalize,
     read_file_value,
     select_overrides,
 )
 from kafkaupgrade.facts.goal import Goal
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
-from kafkaupgrade.planning.override_removal import format_commands, plan_removal
+from kafkaupgrade.planning.override_removal import Removal, format_commands, plan_removal
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.state.records import State
+from kafkaupgrade.rollout.verification.config_harms import HarmKind, find_harm_kind
 from kafkaupgrade.rollout.verification.override_check import get_old_values, record_file_value, shows_running_file
 from kafkaupgrade.text.document import Item, Section
 from kafkaupgrade.text.wording import format_names
@@ -71,12 +73,37 @@ def report_overrides(context: RunContext, kind: EventKind) -> OverrideReport:
         elif kind not in _WITH_COMMANDS:
             remark = "Keep the dynamic value until a run has ended without a failure."
         else:
-            removals.append(plan_removal(situation, edits))
+            removals.append(_plan_guarded_removal(context, situation, edits))
             remark = removals[-1].remark
         message = f"{describe_edits(edits)} {remark}".rstrip()
         node_ids = [edit.node_id for edit in edits]
         entries.append({"name": name, "nodeIds": node_ids, "awaitedNodeIds": sorted(awaited_ids), "message": message})
     return OverrideReport(entries, format_commands(situation, removals))
+
+
+def _plan_guarded_removal(context: RunContext, situation: Situation, edits: Sequence[OverriddenEdit]) -> Removal:
+    """Plan the removal, unless the dynamic value shields a node from an edit that would have stopped the run."""
+    removal = plan_removal(situation, edits)
+    harmful = list(filter(_find_harm, edits))
+    if not harmful:
+        return removal
+    warning = f"Warning: with the file's value, a node {_find_harm(harmful[0])}."
+    if all(_is_expected(context, situation, edit) for edit in harmful):
+        return removal._replace(remark=f"{warning} {removal.remark}")
+    return Removal(remark=f"{warning} Correct the file, or change the dynamic value yourself if you intend that.")
+
+
+def _find_harm(edit: OverriddenEdit) -> HarmKind | None:
+    return None if edit.value.text is None else find_harm_kind(edit.name, edit.dynamic_text, edit.value.text)
+
+
+def _is_expected(context: RunContext, situation: Situation, edit: OverriddenEdit) -> bool:
+    """Return whether the operator has accepted the edit, or has given a file with its value."""
+    if not context.acceptances.changed_configs.isdisjoint([edit.name, edit.value.source]):
+        return True
+    announced = read_file_value(situation.members[edit.node_id].config.next, edit.name)
+    has_same_value = normalize(edit.name, announced.text) == normalize(edit.name, edit.value.text)
+    return edit.node_id in situation.facts.config_files and has_same_value
 
 
 def _find_edits(situation: Situation, state: State, member: Member) -> Iterator[tuple[OverriddenEdit, bool]]:

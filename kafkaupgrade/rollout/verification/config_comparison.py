@@ -246,6 +246,8 @@ def _is_replaced(name: str, before: Mapping[str, Setting], after: Mapping[str, S
         scopes = list_judged_scopes(base_name, old, new)
         affected = [scope for scope in scopes if name in precedence.list_sources(base_name, scope)]
         pairs = [[precedence.resolve_text(values, base_name, scope) for values in (old, new)] for scope in affected]
+        if base_name == precedence.MECHANISMS:
+            return all(set(split_list(old_text)) == set(split_list(new_text)) for old_text, new_text in pairs)
         return all(HIDDEN not in pair and _is_same_text(*pair) for pair in pairs)
     readers = (read_endpoints, precedence.map_protocols, precedence.name_inter_broker_listener)
     return (

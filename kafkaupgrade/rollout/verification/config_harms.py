@@ -192,6 +192,13 @@ def find_harms(before: Values, after: Values) -> Iterator[Harm]:
     yield from _compare_client_access(before, after)
 
 
+def find_harm_kind(name: str, old: str, new: str) -> HarmKind | None:
+    """Return what a node does once the value in effect for this config has changed so, if that is harmful."""
+    base_name, _ = precedence.split_override(name)
+    rule = RULES.get(base_name)
+    return rule.kind if rule is not None and _may_be_worse(rule, old, new) else None
+
+
 def list_judged_scopes(name: str, before: Values, after: Values) -> list[Scope]:
     """Return the scopes that use a config.
 

@@ -206,6 +206,7 @@ def test_a_new_plaintext_listener_of_a_secured_node_stops_the_run(cluster):
         (AUTHORIZER, {"authorizer.class.name": "org.example.Other"}),
         (LISTENERS, {"sasl.enabled.mechanisms": "GSSAPI,SCRAM-SHA-512"}),
         ({}, {"sasl.enabled.mechanisms": "PLAIN"}),
+        (SASL, {MECHANISMS: None, CLIENT + MECHANISMS: "OAUTHBEARER,PLAIN"}),
         (LISTENERS, {ADVERTISED: "INTERNAL://kafka2.example:9092,CLIENT://kafka2:19094"}),
         (
             SASL,

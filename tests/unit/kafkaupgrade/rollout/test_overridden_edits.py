@@ -165,6 +165,26 @@ def test_a_sensitive_value_is_neither_printed_nor_stored(cluster):
     assert account["evidence"]["overrides"] == {"file_values": {CLIENT + KEY: "[hidden]"}}
 
 
+def test_an_unedited_node_whose_value_changes_too_is_named(cluster):
+    cluster.facts = configure(build({MS: "-1"}, cluster_wide=HOUR, edited_ids=[4]), 5, {MS: "-1"})
+
+    assert "also apply to node 5" in cluster.apply().fields["overriddenConfigs"][0]["message"]
+
+
+@pytest.mark.parametrize("edits", [{MS: "5"}, {MS: None}], ids=["shorter", "lost beside a synonym"])
+def test_a_harmful_edit_gets_its_command_only_if_it_is_expected_and_always_a_warning(cluster, edits):
+    cluster.facts = replace(build(edits, old={MS: "-1", HOURS: "168"}, cluster_wide={MS: "-1"}), config_files={})
+
+    endings = [cluster.apply(), cluster.apply(accept=[f"change={MS}"])]
+    cluster.facts = replace(
+        cluster.facts, config_files={node_id: cluster.facts.get_config_file(node_id) for node_id in (4, 5)}
+    )
+    endings.append(cluster.apply())
+
+    assert [len(ending.fields["overrideCommands"]) for ending in endings] == [0, 1, 1]
+    assert all("deletes data sooner" in ending.fields["overriddenConfigs"][0]["message"] for ending in endings)
+
+
 def edit_in_restarts(cluster, old, new):
     def list_settings(node):
         return new if node.node_id in cluster.restarted_ids else old
