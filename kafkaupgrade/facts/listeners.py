@@ -8,6 +8,7 @@ from typing import NamedTuple
 from kafkaproto.config import node_listeners
 from kafkaproto.config.values import ConfigError
 from kafkaproto.constants import SecurityProtocol
+from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.facts.endpoints import list_described_values, list_endpoints, normalize_address
 from kafkaupgrade.facts.members import Member
@@ -26,6 +27,8 @@ class Listener(NamedTuple):
     """Why its address leads to another node, if it does."""
     listener_conflict: str | None = None
     """Why its address leads to another listener of the same node, if it does."""
+    port_owner: str | None = None
+    """Another listener with its protocol that binds the advertised port. That is a mistake, unless a router maps it."""
 
 
 def list_listeners(member: Member, members: Iterable[Member]) -> dict[str, Listener]:
@@ -36,7 +39,8 @@ def list_listeners(member: Member, members: Iterable[Member]) -> dict[str, Liste
     bound = _list_bound(member)
     controller_names = _list_controller_names(member)
     listeners = {}
-    for name, endpoint in list_endpoints(member).items():
+    endpoints = list_endpoints(member)
+    for name, endpoint in endpoints.items():
         owner_id = owner_ids.get(advertised[name]) if name in advertised else None
         other_name = _find_other_listener(name, advertised, bound)
         listeners[name] = Listener(
@@ -47,6 +51,7 @@ def list_listeners(member: Member, members: Iterable[Member]) -> dict[str, Liste
             is_for_brokers=member.broker is not None and name not in controller_names,
             node_conflict=None if owner_id is None else f"node {owner_id} advertises the same address",
             listener_conflict=None if other_name is None else f"it advertises the address of listener {other_name}",
+            port_owner=_find_port_owner(name, endpoints, bound),
         )
     return listeners
 
@@ -70,6 +75,14 @@ def _list_controller_names(member: Member) -> set[str]:
     registered = () if member.controller is None else member.controller.endpoints
     configured = node_listeners.controller_listeners(list_described_values(member))
     return {*configured, *(endpoint.name.upper() for endpoint in registered)}
+
+
+def _find_port_owner(name: str, endpoints: Mapping[str, Endpoint], bound: Mapping[str, Address]) -> str | None:
+    own = endpoints[name]
+    owners = [other for other in bound if bound[other].port == own.port and other in endpoints]
+    if name in owners:
+        return None
+    return next((other for other in owners if endpoints[other].security_protocol == own.security_protocol), None)
 
 
 def _find_other_listener(name: str, advertised: Mapping[str, Address], bound: Mapping[str, Address]) -> str | None:

@@ -11,8 +11,10 @@ from kafkaproto.client.connect import Connector
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.node_configs import confirm_node_id
 from kafkaproto.client.pool import ConnectionPool
+from kafkaproto.protocol.addresses import AddressMap
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.sets import SchemaSet
+from kafkaproto.tools.connection_options import CONNECT_TO
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.endpoints import normalize_address
 from kafkaupgrade.facts.goal import Goal
@@ -71,6 +73,12 @@ async def _ask_as_client(listener: Listener, config: ClientConfig, connect: Conn
         raise ClientError("its host is unknown")
     if listener.protocol != config.security_protocol:
         raise ClientError(f"it has {listener.protocol.name}, but the client has {config.security_protocol.name}")
+    is_route_confirmed = listener.address in AddressMap.parse(config.connect_to)
+    if config.login is not None and listener.port_owner is not None and not is_route_confirmed:
+        raise ClientError(
+            f"it advertises the port of listener {listener.port_owner}, which must not get the credentials; "
+            f"if a router maps that port, confirm it with {CONNECT_TO} {listener.address}={listener.address}"
+        )
     async with aclosing(ConnectionPool(replace(config, login=None), connect, SchemaSet.bundled(), ())) as pool:
         require_broker_apis(await pool.connect(listener.address, pool.make_node_deadline()))
 

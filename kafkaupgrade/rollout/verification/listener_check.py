@@ -7,8 +7,9 @@ from collections.abc import Mapping
 from typing import NotRequired, TypedDict
 
 from kafkaproto.config import node_listeners
-from kafkaproto.config.precedence import CLIENT_AUTH, MECHANISMS
+from kafkaproto.config.precedence import CLIENT_AUTH, MECHANISMS, Scope, list_sources
 from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.facts.endpoints import SASL_PROTOCOLS
 from kafkaupgrade.facts.listeners import Listener, list_listeners
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.rollout.approval.acceptances import LISTENER
@@ -29,6 +30,7 @@ class ListenerTerms(TypedDict):
 
     protocol: str
     is_for_brokers: bool
+    port_owner: str | None
     mechanisms: list[str] | None
     issuer: str | None
     authorities: list[str]
@@ -46,6 +48,7 @@ def _build_record(results: Mapping[str, ProbeResult]) -> ListenerRecord:
         name: ListenerTerms(
             protocol=result.listener.protocol.name,
             is_for_brokers=result.listener.is_for_brokers,
+            port_owner=result.listener.port_owner,
             mechanisms=result.mechanisms,
             issuer=result.issuer,
             authorities=result.authorities,
@@ -124,11 +127,17 @@ class ListenerCheck(Check[ListenerRecord]):
             raise self._build_failure(defects)
         return defects
 
-    def _expects(self, listener_name: str, *configs: str) -> bool:
-        """Return whether a change of one of these configs, or of the listener's override, is announced or accepted."""
-        overrides = [node_listeners.build_config_prefix(listener_name) + config for config in configs]
+    def _expects(self, *configs: str) -> bool:
+        """Return whether a change of one of these configs is announced or accepted."""
         expected = self._node.expected_configs | self._context.acceptances.changed_configs
-        return not expected.isdisjoint([*configs, *overrides])
+        return not expected.isdisjoint(configs)
+
+    def _expects_at(self, listener: Listener, config: str) -> bool:
+        """Return whether an expected change can have given this listener its value of a config."""
+        sources = list_sources(config, Scope(listener.name, protocol=listener.protocol.name))
+        override = sources[0]
+        is_overridden = override in (self._node.settings or {})
+        return self._expects(override) if is_overridden else self._expects(*sources)
 
     def _has_new_protocol(self, listener: Listener) -> bool:
         terms = self._old_terms.get(listener.name)
@@ -140,28 +149,39 @@ class ListenerCheck(Check[ListenerRecord]):
         terms = self._old_terms.get(name)
         if terms is None:
             return None
-        if self._has_new_protocol(listener) and not self._expects(name, node_listeners.PROTOCOLS):
+        if self._has_new_protocol(listener) and not self._expects(node_listeners.PROTOCOLS):
             return f"it was {terms['protocol']}, and is {listener.protocol.name}"
         has_lost_role = terms["is_for_brokers"] and not listener.is_for_brokers
-        if has_lost_role and not self._expects(name, node_listeners.OF_CONTROLLERS):
+        if has_lost_role and not self._expects(node_listeners.OF_CONTROLLERS):
             return "it has become a controller listener"
         return listener.listener_conflict if ListenerStage.OWN_LISTENER in self._old_stages[name] else None
 
     def _find_defect(self, name: str) -> str | None:
         result = self._results.get(name)
         if result is None:
-            is_expected = self._expects(name, node_listeners.LISTENERS, node_listeners.ADVERTISED)
+            is_expected = self._expects(node_listeners.LISTENERS, node_listeners.ADVERTISED)
             return None if is_expected else f"Listener {name} is not advertised."
         listener = result.listener
         reason = (
             self._find_lasting_defect(listener) or self._find_failed_stage(result) or self._find_lost_mechanism(result)
         )
+        if reason is None and not self._expects(node_listeners.LISTENERS, node_listeners.ADVERTISED):
+            reason = self._find_doubtful_port(result)
         return reason and f"Listener {name} fails at {listener.address}: {reason}."
+
+    def _find_doubtful_port(self, result: ProbeResult) -> str | None:
+        """Return why a new address may lead to another listener, unless Metadata has shown where it leads."""
+        listener = result.listener
+        terms = self._old_terms.get(listener.name)
+        has_metadata = result.has_responded and listener.is_for_brokers and listener.protocol not in SASL_PROTOCOLS
+        if terms is None or has_metadata or listener.port_owner in (None, terms["port_owner"]):
+            return None
+        return f"it now advertises the port that listener {listener.port_owner} binds"
 
     def _find_failed_stage(self, result: ProbeResult) -> str | None:
         name = result.listener.name
         required = set(self._old_stages[name])
-        has_new_demands = self._has_new_protocol(result.listener) or self._expects(name, CLIENT_AUTH)
+        has_new_demands = self._has_new_protocol(result.listener) or self._expects_at(result.listener, CLIENT_AUTH)
         if has_new_demands and result.asks_for_certificate:
             required.discard(ListenerStage.API_VERSIONS)
         return next((reason for stage, reason in result.stages.items() if reason and stage in required), None)
@@ -169,7 +189,7 @@ class ListenerCheck(Check[ListenerRecord]):
     def _find_lost_mechanism(self, result: ProbeResult) -> str | None:
         name = result.listener.name
         terms = self._old_terms.get(name)
-        if terms is None or result.mechanisms is None or self._expects(name, MECHANISMS):
+        if terms is None or result.mechanisms is None or self._expects_at(result.listener, MECHANISMS):
             return None
         lost = [mechanism for mechanism in terms["mechanisms"] or () if mechanism not in result.mechanisms]
         return f"it no longer offers {format_names('SASL mechanism', lost)}" if lost else None
@@ -229,7 +249,7 @@ class ListenerCheck(Check[ListenerRecord]):
             return "another node advertises the same address, as before the restart"
         if ListenerStage.OWN_LISTENER not in result.passed:
             return f"{result.stages[ListenerStage.OWN_LISTENER]}, and no pass was recorded before the restart"
-        return None if result.has_responded else explain_silence(result)
+        return self._find_doubtful_port(result) if result.has_responded else explain_silence(result)
 
     def _note_certificate(self, result: ProbeResult) -> None:
         if ListenerStage.NAMES not in result.stages:

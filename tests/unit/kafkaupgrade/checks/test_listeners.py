@@ -5,7 +5,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from kafkaproto.client import ClientConfig
+from kafkaproto.client import ClientConfig, PasswordCredentials
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaupgrade.facts.cluster import StaticConfig
 from kafkaupgrade.gates import check_listeners
@@ -13,10 +13,11 @@ from kafkaupgrade.inspection.listeners import add_listener_attempts
 from tests.unit.kafkaupgrade.clusters import build_cluster, stop
 
 
-def build_facts(advertised="APPS://b4:9094,PEERS://b4:9092"):
+def build_facts(advertised="APPS://b4:9094,PEERS://b4:9092", protocol="PLAINTEXT"):
     """Return a cluster in which broker 4 has listener APPS, broker 5 has another, and broker 6 shows none."""
     facts = build_cluster("4.1", brokers=(4, 5, 6))
     values = {"listeners": "APPS://:9094,PEERS://10.0.0.4:9092", "advertised.listeners": advertised}
+    values["listener.security.protocol.map"] = f"APPS:{protocol},PEERS:{protocol}"
     facts = facts.with_static_configs(
         {4: StaticConfig(current=values, next=values), 6: StaticConfig(current={}, next={})}
     )
@@ -45,3 +46,14 @@ async def test_address_of_another_listener_is_not_dialled(advertised, is_dialled
 
     assert connect.called == is_dialled
     assert check_listeners(facts, node_ids=[4], names=["APPS"]).outcome == "blocked"
+
+
+@pytest.mark.parametrize("connect_to", [[], ["router:9092=router:9092"]])
+async def test_port_of_another_listener_gets_a_password_only_on_a_confirmed_route(connect_to):
+    connect = AsyncMock(side_effect=OSError("no such host"))
+    config = ClientConfig(login=PasswordCredentials("app", "secret", "PLAIN"), connect_to=connect_to)
+
+    facts = build_facts("APPS://router:9092,PEERS://b4:9092", "SASL_PLAINTEXT")
+    await add_listener_attempts(facts, [4], {"APPS": config}, connect)
+
+    assert connect.called == bool(connect_to)

@@ -10,7 +10,7 @@ from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResult
 from kafkaupgrade.rollout.endings.gaps import LIMITS_PAGE
 from kafkaupgrade.rollout.verification import authentication, listener_check
-from tests.unit.kafkaupgrade.clusters import build_cluster
+from tests.unit.kafkaupgrade.clusters import build_cluster, configure
 
 PLAINTEXT = {"protocol": "PLAINTEXT"}
 TLS = {"protocol": "SSL", "issuer": "CN=a"}
@@ -148,3 +148,27 @@ def test_record_without_terms_is_listed_as_not_verified(cluster, change):
     change(MUTUAL, MUTUAL)
 
     assert any(gap.startswith("On node 2, the mechanisms and CAs") for gap in cluster.apply().fields["notVerified"])
+
+
+def test_accepted_change_of_the_node_does_not_excuse_a_listener_that_ignores_it(cluster, change):
+    change({**TLS, "protocol": "SASL_SSL"}, {**UNTRUSTING, "protocol": "SASL_SSL"})
+
+    assert cluster.apply(accept=["change=ssl.client.auth"]).fields["accept"] == ["listener=APPS"]
+
+
+@pytest.mark.parametrize(("old_port", "kind"), [(9094, "failed"), (9095, "held")], ids=["mistake", "router"])
+def test_port_of_another_sasl_listener_stops_the_run_only_if_it_is_new(cluster, change, old_port, kind):
+    for node_id in cluster.facts.brokers:
+        values = {
+            "listeners": "CONTROLLER://:9093,PLAINTEXT://:9092,APPS://:9094,OTHER://:9095",
+            "advertised.listeners": f"PLAINTEXT://b{node_id}:9092,OTHER://internal{node_id}:9095",
+            "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,APPS:SASL_PLAINTEXT,"
+            "OTHER:SASL_PLAINTEXT",
+        }
+        cluster.facts = configure(cluster.facts, node_id, values)
+    change({**SASL, "port": old_port}, {**SASL, "port": 9095})
+
+    ending = cluster.apply()
+
+    assert ending.kind == kind, ending
+    assert ("the port that listener OTHER binds" in str(ending.fields["seen"])) == (kind == "failed")
