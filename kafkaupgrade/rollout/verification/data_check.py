@@ -315,7 +315,8 @@ class DataCheck(Check[DataRecord]):
         count = max(len(before or ()), len(self._record["directory_ids"]), _count_directories(broker))
         if count == 1:
             return None
-        return describe_restoration(self._node_id, before, await read_placement(self._context.access, broker))
+        after = await read_placement(self._context.access, broker)
+        return describe_restoration(self._node_id, before, after, self._find_lost_directories(broker))
 
     def _reject_full_volumes(self, broker: Broker) -> None:
         full = [volume for volume in broker.volumes if volume.is_full and volume.path not in self._record["full_paths"]]

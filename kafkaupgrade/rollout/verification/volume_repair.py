@@ -23,10 +23,11 @@ _WARNING = (
     "If the start fails with duplicate log directories, a new copy remains: move it too. Do not follow Kafka's advice "
     "to delete one, since the restored copy may have the only records."
 )
+_PATH_CHECK = "ls -d ${LOG_DIRS:?} >/dev/null"
+"""Only for the paths that the operator types. Those of the broker may include one that has been set aside."""
+_OPENING = '(set -e; cd "${KEEP:?}"; cd "${ORIGINAL:?}"; IFS=,; found='
 _SCRIPT = (
-    '(set -e; cd "${KEEP:?}"; cd "${ORIGINAL:?}"; IFS=,; found=',
     "for dir in ${LOG_DIRS:?}; do",
-    '  ls -d "$dir" >/dev/null',
     '  case "$KEEP/" in "${dir%/}"/*) echo "KEEP is inside $dir"; exit 1;; esac',
     '  if [ "$dir" -ef . ]; then found=yes; fi',
     "done",
@@ -57,24 +58,33 @@ async def read_placement(access: ClusterAccess, broker: Broker) -> Placement | N
     return None if isinstance(directories, Unknown) else directories.placement
 
 
-def describe_restoration(node_id: int, before: Placement | None, after: Placement | None) -> Item:
+def describe_restoration(
+    node_id: int, before: Placement | None, after: Placement | None, lost_ids: Sequence[str] = ()
+) -> Item:
     """Return all that must precede the broker's start on its original volumes."""
     variables = (
         "Move the new copies out of all other log directories, by running this script in sh on its host, once for each "
         "restored directory. Set ORIGINAL to that directory, and KEEP to an empty one outside all log directories."
     )
-    script: Sequence[str] = _SCRIPT
     if after:
         paths = {**(before or {}), **after}
-        script = [f"LOG_DIRS={shlex.quote(','.join(paths))}", *_SCRIPT]
+        script = [f"LOG_DIRS={shlex.quote(','.join(paths))}", _OPENING]
     else:
         variables += " Set LOG_DIRS to its log.dirs."
+        script = [_OPENING, _PATH_CHECK]
+    if lost_ids:
+        patterns = " ".join(f"-e {shlex.quote(directory_id)}" for directory_id in lost_ids)
+        script.append(f'grep -qF {patterns} meta.properties || {{ echo "ORIGINAL is no lost directory"; exit 1; }}')
+    script += _SCRIPT
     return Item(
         f"Act now: node {node_id} is still running, and creates any lost partition again, in any log directory. "
         "These new copies may have records of their own, so delete nothing. If a volume is only missing, "
         "do this before you go on or back:",
         details=[
-            "Stop the node. Set aside any directory that has replaced a volume, and put each original volume back.",
+            (
+                "Stop the node. Set aside any directory that has replaced a volume, and put each original volume back. "
+                "Keep all other nodes running."
+            ),
             Detail(f"{variables} Use absolute paths.", script),
             _describe_moves(before, after),
             _WARNING,

@@ -144,6 +144,21 @@ def test_the_script_moves_nothing_at_a_mistaken_path(tmp_path, name, path):
     assert (tmp_path / "a/t-0").exists()
 
 
+@pytest.mark.parametrize(("original", "remaining"), [("a", ["a", "keep"]), ("b", ["a", "b"])])
+def test_the_script_takes_only_a_lost_directory_for_the_original(tmp_path, original, remaining):
+    for name in ("a", "b"):
+        (tmp_path / name / "t-0").mkdir(parents=True)
+        (tmp_path / name / "meta.properties").write_text(f"directory.id=id-of-{name}\n")
+    (tmp_path / "keep").mkdir()
+    before, after = ({f"{tmp_path}/{first}": {}, f"{tmp_path}/b": {}} for first in ("a", "set-aside"))
+
+    run_script(
+        describe_restoration(FIRST, before, after, ["id-of-a"]), ORIGINAL=tmp_path / original, KEEP=tmp_path / "keep"
+    )
+
+    assert sorted(path.parent.name for path in tmp_path.glob("*/t-0")) == remaining
+
+
 async def fail_and_strand_partition(cluster, **options):
     """Stop a run at the first node, and start that again without a leader for its partition."""
     await cluster.apply(verify=lambda _: not cluster.restarted_ids, **options)
