@@ -140,25 +140,35 @@ class RackCheck(Check[RackRecord]):
             and _has_fewer_racks(histories[node_id] for node_id in state.replicas if node_id in histories)
         ]
         if narrowed:
-            raise self._build_failure(own, joined_ids, narrowed)
+            raise self._build_failure(histories, narrowed)
         if unknown_ids := {node_id for state in states for node_id in state.replicas} - histories.keys():
             return f"the rack is unknown for {format_names('broker', sorted(unknown_ids))}"
         if self._context.approval.tolerances.unseen_topics:
             reasons.append("some topics may be hidden from this principal")
         return reasons[0] if reasons and joined_ids else None
 
-    def _build_failure(self, own: _History, joined_ids: set[int], narrowed: list[PartitionState]) -> StepError:
-        brokers = format_names("broker", sorted(joined_ids))
+    def _build_failure(self, histories: Mapping[int, _History], narrowed: list[PartitionState]) -> StepError:
+        """Blame each broker that has moved into a merged rack. A renaming may have hidden an earlier one's move."""
+        replica_ids = {node_id for state in narrowed for node_id in state.replicas}
+        replicas = {node_id: histories[node_id] for node_id in sorted(replica_ids & histories.keys())}
+        moves = {}
+        for node_id, own in replicas.items():
+            neighbour_ids = [other_id for other_id in replicas if replicas[other_id].present == own.present]
+            merged_ids = [other_id for other_id in neighbour_ids if replicas[other_id].first != own.first]
+            if merged_ids and own.present != own.first:
+                moves[node_id] = (
+                    f"The {_RACK} of node {node_id} has changed from {own.first!r} to {own.present!r}, "
+                    f"which is that of {format_names('broker', merged_ids)}."
+                )
+        blamed_id = self._node_id if self._node_id in moves else min(moves)
         partitions = format_names("partition", sorted(state.key for state in narrowed))
-        correction = "Correct COMMAND, restore" if self._node.pending is not None else "Restore"
+        correction = "Correct COMMAND and" if self._node.pending is not None else "Correct"
         return StepError(
-            f"Node {self._node_id} has joined the rack of other replicas.",
-            [
-                f"Its {_RACK} has changed from {own.previous!r} to {own.present!r}, which is that of {brokers}.",
-                f"In fewer racks than before the first restart: {partitions}.",
-            ],
-            node_id=self._node_id,
-            remedy=f"{correction} the {_RACK} of node {self._node_id}, restart it, and {RESUME}.",
+            f"Node {blamed_id} has joined the rack of other replicas.",
+            [*moves.values(), f"In fewer racks than before the first restart: {partitions}."],
+            node_id=blamed_id,
+            remedy=f"{correction} the {_RACK} of {format_names('node', moves)}. "
+            f"Restart each corrected node, one at a time, and {RESUME}.",
             condition="If the change is intended",
             accept=[f"change={_RACK}"],
         )

@@ -55,7 +55,7 @@ async def test_one_rack_for_all_stops_at_the_first_broker_until_it_is_accepted(t
 
         assert (ending.fields["accept"], cluster.restarted_ids) == ([CHANGE], [1, 2])
         assert ending.fields["seen"] == [
-            "Its broker.rack has changed from 'a' to 'c', which is that of broker 4.",
+            "The broker.rack of node 2 has changed from 'a' to 'c', which is that of broker 4.",
             "In fewer racks than before the first restart: partition orders-0.",
         ]
         assert (await roll(cluster)).fields["accept"] == [CHANGE]
@@ -153,4 +153,6 @@ async def test_a_missing_record_is_a_gap_only_for_a_broker_that_shares_its_rack(
 @virtually
 async def test_a_merger_that_a_renaming_has_hidden_stops_the_run_once_it_shows(tmp_path):
     async with serve_racks(tmp_path, "abca", "xccx", ((2, 3, 4, 5),)) as cluster:
-        assert (await roll(cluster)).fields["accept"] == [CHANGE]
+        ending = await roll(cluster)
+
+    assert (ending.node_id, ending.fields["accept"]) == (3, [CHANGE])
