@@ -41,6 +41,8 @@ class Removal(NamedTuple):
     changes: Mapping[Resource, Mapping[str, str | None]] = {}
     """The new values, where ``None`` deletes one."""
     remark: str = ""
+    side_effects: Sequence[OverriddenEdit] = ()
+    """The values of unedited files that lose their override too."""
 
 
 def list_bystanders(situation: Situation, edits: Sequence[OverriddenEdit]) -> list[Member]:
@@ -63,25 +65,23 @@ def list_bystanders(situation: Situation, edits: Sequence[OverriddenEdit]) -> li
 def plan_removal(situation: Situation, edits: Sequence[OverriddenEdit]) -> Removal:
     """Plan the changes for the edits of one config."""
     removal = _choose_changes(situation, edits)
-    other_ids = _list_other_affected(situation, edits) if ALL_BROKERS in removal.changes else []
-    if not other_ids:
+    others = _list_side_effects(situation, edits) if ALL_BROKERS in removal.changes else []
+    if not others:
         return removal
-    remark = f"The new value will also apply to {format_names('node', other_ids)}, where no edit was seen."
-    return removal._replace(remark=f"{removal.remark} {remark}".lstrip())
+    nodes = format_names("node", (other.node_id for other in others))
+    remark = f"{removal.remark} The new value will also apply to {nodes}, where no edit was seen."
+    return Removal(removal.changes, remark.lstrip(), others)
 
 
-def _list_other_affected(situation: Situation, edits: Sequence[OverriddenEdit]) -> list[int]:
-    """Return the unedited nodes whose files the cluster-wide value overrides too."""
+def _list_side_effects(situation: Situation, edits: Sequence[OverriddenEdit]) -> list[OverriddenEdit]:
     name = edits[0].name
-    node_ids = []
+    others = []
     for node_id in sorted(situation.members.keys() - {edit.node_id for edit in edits}):
         member = situation.members[node_id]
         stored = select_overrides(situation, member)
-        uses_cluster_wide = name in stored.cluster_wide and name not in stored.own
-        value = read_file_value(member.config.current, name)
-        if uses_cluster_wide and OverriddenEdit(node_id, name, stored, value).is_overridden:
-            node_ids.append(node_id)
-    return node_ids
+        if name in stored.cluster_wide and name not in stored.own:
+            others.append(OverriddenEdit(node_id, name, stored, read_file_value(member.config.current, name)))
+    return [other for other in others if other.is_overridden]
 
 
 def _choose_changes(situation: Situation, edits: Sequence[OverriddenEdit]) -> Removal:

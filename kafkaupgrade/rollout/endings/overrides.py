@@ -18,12 +18,13 @@ from kafkaupgrade.checks.overridden_edits import (
 from kafkaupgrade.facts.goal import Goal
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
+from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.planning.override_removal import Removal, format_commands, plan_removal
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.state.records import State
 from kafkaupgrade.rollout.verification.config_harms import HarmKind, find_harm_kind
-from kafkaupgrade.rollout.verification.override_check import get_old_values, record_file_value, shows_running_file
+from kafkaupgrade.rollout.verification.override_check import get_old_file, record_file_value, shows_running_file
 from kafkaupgrade.text.document import Item, Section
 from kafkaupgrade.text.wording import format_names
 
@@ -84,10 +85,10 @@ def report_overrides(context: RunContext, kind: EventKind) -> OverrideReport:
 def _plan_guarded_removal(context: RunContext, situation: Situation, edits: Sequence[OverriddenEdit]) -> Removal:
     """Plan the removal, unless the dynamic value shields a node from an edit that would have stopped the run."""
     removal = plan_removal(situation, edits)
-    harmful = list(filter(_find_harm, edits))
+    harmful = list(filter(_find_harm, [*edits, *removal.side_effects]))
     if not harmful:
         return removal
-    warning = f"Warning: with the file's value, a node {_find_harm(harmful[0])}."
+    warning = f"Warning: with the file's value, node {harmful[0].node_id} {_find_harm(harmful[0])}."
     if all(_is_expected(context, situation, edit) for edit in harmful):
         return removal._replace(remark=f"{warning} {removal.remark}")
     return Removal(remark=f"{warning} Correct the file, or change the dynamic value yourself if you intend that.")
@@ -101,7 +102,12 @@ def _is_expected(context: RunContext, situation: Situation, edit: OverriddenEdit
     """Return whether the operator has accepted the edit, or has given a file with its value."""
     if not context.acceptances.changed_configs.isdisjoint([edit.name, edit.value.source]):
         return True
-    announced = read_file_value(situation.members[edit.node_id].config.next, edit.name)
+    file = situation.members[edit.node_id].config.next
+    old_source = get_old_file(context.state, edit.node_id)["sources"].get(edit.name)
+    # A missing line announces no value, even if a synonym then applies.
+    if isinstance(file, Unknown) or (old_source and old_source not in file):
+        return False
+    announced = read_file_value(file, edit.name)
     has_same_value = normalize(edit.name, announced.text) == normalize(edit.name, edit.value.text)
     return edit.node_id in situation.facts.config_files and has_same_value
 
@@ -111,7 +117,7 @@ def _find_edits(situation: Situation, state: State, member: Member) -> Iterator[
     if not shows_running_file(member):
         return
     stored = select_overrides(situation, member)
-    old_values = get_old_values(state, member.node_id)
+    old_values = get_old_file(state, member.node_id)["file_values"]
     is_pending = member.node_id in state.pending
     is_done = member.node_id in state.restarted_ids
     announced = {edit.name: edit for edit in find_overridden_edits(member, stored)}

@@ -24,6 +24,8 @@ class OverrideRecord(TypedDict):
 
     file_values: dict[str, str | None]
     """The results of `record_file_value`, by the name of the dynamic config."""
+    sources: dict[str, str]
+    """The line that gave each of those values, such as a synonym. It is empty if there was none."""
 
 
 def record_file_value(member: Member, name: str) -> str | None:
@@ -34,11 +36,11 @@ def record_file_value(member: Member, name: str) -> str | None:
     return record_text(name, text) if is_open(name) and text != HIDDEN else HIDDEN
 
 
-def get_old_values(state: State, node_id: int) -> dict[str, str | None]:
-    """Return the recorded values of a node, whether it is pending or done."""
+def get_old_file(state: State, node_id: int) -> OverrideRecord:
+    """Return the record of a node, whether it is pending or done."""
     owner = state.pending.get(node_id) or state.accounts.get(node_id)
     record: OverrideRecord | None = None if owner is None else owner.evidence.get(OverrideCheck.name)
-    return {} if record is None else record["file_values"]
+    return record or OverrideRecord(file_values={}, sources={})
 
 
 def shows_running_file(member: Member) -> bool:
@@ -61,8 +63,10 @@ class OverrideCheck(Check[OverrideRecord]):
         stored = select_overrides(Situation(node.facts, node.context.goal), member)
         names = sorted(stored.names) if shows_running_file(member) else []
         values = {name: record_file_value(member, name) for name in names}
-        values |= get_old_values(node.context.state, node.node_id)
-        return OverrideRecord(file_values=values) if values else None
+        sources = {name: read_file_value(member.config.current, name).source for name in names}
+        earlier = get_old_file(node.context.state, node.node_id)
+        record = OverrideRecord(file_values=values | earlier["file_values"], sources=sources | earlier["sources"])
+        return record if record["file_values"] else None
 
     async def compare(self, facts: ClusterFacts) -> None:
         """Say so if no ending can tell."""

@@ -162,7 +162,7 @@ def test_a_sensitive_value_is_neither_printed_nor_stored(cluster):
     assert shorten(ending.fields["overrideCommands"]) == [f"{OWN} --delete-config {CLIENT}{KEY}"]
     assert "hunter" not in json.dumps([event.as_json() for event in cluster.events])
     account = json.loads(cluster.state_file.read_text())["progress"]["accounts"]["4"]
-    assert account["evidence"]["overrides"] == {"file_values": {CLIENT + KEY: "[hidden]"}}
+    assert account["evidence"]["overrides"]["file_values"] == {CLIENT + KEY: "[hidden]"}
 
 
 def test_an_unedited_node_whose_value_changes_too_is_named(cluster):
@@ -171,8 +171,20 @@ def test_an_unedited_node_whose_value_changes_too_is_named(cluster):
     assert "also apply to node 5" in cluster.apply().fields["overriddenConfigs"][0]["message"]
 
 
-@pytest.mark.parametrize("edits", [{MS: "5"}, {MS: None}], ids=["shorter", "lost beside a synonym"])
-def test_a_harmful_edit_gets_its_command_only_if_it_is_expected_and_always_a_warning(cluster, edits):
+def test_harm_to_an_unedited_node_withholds_the_command(cluster):
+    facts = build(HOUR, own={MS: "5"}, cluster_wide={MS: "-1"}, edited_ids=[4])
+    cluster.facts = replace(configure(facts, 5, HOUR), config_files={})
+
+    fields = cluster.apply().fields
+
+    assert "node 5 deletes data sooner" in fields["overriddenConfigs"][0]["message"]
+    assert fields["overrideCommands"] == []
+
+
+@pytest.mark.parametrize(
+    ("edits", "counts"), [({MS: "5"}, [0, 1, 1]), ({MS: None}, [0, 1, 0])], ids=["shorter", "lost beside a synonym"]
+)
+def test_a_harmful_edit_gets_its_command_only_if_it_is_expected_and_always_a_warning(cluster, edits, counts):
     cluster.facts = replace(build(edits, old={MS: "-1", HOURS: "168"}, cluster_wide={MS: "-1"}), config_files={})
 
     endings = [cluster.apply(), cluster.apply(accept=[f"change={MS}"])]
@@ -181,7 +193,7 @@ def test_a_harmful_edit_gets_its_command_only_if_it_is_expected_and_always_a_war
     )
     endings.append(cluster.apply())
 
-    assert [len(ending.fields["overrideCommands"]) for ending in endings] == [0, 1, 1]
+    assert [len(ending.fields["overrideCommands"]) for ending in endings] == counts
     assert all("deletes data sooner" in ending.fields["overriddenConfigs"][0]["message"] for ending in endings)
 
 
