@@ -7,6 +7,7 @@ from collections.abc import Collection, Sequence
 
 from kafkaproto.constants import SecurityProtocol
 from kafkaproto.protocol.addresses import AddressMap
+from kafkaproto.tools.connection_options import CONNECT_TO
 from kafkaupgrade.facts.endpoints import SASL_PROTOCOLS, list_described_values, normalize_address
 from kafkaupgrade.facts.gate_terms import ONLY_LISTENER
 from kafkaupgrade.facts.listeners import Listener, list_listeners
@@ -99,7 +100,10 @@ async def offer_operator_check(context: RunContext, situation: Situation, node_i
         Section(
             "Their authentication cannot be verified", [Item(f"{name}: {reason}.") for name, reason in reasons.items()]
         ),
-        Section("To verify it", [Item(offer, [shlex.join(["--verify", command])])]),
+        Section(
+            "To verify it",
+            [Item(offer, [shlex.join(["--verify", command])]), *_offer_routes(context, situation, reasons)],
+        ),
     ]
     fields = {"unverifiedListeners": list(reasons), "verify": command}
     context.publish(Event(EventKind.NOTICE, message, fields=fields, sections=sections))
@@ -121,6 +125,19 @@ def _explain_other_clients(result: ProbeResult) -> str | None:
     if result.mechanisms is not None and len(result.mechanisms) > 1:
         return f"it offers {', '.join(result.mechanisms)}, and the run uses only one of those"
     return None
+
+
+def _offer_routes(context: RunContext, situation: Situation, names: Collection[str]) -> list[Item]:
+    """Name the addresses to which the check would send no credentials, before it fails there after a restart."""
+    routes = AddressMap.parse(context.inputs.config.connect_to)
+    options = []
+    for member in situation.broker_members:
+        for listener in list_listeners(member, ()).values():
+            is_doubtful = listener.protocol in SASL_PROTOCOLS and listener.port_owner is not None
+            if listener.name in names and is_doubtful and listener.address not in routes:
+                options += [CONNECT_TO, f"{listener.address}={listener.address}"]
+    text = "Another listener binds the ports of these addresses. If a router maps them, add this to the check:"
+    return [Item(text, [shlex.join(options)])] if options else []
 
 
 def _format_check(situation: Situation, names: Collection[str]) -> str:

@@ -172,3 +172,5 @@ def test_port_of_another_sasl_listener_stops_the_run_only_if_it_is_new(cluster, 
 
     assert ending.kind == kind, ending
     assert ("the port that listener OTHER binds" in str(ending.fields["seen"])) == (kind == "failed")
+    (offer,) = [event for event in cluster.events if "verify" in event.fields]
+    assert ("--connect-to b3:9095=b3:9095" in str(offer.sections)) == (old_port == 9095)
