@@ -19,6 +19,7 @@ APPLY = (
     "tests/property/upgrades/test_transitions.py",
     "tests/unit/demo/",
     "tests/unit/kafkaupgrade/commands/test_kafka_upgrade_apply.py",
+    "tests/unit/kafkaupgrade/rollout/test_rack_check.py",
 )
 """The paths of `make test-apply`."""
 
