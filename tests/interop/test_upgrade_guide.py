@@ -171,7 +171,9 @@ def test_guide_shows_a_restart_and_a_stopped_run_in_full(cluster, tmp_path):
             Reader(tmp_path, session).read(page)
         output = session.run(apply_step)
 
-    output = output.replace(shlex.join(shlex.split(session.last_command)), shlex.join(shlex.split(apply_step.command)))
+    # The ending inserts options before COMMAND.
+    commands = (shlex.join(shlex.split(command)) for command in (session.last_command, apply_step.command))
+    output = output.replace(*(command.partition(" -- ")[0] for command in commands))
     names = dict(zip(map(str, units.started_ids), "123", strict=True))
     printed = [rename_nodes(entry, names) for entry in list_entries(output)]
     restart, ending = map(list_entries, re.findall(r"^```text\n(.*?)^```", guide, re.MULTILINE | re.DOTALL))
