@@ -5,6 +5,7 @@ CONTRIBUTING.md has the recipe for a new one.
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import ClassVar, Generic, TypeVar
@@ -77,7 +78,7 @@ class RestartedNode:
         return None if member is None else member.broker
 
 
-class Check(Generic[Record]):
+class Check(ABC, Generic[Record]):
     """One check of one restart. Most override only `record` and `compare`.
 
     The other methods are the further stages, in their order. Each stops the run by raising ``StepError``. Otherwise the
@@ -102,9 +103,9 @@ class Check(Generic[Record]):
         """The record, unless the node was down or an earlier release of this tool has begun the restart."""
 
     @classmethod
+    @abstractmethod
     async def record(cls, node: StoppingNode) -> Record | None:
         """Return what the node has or does, without any secret. ``None`` means that it cannot be read."""
-        raise NotImplementedError
 
     async def compare_early(self, facts: ClusterFacts) -> None:
         """Look for a loss that cannot wait until the cluster is healthy. This runs in each round of each wait."""

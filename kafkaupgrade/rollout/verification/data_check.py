@@ -10,24 +10,18 @@ from typing import NotRequired, TypedDict
 
 import trio
 
-from kafkaproto.client import ClientError, UnsupportedByServerError
-from kafkaproto.client.errors import error_name
-from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.client import ClientError
 from kafkaproto.uuids import uuid_to_text
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.roles import Broker
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.log_directories import Placement
 from kafkaupgrade.rollout.approval.acceptances import DATA_LOSS, NEW_DIRECTORY
-from kafkaupgrade.rollout.cluster.partition_requests import (
-    PartitionKey,
-    read_end_offsets,
-    read_epoch_ends,
-    read_partitions,
-)
+from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey
 from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.verification.check import Check, RestartedNode, StoppingNode
 from kafkaupgrade.rollout.verification.coverage import Limit
+from kafkaupgrade.rollout.verification.end_offsets import TopicOffsets, compare_end_offsets, record_end_offsets
 from kafkaupgrade.rollout.verification.retries import retry_check
 from kafkaupgrade.rollout.verification.stranded_partitions import build_restart_request, list_stranded_topics
 from kafkaupgrade.rollout.verification.volume_repair import describe_restoration, read_placement
@@ -38,25 +32,8 @@ FULL_DISK = "full-disk"
 _OFFSETS = "end offsets"
 _DIRECTORIES = "directory ids"
 _SPACE = "free space"
-_DENIED = "that needs DESCRIBE permission on each topic"
 _ELECTION_S = 15
 """How long a broker that serves may seem to have stranded partitions, since the metadata of others may lag."""
-
-
-class EndOffset(TypedDict):
-    """The end of a partition's log, and the leader epoch at that time."""
-
-    partition: int
-    offset: int
-    leader_epoch: int
-
-
-class TopicOffsets(TypedDict):
-    """The ends of a topic, which its id distinguishes from a later one with the same name."""
-
-    name: str
-    topic_id: str
-    partitions: list[EndOffset]
 
 
 class DataRecord(TypedDict):
@@ -85,32 +62,6 @@ def _record_directories(broker: Broker | None) -> DataRecord:
     return record
 
 
-async def _add_end_offsets(record: DataRecord, node: StoppingNode, broker: Broker) -> None:
-    """Add the ends of the partitions that only this broker has. Raises ``ClientError``."""
-    unreplicated = {state.key: state for state in await node.read_partitions() if len(state.replicas) == 1}
-    if not unreplicated:
-        return
-    if broker.address is None:
-        raise ClientError("the broker cannot be asked from here")
-    async with node.context.access.connect(broker.address) as (connection, deadline):
-        results = await read_end_offsets(connection, unreplicated, deadline)
-
-    topics: dict[str, TopicOffsets] = {}
-    for key, (error_code, offset, leader_epoch) in results.items():
-        if error_code:
-            record["offsets_gap"] = _explain(error_code)
-        elif offset > 0 and key in unreplicated:
-            topic_id = uuid_to_text(unreplicated[key].topic_id)
-            topic = topics.setdefault(key.topic, TopicOffsets(name=key.topic, topic_id=topic_id, partitions=[]))
-            topic["partitions"].append(EndOffset(partition=key.partition, offset=offset, leader_epoch=leader_epoch))
-    record["end_offsets"] = list(topics.values())
-
-
-def _explain(error_code: int) -> str:
-    is_denied = error_code == ErrorCode.TOPIC_AUTHORIZATION_FAILED
-    return _DENIED if is_denied else f"ListOffsets returned {error_name(error_code)}"
-
-
 class DataCheck(Check[DataRecord]):
     """The check of one restart. Free space is judged even without a record."""
 
@@ -120,7 +71,7 @@ class DataCheck(Check[DataRecord]):
     def __init__(self, node: RestartedNode) -> None:
         super().__init__(node)
         self._record = self.before or _record_directories(None)
-        self._losses: list[tuple[PartitionKey, str]] = []
+        self._losses: dict[PartitionKey, str] = {}
         self._stranded_since: float | None = None
 
     @classmethod
@@ -132,12 +83,12 @@ class DataCheck(Check[DataRecord]):
         has_several = _count_directories(node.broker) > 1
         if has_several and (placement := await read_placement(node.context.access, node.broker)):
             record["placement"] = placement
-        if node.context.approval.tolerances.unseen_topics:
-            record["offsets_gap"] = "some topics may be hidden from this principal"
         try:
-            await _add_end_offsets(record, node, node.broker)
+            record["end_offsets"], record["offsets_gap"] = await record_end_offsets(node, node.broker)
         except ClientError as error:
             record["offsets_gap"] = str(error)
+        if record["offsets_gap"] is None and node.context.approval.tolerances.unseen_topics:
+            record["offsets_gap"] = "some topics may be hidden from this principal"
         return record
 
     def record_verified(self, facts: ClusterFacts) -> DataRecord:
@@ -224,53 +175,15 @@ class DataCheck(Check[DataRecord]):
 
     async def _try_offsets(self) -> list[str]:
         """Look for losses, and return the reasons why some end offset cannot be read yet."""
-        try:
-            return await self._compare_offsets()
-        except ClientError as error:
-            return [str(error)]
-
-    async def _compare_offsets(self) -> list[str]:
         facts = self._context.last_facts
         if not self._record["end_offsets"] or facts is None:
             return []
-        broker = facts.brokers.get(self._node_id)
-        if broker is None or broker.address is None:
-            return [f"Broker {self._node_id} does not respond."]
-        earlier = await self._select_remaining(facts)
-        async with self._context.access.connect(broker.address) as (connection, deadline):
-            results = await read_end_offsets(connection, earlier, deadline)
-            # Producers may have filled an emptied log beyond its earlier end, but not in the earlier leader epoch.
-            epochs = {key: end["leader_epoch"] for key, end in earlier.items() if end["leader_epoch"] >= 0}
-            try:
-                epoch_ends = await read_epoch_ends(connection, epochs, deadline)
-            except UnsupportedByServerError:
-                epoch_ends = {}
-
-        self._losses = []
-        reasons = []
-        for key, end in earlier.items():
-            result = results.get(key)
-            if result is None or result.error_code:
-                cause = "ListOffsets omitted it" if result is None else _explain(result.error_code)
-                reasons.append(f"The end offset of partition {key} cannot be read: {cause}.")
-            elif (offset := min(result.offset, epoch_ends.get(key, result.offset))) < end["offset"]:
-                self._losses.append((key, f"The end offset of partition {key} fell from {end['offset']} to {offset}."))
-        return [] if self._losses else reasons
-
-    async def _select_remaining(self, facts: ClusterFacts) -> dict[PartitionKey, EndOffset]:
-        """Return the recorded ends of the partitions that were neither deleted nor moved since."""
-        recorded = {
-            (topic["name"], topic["topic_id"], end["partition"]): end
-            for topic in self._record["end_offsets"]
-            for end in topic["partitions"]
-        }
-        topics = {topic["name"] for topic in self._record["end_offsets"]}
-        remaining = {}
-        for state in await read_partitions(self._context.access, facts, topics):
-            is_moved = state.leader >= 0 and state.leader != self._node_id
-            if not is_moved and (end := recorded.get((state.topic, uuid_to_text(state.topic_id), state.partition))):
-                remaining[state.key] = end
-        return remaining
+        try:
+            comparison = await compare_end_offsets(self._context, facts, self._node_id, self._record["end_offsets"])
+        except ClientError as error:
+            return [str(error)]
+        self._losses = comparison.losses
+        return [] if self._losses else comparison.unread
 
     async def _reject_losses(self, broker: Broker, *, are_offsets_unread: bool) -> None:
         node_id = self._node_id
@@ -280,8 +193,8 @@ class DataCheck(Check[DataRecord]):
             seen.append(f"It no longer has {format_names('directory id', lost_ids)}.")
             accept.append(f"{NEW_DIRECTORY}={node_id}")
         if self._losses and not self._accepts(DATA_LOSS):
-            topics = format_names("topic", (key.topic for key, _ in self._losses))
-            seen += [f"Records of {topics} are gone, which had no other replica.", *(text for _, text in self._losses)]
+            topics = format_names("topic", (key.topic for key in self._losses))
+            seen += [f"Records of {topics} are gone, which had no other replica.", *self._losses.values()]
             accept.append(f"{DATA_LOSS}={node_id}")
         if not accept:
             return

@@ -2,60 +2,26 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Mapping
-from typing import NotRequired, TypedDict
-
 from kafkaproto.config import node_listeners
 from kafkaproto.config.precedence import CLIENT_AUTH, MECHANISMS, Scope, list_sources
 from kafkaupgrade.facts.cluster import ClusterFacts
-from kafkaupgrade.facts.endpoints import SASL_PROTOCOLS
 from kafkaupgrade.facts.listeners import Listener, list_listeners
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.rollout.approval.acceptances import LISTENER
 from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResult, probe_listeners
 from kafkaupgrade.rollout.errors import RESUME, StepError
-from kafkaupgrade.rollout.events import EventKind
-from kafkaupgrade.rollout.verification.authentication import explain_silence, note_authentication
 from kafkaupgrade.rollout.verification.check import Check, RestartedNode, StoppingNode
-from kafkaupgrade.rollout.verification.coverage import Limit
+from kafkaupgrade.rollout.verification.listener_coverage import ListenerCoverage
+from kafkaupgrade.rollout.verification.listener_records import (
+    ListenerRecord,
+    build_record,
+    find_doubtful_port,
+    list_changes_of_trust,
+)
 from kafkaupgrade.rollout.verification.retries import retry_check
 from kafkaupgrade.text.wording import format_names
 
 _ACTIVITY = "Trying its listeners."
-
-
-class ListenerTerms(TypedDict):
-    """What the clients of a listener are configured for, as in `ProbeResult`."""
-
-    protocol: str
-    is_for_brokers: bool
-    port_owner: str | None
-    mechanisms: list[str] | None
-    issuer: str | None
-    authorities: list[str]
-
-
-class ListenerRecord(TypedDict):
-    """The stages that each listener has passed, and its terms, by its name."""
-
-    listeners: dict[str, list[ListenerStage]]
-    terms: NotRequired[dict[str, ListenerTerms]]
-
-
-def _build_record(results: Mapping[str, ProbeResult]) -> ListenerRecord:
-    terms = {
-        name: ListenerTerms(
-            protocol=result.listener.protocol.name,
-            is_for_brokers=result.listener.is_for_brokers,
-            port_owner=result.listener.port_owner,
-            mechanisms=result.mechanisms,
-            issuer=result.issuer,
-            authorities=result.authorities,
-        )
-        for name, result in results.items()
-    }
-    return ListenerRecord(listeners={name: result.passed for name, result in results.items()}, terms=terms)
 
 
 class ListenerCheck(Check[ListenerRecord]):
@@ -79,11 +45,11 @@ class ListenerCheck(Check[ListenerRecord]):
         """Try each listener."""
         listeners = list_listeners(node.member, node.members.values())
         with node.context.clock.wait(_ACTIVITY, node.node_id):
-            return _build_record(await probe_listeners(node.context.inputs, listeners.values()))
+            return build_record(await probe_listeners(node.context.inputs, listeners.values()))
 
     def record_verified(self, facts: ClusterFacts) -> ListenerRecord | None:
         """Return the results of the last attempt."""
-        return _build_record(self._results) if self._results else None
+        return build_record(self._results) if self._results else None
 
     async def compare(self, facts: ClusterFacts) -> None:
         """Wait until each stage that passed before does so again. A load balancer may take a while."""
@@ -94,12 +60,14 @@ class ListenerCheck(Check[ListenerRecord]):
         if not self._old_stages:
             self._coverage.add_gap(self.name, "that needs CLUSTER_ACTION or DESCRIBE_CONFIGS")
         else:
-            self._note_results()
+            assert self._member is not None
+            ListenerCoverage(self._node, self.before, self._judged_names).note_results(self._member, self._results)
 
     def _build_failure(self, reasons: list[str]) -> StepError:
         names = list(filter(self._find_defect, self._judged_names)) or self._judged_names
         for name in names:
-            reasons += [f"Listener {name} {change}." for change in self._list_changes_of_trust(name)]
+            changes = list_changes_of_trust(self._old_terms.get(name), self._results.get(name))
+            reasons += [f"Listener {name} {change}." for change in changes]
         return StepError(
             f"Node {self._node_id} no longer serves {format_names('listener', names)}.",
             reasons,
@@ -166,17 +134,8 @@ class ListenerCheck(Check[ListenerRecord]):
             self._find_lasting_defect(listener) or self._find_failed_stage(result) or self._find_lost_mechanism(result)
         )
         if reason is None and not self._expects(node_listeners.LISTENERS, node_listeners.ADVERTISED):
-            reason = self._find_doubtful_port(result)
+            reason = find_doubtful_port(self._old_terms.get(name), result)
         return reason and f"Listener {name} fails at {listener.address}: {reason}."
-
-    def _find_doubtful_port(self, result: ProbeResult) -> str | None:
-        """Return why a new address may lead to another listener, unless Metadata has shown where it leads."""
-        listener = result.listener
-        terms = self._old_terms.get(listener.name)
-        has_metadata = result.has_responded and listener.is_for_brokers and listener.protocol not in SASL_PROTOCOLS
-        if terms is None or has_metadata or listener.port_owner in (None, terms["port_owner"]):
-            return None
-        return f"it now advertises the port that listener {listener.port_owner} binds"
 
     def _find_failed_stage(self, result: ProbeResult) -> str | None:
         name = result.listener.name
@@ -193,71 +152,3 @@ class ListenerCheck(Check[ListenerRecord]):
             return None
         lost = [mechanism for mechanism in terms["mechanisms"] or () if mechanism not in result.mechanisms]
         return f"it no longer offers {format_names('SASL mechanism', lost)}" if lost else None
-
-    def _list_changes_of_trust(self, name: str) -> list[str]:
-        """Return the changes that may cut off other clients. They stop nothing, since a rotation of a CA has them."""
-        terms = self._old_terms.get(name)
-        result = self._results.get(name)
-        if terms is None or result is None or result.issuer is None:
-            return []
-        changes = []
-        if terms["issuer"] not in (None, result.issuer):
-            changes.append(f'has a certificate of another issuer, "{result.issuer}"')
-        # A renewed CA may have the name of the old one.
-        lost = Counter(terms["authorities"]) - Counter(result.authorities)
-        if lost and result.asks_for_certificate:
-            quoted_names = [f'"{authority}"' for authority in lost]
-            changes.append(f"no longer lists {format_names('CA', quoted_names)}")
-        return changes
-
-    def _note_results(self) -> None:
-        assert self._member is not None
-        verified = {}
-        for name, result in self._results.items():
-            self._note_changes(result.listener)
-            if reason := self._explain_omission(result):
-                self._coverage.add_gap(f"listener {name}", reason)
-            else:
-                verified[name] = result
-        if verified:
-            self._coverage.add(format_names("listener", verified))
-        for result in verified.values():
-            self._note_certificate(result)
-            note_authentication(self._context, self._member, result, self._coverage)
-
-    def _note_changes(self, listener: Listener) -> None:
-        name = listener.name
-        if name in self._judged_names and name not in self._old_terms:
-            reason = "an earlier release of this tool has not recorded them"
-            self._coverage.add_gap("the mechanisms and CAs of its listeners", reason)
-        for change in self._list_changes_of_trust(name):
-            self._coverage.add_gap(f"the clients of listener {name}", f"it {change}")
-            warning = f"Warning: listener {name} {change}. A client that is not prepared for that cannot connect."
-            for message in self._context.select_unreported([warning]):
-                self._context.emit(EventKind.NOTICE, message, self._node_id)
-
-    def _explain_omission(self, result: ProbeResult) -> str | None:
-        """Return why a listener without a new defect is not verified."""
-        name = result.listener.name
-        if name not in self._old_stages:
-            return "it is new"
-        if name not in self._judged_names:
-            return "a change was accepted"
-        if ListenerStage.CONNECTION not in result.passed:
-            return "it was out of reach from here before the restart"
-        if ListenerStage.OWN_ADDRESS not in result.passed:
-            return "another node advertises the same address, as before the restart"
-        if ListenerStage.OWN_LISTENER not in result.passed:
-            return f"{result.stages[ListenerStage.OWN_LISTENER]}, and no pass was recorded before the restart"
-        return self._find_doubtful_port(result) if result.has_responded else explain_silence(result)
-
-    def _note_certificate(self, result: ProbeResult) -> None:
-        if ListenerStage.NAMES not in result.stages:
-            return
-        coverage = self._coverage
-        subject = f"the certificate of listener {result.listener.name}"
-        coverage.add_gap(f"the chain of {subject}", Limit.CHAINS.reason)
-        if ListenerStage.NAMES not in result.passed:
-            coverage.add_gap(subject, "it does not match the host, and no match was recorded before the restart")
-        if ListenerStage.DATES not in result.passed:
-            coverage.add_gap(subject, "its dates are invalid, and no valid ones were recorded before the restart")

@@ -11,7 +11,7 @@ from kafkaproto.messages.delete_topics_request import DeleteTopicState
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaupgrade.rollout.state.state_file import read_state, write_state
-from kafkaupgrade.rollout.verification import data_check
+from kafkaupgrade.rollout.verification import end_offsets
 from mockcontroller.state.broker_state import LogDirectory
 from tests.property.upgrades.specs import TopicSpec
 from tests.unit.kafkaupgrade.rollout.serving_cluster import (
@@ -181,12 +181,12 @@ async def test_directory_ids_that_can_no_longer_be_read_stop_the_run(tmp_path):
 
 @virtually
 async def test_a_partition_without_a_leader_is_not_taken_for_one_that_has_moved(tmp_path, monkeypatch):
-    read_partitions = data_check.read_partitions
+    read_partitions = end_offsets.read_partitions
 
     async def read_without_leaders(*arguments):
         return [state._replace(leader=-1) for state in await read_partitions(*arguments)]
 
-    monkeypatch.setattr(data_check, "read_partitions", read_without_leaders)
+    monkeypatch.setattr(end_offsets, "read_partitions", read_without_leaders)
     async with serve(tmp_path, SINGLE) as cluster:
         serve_offsets(cluster, before=100, after=0)
 

@@ -1,0 +1,84 @@
+"""Says what is verified of each listener of a node that has no new defect, and what is not."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+
+from kafkaupgrade.facts.members import Member
+from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResult
+from kafkaupgrade.rollout.events import EventKind
+from kafkaupgrade.rollout.verification.authentication import explain_silence, note_authentication
+from kafkaupgrade.rollout.verification.check import RestartedNode
+from kafkaupgrade.rollout.verification.coverage import Limit
+from kafkaupgrade.rollout.verification.listener_records import (
+    ListenerRecord,
+    find_doubtful_port,
+    list_changes_of_trust,
+)
+from kafkaupgrade.text.wording import format_names
+
+
+class ListenerCoverage:
+    """Adds the results of one restart to the node's coverage."""
+
+    def __init__(self, node: RestartedNode, before: ListenerRecord, judged_names: Collection[str]) -> None:
+        self._context = node.context
+        self._node_id = node.node_id
+        self._coverage = node.coverage
+        self._old_stages = before["listeners"]
+        self._old_terms = before.get("terms", {})
+        self._judged_names = judged_names
+
+    def note_results(self, member: Member, results: Mapping[str, ProbeResult]) -> None:
+        """List each listener as verified or as a gap, and warn of each change of trust."""
+        verified = {}
+        for name, result in results.items():
+            self._note_changes(result)
+            if reason := self._explain_omission(result):
+                self._coverage.add_gap(f"listener {name}", reason)
+            else:
+                verified[name] = result
+        if verified:
+            self._coverage.add(format_names("listener", verified))
+        for result in verified.values():
+            self._note_certificate(result)
+            note_authentication(self._context, member, result, self._coverage)
+
+    def _note_changes(self, result: ProbeResult) -> None:
+        name = result.listener.name
+        if name in self._judged_names and name not in self._old_terms:
+            reason = "an earlier release of this tool has not recorded them"
+            self._coverage.add_gap("the mechanisms and CAs of its listeners", reason)
+        for change in list_changes_of_trust(self._old_terms.get(name), result):
+            self._coverage.add_gap(f"the clients of listener {name}", f"it {change}")
+            warning = f"Warning: listener {name} {change}. A client that is not prepared for that cannot connect."
+            for message in self._context.select_unreported([warning]):
+                self._context.emit(EventKind.NOTICE, message, self._node_id)
+
+    def _explain_omission(self, result: ProbeResult) -> str | None:
+        """Return why a listener without a new defect is not verified."""
+        name = result.listener.name
+        if name not in self._old_stages:
+            return "it is new"
+        if name not in self._judged_names:
+            return "a change was accepted"
+        if ListenerStage.CONNECTION not in result.passed:
+            return "it was out of reach from here before the restart"
+        if ListenerStage.OWN_ADDRESS not in result.passed:
+            return "another node advertises the same address, as before the restart"
+        if ListenerStage.OWN_LISTENER not in result.passed:
+            return f"{result.stages[ListenerStage.OWN_LISTENER]}, and no pass was recorded before the restart"
+        if not result.has_responded:
+            return explain_silence(result)
+        return find_doubtful_port(self._old_terms.get(name), result)
+
+    def _note_certificate(self, result: ProbeResult) -> None:
+        if ListenerStage.NAMES not in result.stages:
+            return
+        coverage = self._coverage
+        subject = f"the certificate of listener {result.listener.name}"
+        coverage.add_gap(f"the chain of {subject}", Limit.CHAINS.reason)
+        if ListenerStage.NAMES not in result.passed:
+            coverage.add_gap(subject, "it does not match the host, and no match was recorded before the restart")
+        if ListenerStage.DATES not in result.passed:
+            coverage.add_gap(subject, "its dates are invalid, and no valid ones were recorded before the restart")
