@@ -153,17 +153,22 @@ async def raise_if_sasl_required(connect: Connector, address: Address, config: C
     with trio.move_on_after(_PROBE_TIMEOUT_S), suppress(OSError, *_INCONCLUSIVE_PROBE_ERRORS):
         connection = await open_connection(connect, address, config, lambda stream: Connection(stream, address, config))
         try:
-            response = await connection.request(SaslHandshakeRequest(), SaslHandshakeResponse)
+            mechanisms = await read_sasl_mechanisms(connection)
         finally:
             await connection.aclose()
 
-        # The request names no mechanism, so a SASL listener rejects it and lists its own.
-        if response.error_code == ErrorCode.UNSUPPORTED_SASL_MECHANISM:
+        if mechanisms is not None:
             protocol = "SASL_PLAINTEXT" if config.tls is None else "SASL_SSL"
-            mechanisms = ", ".join(response.mechanisms)
             raise AuthenticationError(
-                address, f"requires SASL authentication ({mechanisms}); security.protocol must be {protocol}"
+                address, f"requires SASL authentication ({', '.join(mechanisms)}); security.protocol must be {protocol}"
             )
+
+
+async def read_sasl_mechanisms(connection: Connection) -> list[str] | None:
+    """Return a listener's mechanisms, or ``None`` if it has no SASL. The connection is of no use afterwards."""
+    # The request names no mechanism, so a SASL listener rejects it and lists its own.
+    response = await connection.request(SaslHandshakeRequest(), SaslHandshakeResponse)
+    return response.mechanisms if response.error_code == ErrorCode.UNSUPPORTED_SASL_MECHANISM else None
 
 
 def describe_os_error(error: OSError) -> str:

@@ -114,9 +114,14 @@ def map_protocols(values: Mapping[str, str]) -> dict[str, str]:
     return {name: protocols.get(name, SecurityProtocol.PLAINTEXT.name) for name in names}
 
 
+def choose_inter_broker_source(values: Mapping[str, object]) -> str:
+    """Return the config that names the inter-broker listener, which defaults to the name of the protocol."""
+    return INTER_BROKER_LISTENER if values.get(INTER_BROKER_LISTENER, "") != "" else INTER_BROKER_PROTOCOL
+
+
 def name_inter_broker_listener(values: Mapping[str, str]) -> str:
     """Return the listener through which a broker reaches the others."""
-    return (values.get(INTER_BROKER_LISTENER) or values.get(INTER_BROKER_PROTOCOL, "")).upper()
+    return values.get(choose_inter_broker_source(values), SecurityProtocol.PLAINTEXT.name).upper()
 
 
 def list_mechanisms(values: Mapping[str, str], listener: str) -> list[str]:

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 
 from kafkaproto.config import node_listeners
-from kafkaproto.config.node_rules.endpoints import INTER_BROKER_LISTENER, INTER_BROKER_PROTOCOL
+from kafkaproto.config.precedence import CLIENT_AUTH, SERVER_HANDLER, choose_inter_broker_source
 from kafkaproto.config.values import ConfigError
 from kafkaproto.constants import ANONYMOUS, ConfigResourceType, SecurityProtocol
 from kafkaproto.constants import PRINCIPAL_MAPPING_RULES as CERTIFICATE_RULES
@@ -33,14 +33,12 @@ _KERBEROS = "GSSAPI"
 _PASSWORD_MECHANISMS = ("PLAIN", *SCRAM_MECHANISMS)
 _CLIENT_PLUGINS = ("sasl.client.callback.handler.class", "sasl.login.callback.handler.class", "sasl.login.class")
 """Each of these classes may replace the user name and the password of the JAAS config."""
-_SERVER_PLUGIN = "sasl.server.callback.handler.class"
-_CLIENT_AUTH = "ssl.client.auth"
 _KERBEROS_RULES = "sasl.kerberos.principal.to.local.rules"
 _PRINCIPAL_BUILDER = "principal.builder.class"
 _DEFAULT_PRINCIPAL_BUILDER = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"
 _MAPPING_DEFAULTS = {
     _PRINCIPAL_BUILDER: _DEFAULT_PRINCIPAL_BUILDER,
-    _CLIENT_AUTH: "none",
+    CLIENT_AUTH: "none",
     CERTIFICATE_RULES: "DEFAULT",
     _KERBEROS_RULES: "DEFAULT",
 }
@@ -105,7 +103,7 @@ def read_connection(properties: Properties | Unknown, channel: Channel) -> PeerC
     """Return how a node with these configs connects on the channel."""
     if isinstance(properties, Unknown):
         return properties
-    listener = read_listener_name(properties) if channel is Channel.CONTROLLER else read_broker_listener(properties)
+    listener = read_listener_name(properties) if channel is Channel.CONTROLLER else _read_broker_listener(properties)
     if isinstance(listener, Unknown):
         return listener
     protocol = _read_protocol(properties, listener, channel)
@@ -120,10 +118,8 @@ def read_connection(properties: Properties | Unknown, channel: Channel) -> PeerC
     return PeerConnection(listener, protocol, mechanism, _read_credential(properties, listener, mechanism))
 
 
-def read_broker_listener(properties: Properties) -> str | Unknown:
-    """Return the name of the inter-broker listener, which defaults to the name of the inter-broker protocol."""
-    setting = INTER_BROKER_LISTENER if properties.get(INTER_BROKER_LISTENER, "") != "" else INTER_BROKER_PROTOCOL
-    name = read_setting(properties, setting, default=_PLAINTEXT)
+def _read_broker_listener(properties: Properties) -> str | Unknown:
+    name = read_setting(properties, choose_inter_broker_source(properties), default=_PLAINTEXT)
     return name if isinstance(name, Unknown) else name.upper()
 
 
@@ -178,14 +174,14 @@ def uses_stored_credentials(server: Properties | Unknown, connection: PeerConnec
         return False
     if connection.credential == _DELEGATION_TOKEN:
         return False
-    return _format_mechanism_setting(connection.listener, connection.mechanism, _SERVER_PLUGIN) not in server
+    return _format_mechanism_setting(connection.listener, connection.mechanism, SERVER_HANDLER) not in server
 
 
 def read_mapping(server: Properties, connection: PeerConnection) -> dict[str, str | Unknown]:
     """Return the settings by which a node with these configs derives the principal of the connection."""
     names = [_PRINCIPAL_BUILDER]
     if connection.protocol == SecurityProtocol.SSL.name:
-        names += [_CLIENT_AUTH, CERTIFICATE_RULES]
+        names += [CLIENT_AUTH, CERTIFICATE_RULES]
     elif connection.mechanism == _KERBEROS:
         names.append(_KERBEROS_RULES)
     return {name: _read_listener_setting(server, connection.listener, name, _MAPPING_DEFAULTS[name]) for name in names}
@@ -199,7 +195,7 @@ def find_principal(server: Properties, connection: PeerConnection) -> str | Unkn
     if connection.protocol == _PLAINTEXT:
         return ANONYMOUS
     if connection.protocol == SecurityProtocol.SSL.name:
-        client_auth = mapping[_CLIENT_AUTH]
+        client_auth = mapping[CLIENT_AUTH]
         if isinstance(client_auth, Unknown):
             return client_auth
         return ANONYMOUS if client_auth.lower() == "none" else Unknown("the principal comes from a certificate")

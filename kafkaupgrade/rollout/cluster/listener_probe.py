@@ -18,12 +18,10 @@ from functools import cache, lru_cache, partial
 import trio
 
 from kafkaproto.client import ClientError
-from kafkaproto.client.connect import describe_os_error
+from kafkaproto.client.connect import describe_os_error, read_sasl_mechanisms
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.tls import with_tls
-from kafkaproto.messages import SaslHandshakeRequest, SaslHandshakeResponse
 from kafkaproto.protocol.addresses import AddressMap
-from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.security.client_context import ClientContext
 from kafkaupgrade.facts.endpoints import SASL_PROTOCOLS, TLS_PROTOCOLS
 from kafkaupgrade.facts.listeners import Listener
@@ -178,11 +176,10 @@ class _Probe:
         if listener.is_for_brokers:
             require_broker_apis(connection)
         if listener.protocol in SASL_PROTOCOLS:
-            # The request names no mechanism, so the listener rejects it and lists its own.
-            response = await connection.request(SaslHandshakeRequest(), SaslHandshakeResponse)
-            if response.error_code != ErrorCode.UNSUPPORTED_SASL_MECHANISM:
+            mechanisms = await read_sasl_mechanisms(connection)
+            if mechanisms is None:
                 raise ClientError("the listener that responds there does not use SASL")
-            self._result.mechanisms = sorted(response.mechanisms)
+            self._result.mechanisms = sorted(mechanisms)
         elif listener.is_for_brokers:
             await confirm_listener(connection, listener, math.inf)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Collection, Sequence
 
+from kafkaproto.config.precedence import name_inter_broker_listener
 from kafkaproto.constants import SecurityProtocol
 from kafkaproto.protocol.addresses import AddressMap
 from kafkaproto.tools.connection_options import CONNECT_TO
@@ -12,7 +13,6 @@ from kafkaupgrade.facts.endpoints import SASL_PROTOCOLS, list_described_values, 
 from kafkaupgrade.facts.gate_terms import ONLY_LISTENER
 from kafkaupgrade.facts.listeners import Listener, list_listeners
 from kafkaupgrade.facts.members import Member
-from kafkaupgrade.facts.peer_connections import read_broker_listener
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResult, probe_listeners
 from kafkaupgrade.rollout.context import RunContext
@@ -113,7 +113,7 @@ def _list_secured_client_listeners(member: Member) -> list[Listener]:
     """Leave out the inter-broker listener unless it is the only one, since the followers authenticate there."""
     listeners = [listener for listener in list_listeners(member, ()).values() if listener.is_for_brokers]
     if len(listeners) > 1:
-        peer_name = read_broker_listener(list_described_values(member))
+        peer_name = name_inter_broker_listener(list_described_values(member))
         listeners = [listener for listener in listeners if listener.name != peer_name]
     return [listener for listener in listeners if listener.protocol != SecurityProtocol.PLAINTEXT]
 
