@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 import trio
 from cryptography import x509
-from OpenSSL import SSL
+from OpenSSL import SSL, crypto
 
 from kafkaupgrade.facts.endpoints import is_address, normalize_host
 
@@ -70,13 +70,18 @@ async def _shake_hands(session: SSL.Connection, stream: trio.abc.Stream) -> None
 def _list_authorities(session: SSL.Connection) -> list[str]:
     try:
         return [name.rfc4514_string() for name in session.get_client_ca_list(as_cryptography=True)]
-    except TypeError:
-        # The pyOpenSSL that suits an older cryptography lacks that argument.
-        names = [reversed(name.get_components()) for name in session.get_client_ca_list()]
-        return [b",".join(map(b"=".join, parts)).decode(errors="replace") for parts in names]
-    except ValueError:
-        # One CA with an invalid name must not hide the certificate.
-        return []
+    except (TypeError, ValueError):
+        # An older pyOpenSSL lacks that argument, and one invalid name must not hide the others.
+        return list(map(_format_name, session.get_client_ca_list()))
+
+
+def _format_name(name: crypto.X509Name) -> str:
+    """Spell a valid name as in a list without an invalid one, since two lists are compared."""
+    # An older cryptography lacks this method.
+    with suppress(AttributeError, ValueError):
+        return x509.Name.from_bytes(name.der()).rfc4514_string()
+    parts = map(b"=".join, reversed(name.get_components()))
+    return b",".join(parts).decode(errors="backslashreplace")
 
 
 def describe_offer(certificate: x509.Certificate, authorities: list[str]) -> TlsOffer:

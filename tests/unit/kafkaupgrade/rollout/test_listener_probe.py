@@ -9,6 +9,7 @@ import pytest
 import trio
 import trustme
 from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding
 from OpenSSL import SSL
 
 from kafkaproto.client import ClientConfig
@@ -53,17 +54,16 @@ def test_a_certificate_is_judged_as_by_the_java_client(names, options, host, fai
     assert [name for name in defects if defects[name]] == failures
 
 
-@pytest.mark.parametrize("version", [SSL.TLS1_2_VERSION, SSL.TLS1_3_VERSION])
-async def test_a_server_that_rejects_the_client_shows_its_certificate_and_cas(tmp_path, version):
-    path = str(tmp_path / "server.pem")
+async def read_offer_of_server(directory, authorities, version=SSL.TLS1_3_VERSION):
+    path = str(directory / "server.pem")
     AUTHORITY.issue_cert("kafka1.test").private_key_and_cert_chain_pem.write_to_path(path)
-    authority = x509.load_pem_x509_certificate(AUTHORITY.cert_pem.bytes())
     context = SSL.Context(SSL.TLS_SERVER_METHOD)
     context.set_max_proto_version(version)
     context.use_certificate_file(path)
     context.use_privatekey_file(path)
     context.set_verify(SSL.VERIFY_PEER | SSL.VERIFY_FAIL_IF_NO_PEER_CERT)
-    context.add_client_ca(authority)
+    for authority in authorities:
+        context.add_client_ca(authority)
     client, server = socket.socketpair()
 
     def accept():
@@ -74,9 +74,31 @@ async def test_a_server_that_rejects_the_client_shows_its_certificate_and_cas(tm
 
     async with trio.open_nursery() as nursery, trio.SocketStream(trio.socket.from_stdlib_socket(client)) as stream:
         nursery.start_soon(trio.to_thread.run_sync, accept)
-        offer = await read_offer(stream, "kafka1.test")
+        return await read_offer(stream, "kafka1.test")
+
+
+def make_authority(name):
+    return x509.load_pem_x509_certificate(trustme.CA(organization_name=name).cert_pem.bytes())
+
+
+@pytest.mark.parametrize("version", [SSL.TLS1_2_VERSION, SSL.TLS1_3_VERSION])
+async def test_a_server_that_rejects_the_client_shows_its_certificate_and_cas(tmp_path, version):
+    authority = make_authority("apps")
+
+    offer = await read_offer_of_server(tmp_path, [authority], version)
 
     assert (offer.names, offer.authorities) == (["kafka1.test"], [authority.subject.rfc4514_string()])
+
+
+async def test_a_ca_with_an_invalid_name_neither_hides_nor_renames_another(tmp_path):
+    valid = make_authority("Apps, Inc.")
+    # A T61String in Latin-1, as old tools wrote it, replaces the UTF8String.
+    encoded = make_authority("Koln").public_bytes(Encoding.DER).replace(b"\x0c\x04Koln", b"\x14\x04K\xf6ln")
+
+    alone = await read_offer_of_server(tmp_path, [valid])
+    both = await read_offer_of_server(tmp_path, [valid, x509.load_der_x509_certificate(encoded)])
+
+    assert set(alone.authorities) < set(both.authorities)
 
 
 async def probe(mock, host, protocol, config=None, *, is_for_brokers=False):
