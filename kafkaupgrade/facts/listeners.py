@@ -13,6 +13,9 @@ from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.facts.endpoints import list_described_values, list_endpoints, normalize_address
 from kafkaupgrade.facts.members import Member
 
+UNCONFIRMED_ID = "a broker shows its id only to a client with DESCRIBE_CONFIGS"
+"""Why a route that leads to another broker may go unnoticed."""
+
 
 class Listener(NamedTuple):
     """One listener of one node, with its advertised address."""

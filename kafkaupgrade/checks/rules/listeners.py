@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule
-from kafkaupgrade.facts.listeners import list_listeners
+from kafkaupgrade.facts.listeners import UNCONFIRMED_ID, list_listeners
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.node_settings import is_controller_only
 from kafkaupgrade.facts.situation import Situation
@@ -13,7 +13,7 @@ from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.text.advice import Advice
 
 _SUBJECT = "the listeners"
-_UNCONFIRMED = Unknown("a broker shows its id only to a client with DESCRIBE_CONFIGS", inherent=True)
+_UNCONFIRMED = Unknown(UNCONFIRMED_ID, inherent=True)
 _UNSEEN = "that needs CLUSTER_ACTION or DESCRIBE_CONFIGS"
 
 

@@ -65,6 +65,8 @@ class ProbeResult:
     authorities: list[str] = field(default_factory=list)
     client_issuer: str | None = None
     """The issuer of the certificate that it has accepted, unless a program has built the run's TLS context."""
+    has_confirmed_id: bool | None = None
+    """Whether the broker that responded has shown its id. Only a broker listener without SASL is asked."""
 
     @classmethod
     def without_probe(cls, listener: Listener) -> ProbeResult:
@@ -181,7 +183,9 @@ class _Probe:
                 raise ClientError("the listener that responds there does not use SASL")
             self._result.mechanisms = sorted(mechanisms)
         elif listener.is_for_brokers:
-            await confirm_listener(connection, listener, math.inf)
+            has_id = await confirm_listener(connection, listener, math.inf)
+            # The permission may be that of an anonymous client, or that of the run's certificate.
+            self._result.has_confirmed_id = self._result.has_confirmed_id or has_id
 
 
 async def _find_failure(attempt: Callable[[], Awaitable[None]]) -> str | None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 
+from kafkaupgrade.facts.listeners import UNCONFIRMED_ID
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResult
 from kafkaupgrade.rollout.events import EventKind
@@ -40,7 +41,9 @@ class ListenerCoverage:
                 verified[name] = result
         if verified:
             self._coverage.add(format_names("listener", verified))
-        for result in verified.values():
+        for name, result in verified.items():
+            if result.has_confirmed_id is False:
+                self._coverage.add_gap(f"the route to listener {name}", UNCONFIRMED_ID)
             self._note_certificate(result)
             note_authentication(self._context, member, result, self._coverage)
 

@@ -3,6 +3,8 @@
 import trio
 
 from kafkaproto.kraft.metadata.registrations import Endpoint
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from tests.property.upgrades.simulation import BROKER_PORT
 from tests.unit.kafkaupgrade.rollout.serving_cluster import (
     FIRST,
@@ -82,3 +84,19 @@ async def test_a_crash_is_not_waited_out_by_a_later_check(tmp_path):
         cluster.on_event = crash
 
         assert (await cluster.apply(wait_s=600)).message == "Node 2 is not stable."
+
+
+@virtually
+async def test_a_listener_at_which_the_broker_hides_its_id_is_a_gap(tmp_path):
+    def deny(_node_id, response):
+        for result in response.results:
+            # The probe asks for this config alone.
+            if [config.name for config in result.configs] == ["process.roles"]:
+                result.error_code = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+
+    async with serve(tmp_path) as cluster:
+        cluster.edit(ApiKey.DESCRIBE_CONFIGS, deny)
+        ending = await cluster.apply(leaders="restore")
+
+    (gap,) = ending.fields["notVerified"]
+    assert gap.startswith("On nodes 1, 2, 3, the route to listener PLAINTEXT: ")
