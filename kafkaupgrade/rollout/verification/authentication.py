@@ -75,20 +75,7 @@ def _is_used_by_run(context: RunContext, member: Member, listener: Listener) -> 
 
 async def offer_operator_check(context: RunContext, situation: Situation, node_ids: Sequence[int]) -> None:
     """Name each client listener of these nodes that could reject its clients unnoticed, with a ``--verify`` for it."""
-    reasons: dict[str, str] = {}
-    tried_names: set[str] = set()
-    for member in (situation.members[node_id] for node_id in node_ids):
-        listeners = [
-            listener for listener in _list_secured_client_listeners(member) if listener.name not in tried_names
-        ]
-        if member.has_down_role or not listeners:
-            continue
-        with context.clock.wait("Trying its listeners.", member.node_id):
-            results = await probe_listeners(context.inputs, listeners)
-        tried_names.update(results)
-        for name, result in results.items():
-            if reason := _explain_unverified(context, member, result) or _explain_other_clients(result):
-                reasons[name] = reason
+    reasons = await _find_unverified(context, [situation.members[node_id] for node_id in node_ids])
     if not reasons:
         return
 
@@ -107,6 +94,24 @@ async def offer_operator_check(context: RunContext, situation: Situation, node_i
     ]
     fields = {"unverifiedListeners": list(reasons), "verify": command}
     context.publish(Event(EventKind.NOTICE, message, fields=fields, sections=sections))
+
+
+async def _find_unverified(context: RunContext, members: Sequence[Member]) -> dict[str, str]:
+    """Return the first reason for each such listener. Brokers may differ, as during a rotation of a CA."""
+    reasons: dict[str, str] = {}
+    verified_names: set[str] = set()
+    for member in members:
+        listeners = [listener for listener in _list_secured_client_listeners(member) if listener.name not in reasons]
+        if member.has_down_role or not listeners:
+            continue
+        with context.clock.wait("Trying its listeners.", member.node_id):
+            results = await probe_listeners(context.inputs, listeners)
+        for name, result in results.items():
+            if reason := _explain_unverified(context, member, result) or _explain_other_clients(result):
+                reasons[name] = f"on node {member.node_id}, {reason}" if name in verified_names else reason
+            else:
+                verified_names.add(name)
+    return reasons
 
 
 def _list_secured_client_listeners(member: Member) -> list[Listener]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from kafkaproto.config import node_listeners
-from kafkaproto.config.precedence import CLIENT_AUTH, MECHANISMS, Scope, list_sources
+from kafkaproto.config.precedence import CLIENT_AUTH, MECHANISMS, Scope, list_sources, resolve_text
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.listeners import Listener, list_listeners
 from kafkaupgrade.facts.members import Member
@@ -11,6 +11,7 @@ from kafkaupgrade.rollout.approval.acceptances import LISTENER
 from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResult, probe_listeners
 from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.verification.check import Check, RestartedNode, StoppingNode
+from kafkaupgrade.rollout.verification.config_comparison import list_values
 from kafkaupgrade.rollout.verification.listener_coverage import ListenerCoverage
 from kafkaupgrade.rollout.verification.listener_records import (
     ListenerRecord,
@@ -22,6 +23,10 @@ from kafkaupgrade.rollout.verification.retries import retry_check
 from kafkaupgrade.text.wording import format_names
 
 _ACTIVITY = "Trying its listeners."
+
+
+def _build_scope(listener: Listener) -> Scope:
+    return Scope(listener.name, protocol=listener.protocol.name)
 
 
 class ListenerCheck(Check[ListenerRecord]):
@@ -102,7 +107,7 @@ class ListenerCheck(Check[ListenerRecord]):
 
     def _expects_at(self, listener: Listener, config: str) -> bool:
         """Return whether an expected change can have given this listener its value of a config."""
-        sources = list_sources(config, Scope(listener.name, protocol=listener.protocol.name))
+        sources = list_sources(config, _build_scope(listener))
         override = sources[0]
         is_overridden = override in (self._node.settings or {})
         return self._expects(override) if is_overridden else self._expects(*sources)
@@ -141,9 +146,16 @@ class ListenerCheck(Check[ListenerRecord]):
         name = result.listener.name
         required = set(self._old_stages[name])
         has_new_demands = self._has_new_protocol(result.listener) or self._expects_at(result.listener, CLIENT_AUTH)
-        if has_new_demands and result.asks_for_certificate:
+        if has_new_demands and result.asks_for_certificate and self._may_require_certificate(result.listener):
             required.discard(ListenerStage.API_VERSIONS)
         return next((reason for stage, reason in result.stages.items() if reason and stage in required), None)
+
+    def _may_require_certificate(self, listener: Listener) -> bool:
+        """Return whether the node's configs, as far as they are known, let it reject a client without a certificate."""
+        if not self._node.settings:
+            return True
+        client_auth = resolve_text(list_values(self._node.settings), CLIENT_AUTH, _build_scope(listener))
+        return client_auth.lower() not in ("", "none", "requested")
 
     def _find_lost_mechanism(self, result: ProbeResult) -> str | None:
         name = result.listener.name

@@ -10,6 +10,7 @@ from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResult
 from kafkaupgrade.rollout.endings.gaps import LIMITS_PAGE
 from kafkaupgrade.rollout.verification import authentication, listener_check
+from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
 from tests.unit.kafkaupgrade.clusters import build_cluster, configure
 
 PLAINTEXT = {"protocol": "PLAINTEXT"}
@@ -23,9 +24,10 @@ SASL = {"protocol": "SASL_PLAINTEXT", "mechanisms": ["PLAIN", "SCRAM-SHA-256"]}
 def change(cluster, monkeypatch):
     """Return a function that says how listener APPS of each broker is before and after its restart."""
     states = []
+    fixed_states = {}
 
     def get_state(node_id):
-        return states[node_id in cluster.restarted_ids]
+        return fixed_states.get(node_id, states[node_id in cluster.restarted_ids])
 
     def register(node_id):
         state = get_state(node_id)
@@ -55,7 +57,8 @@ def change(cluster, monkeypatch):
         cluster.start(request.planned)
         register(request.node_id)
 
-    def set_states(before, after):
+    def set_states(before, after, exceptions=()):
+        fixed_states.update(exceptions)
         states[:] = [before, after]
         for node_id in cluster.facts.brokers:
             register(node_id)
@@ -139,6 +142,16 @@ def test_check_is_offered_before_the_question_if_clients_could_be_locked_out(clu
     assert offers == ([["APPS"]] if is_offered else [])
 
 
+def test_check_is_offered_if_only_a_later_broker_does_not_trust_the_run(cluster, change):
+    trusting = {**MUTUAL, "authorities": ["CN=a"]}
+    change(trusting, trusting, exceptions={3: UNTRUSTING})
+
+    cluster.apply(confirm=lambda _: False)
+
+    (offer,) = [event for event in cluster.events if "verify" in event.fields]
+    assert offer.sections[0].items[0].text == "APPS: on node 3, it does not accept the run's certificate."
+
+
 def test_record_without_terms_is_listed_as_not_verified(cluster, change):
     change(MUTUAL, UNTRUSTING)
     cluster.apply()
@@ -154,6 +167,18 @@ def test_accepted_change_of_the_node_does_not_excuse_a_listener_that_ignores_it(
     change({**TLS, "protocol": "SASL_SSL"}, {**UNTRUSTING, "protocol": "SASL_SSL"})
 
     assert cluster.apply(accept=["change=ssl.client.auth"]).fields["accept"] == ["listener=APPS"]
+
+
+@pytest.mark.parametrize("before", [TLS, PLAINTEXT])
+@pytest.mark.parametrize(("client_auth", "kind"), [("none", "failed"), ("requested", "failed"), ("required", "held")])
+def test_accepted_change_excuses_a_rejection_only_if_it_requires_a_certificate(
+    cluster, change, before, client_auth, kind
+):
+    change(before, UNTRUSTING)
+    for node_id in cluster.facts.brokers:
+        cluster.settings[node_id] = {"ssl.client.auth": Setting(Origin.STATIC, client_auth)}
+
+    assert cluster.apply(accept=["change=ssl.client.auth,listener.security.protocol.map"]).kind == kind
 
 
 @pytest.mark.parametrize(("old_port", "kind"), [(9094, "failed"), (9095, "held")], ids=["mistake", "router"])
