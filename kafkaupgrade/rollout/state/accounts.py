@@ -17,6 +17,7 @@ GONE = NodeAccount(gaps=("its restart: the node was declared gone",))
 
 UNCHECKED_PROCESS = "its process: the verified one was not seen to run, and no other has been checked"
 UNSEEN_PROCESS = "whether it has restarted since: that needs the metadata log, and for a controller 3.7-IV0"
+_EARLIER_RESTART = "at an earlier restart, "
 _OTHER_GOAL = "its restart: it was checked only for another goal"
 
 
@@ -31,6 +32,20 @@ def keep_accounts(before: State, after: State) -> State:
         if earlier.crash_gaps:
             accounts[node_id] = accounts[node_id].add_crash_gaps(*earlier.crash_gaps)
     return replace(after, accounts=accounts)
+
+
+def inherit_gaps(state: State, node_id: int, account: NodeAccount) -> NodeAccount:
+    """Return the account of a node's further restart, with the gaps of its earlier ones.
+
+    Its checks compare only with the previous process, so they cannot show what an earlier restart has lost.
+    """
+    earlier = state.accounts.get(node_id)
+    is_for_this_goal = any(node.node_id == node_id for node in state.restarted)
+    if earlier is None or earlier.process is None or not is_for_this_goal:
+        return account
+    gaps = [gap.removeprefix(_EARLIER_RESTART) for gap in earlier.gaps]
+    omitted_gaps = {*account.gaps, UNCHECKED_PROCESS}
+    return account.add_gaps(*(_EARLIER_RESTART + gap for gap in gaps if gap not in omitted_gaps))
 
 
 def list_doubts(state: State) -> dict[int, list[str]]:

@@ -89,9 +89,6 @@ class RackCheck(Check[RackRecord]):
 
     async def compare(self, facts: ClusterFacts) -> None:
         """Stop if the broker has joined the rack of another replica, unless that was expected."""
-        # A restart between two runs has no expected configs.
-        if _RACK in self._node.expected_configs or _RACK in self._context.acceptances.changed_configs:
-            return
         histories = _read_histories(self._context.state, facts)
         own = histories.get(self._node_id)
         if own is None or self.before is None:
@@ -101,6 +98,10 @@ class RackCheck(Check[RackRecord]):
             self._coverage.add_gap(self.name, reason)
         elif own.present:
             self._coverage.add(self.name)
+
+    def _is_change_expected(self) -> bool:
+        # A restart between two runs has no expected configs.
+        return _RACK in self._node.expected_configs or _RACK in self._context.acceptances.changed_configs
 
     def _may_have_joined_rack(self, histories: Mapping[int, _History]) -> bool:
         """Return whether it matters that the broker's earlier or present rack is unknown."""
@@ -117,7 +118,7 @@ class RackCheck(Check[RackRecord]):
         return any(racks) and racks.count(own.present) > 1
 
     async def _judge_new_rack(self, facts: ClusterFacts, histories: Mapping[int, _History]) -> str | None:
-        """Raise ``StepError`` if a partition has lost a rack. Returns why that cannot be ruled out, if it cannot."""
+        """Raise ``StepError`` if a partition has lost a rack unexpectedly. Returns why the racks are a gap, if so."""
         own = histories[self._node_id]
         joined_ids = {
             node_id for node_id, other in histories.items() if other.present == own.present and node_id != self._node_id
@@ -139,6 +140,8 @@ class RackCheck(Check[RackRecord]):
             if joined_ids.intersection(state.replicas)
             and _has_fewer_racks(histories[node_id] for node_id in state.replicas if node_id in histories)
         ]
+        if narrowed and self._is_change_expected():
+            return "a partition has fewer than before, which was announced or accepted"
         if narrowed:
             raise self._build_failure(histories, narrowed)
         if unknown_ids := {node_id for state in states for node_id in state.replicas} - histories.keys():

@@ -16,6 +16,7 @@ from tests.property.upgrades.startup import simulate
 from tests.unit.kafkaupgrade.rollout.serving_cluster import HIDDEN_LOG, QUICK, ServingCluster, virtually
 
 CHANGE = "change=broker.rack"
+LOSS = "racks: a partition has fewer than before, which was announced or accepted."
 PAIRS = ((2, 3), (4, 5))
 
 
@@ -59,7 +60,7 @@ async def test_one_rack_for_all_stops_at_the_first_broker_until_it_is_accepted(t
             "In fewer racks than before the first restart: partition orders-0.",
         ]
         assert (await roll(cluster)).fields["accept"] == [CHANGE]
-        assert list_rack_gaps(await roll(cluster, CHANGE)) == []
+        assert list_rack_gaps(await roll(cluster, CHANGE)) == [f"On nodes 2, 3, {LOSS}"]
 
 
 @pytest.mark.parametrize(("before", "after"), [("abc", "abc"), ("abc", "xyz"), ("aab", "xxy"), ([None] * 3, "xxy")])
@@ -96,14 +97,14 @@ async def test_an_accepted_loss_does_not_stop_a_later_renaming(tmp_path):
     async with serve_racks(tmp_path, "abc", "bbz") as cluster:
         await roll(cluster, CHANGE, max_nodes=2)
 
-        assert list_rack_gaps(await roll(cluster)) == []
+        assert list_rack_gaps(await roll(cluster)) == [f"On node 2, {LOSS}"]
 
 
 @virtually
 async def test_an_announced_rack_stops_nothing(tmp_path, monkeypatch):
     monkeypatch.setattr(config_check, "list_announced", lambda *_: {"broker.rack"})
     async with serve_racks(tmp_path, "abc", "ccc") as cluster:
-        assert list_rack_gaps(await roll(cluster)) == []
+        assert list_rack_gaps(await roll(cluster)) == [f"On nodes 2, 3, {LOSS}"]
 
 
 @virtually
@@ -127,7 +128,10 @@ async def test_a_broker_that_joins_a_rack_between_two_runs_stops_the_second(tmp_
         await cluster.start(2)
 
         assert (await roll(cluster, "restarted=2")).fields["accept"] == [CHANGE]
-        assert list_rack_gaps(await roll(cluster, "restarted=2", CHANGE)) == []
+        # A roll restarts such a node once more.
+        assert list_rack_gaps(await roll(cluster, "restarted=2", CHANGE)) == [
+            f"On node 2, at an earlier restart, {LOSS}"
+        ]
 
 
 @pytest.mark.parametrize(("after", "gaps"), [("xyz", []), ("bbc", ["On node 2, racks: no response."])])
