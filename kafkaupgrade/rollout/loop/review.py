@@ -145,7 +145,7 @@ class Review:
             account = context.state.accounts[node_id].add_gaps(UNCHECKED_PROCESS)
             if isinstance(shutdown, Unknown):
                 cause = f"That cannot be told from a crash: {shutdown.reason}."
-                account = account.add_crash_gaps(f"whether it has crashed or was stopped since: {shutdown.reason}")
+                account = account.add_lasting_gaps(f"whether it has crashed or was stopped since: {shutdown.reason}")
             elif shutdown is Shutdown.CONTROLLED:
                 cause = "The metadata log shows a controlled shutdown."
             else:
@@ -186,7 +186,7 @@ class Review:
         account = self._context.state.accounts[node_id]
         if account.incident is not None:
             gap = f"its stability: it {account.incident}, which was accepted"
-            self._context.journal.record_account(node_id, account.add_crash_gaps(gap))
+            self._context.journal.record_account(node_id, account.add_lasting_gaps(gap))
 
     async def _verify_again(self, recheck: Recheck) -> None:
         account = await recheck.finish()

@@ -17,7 +17,6 @@ GONE = NodeAccount(gaps=("its restart: the node was declared gone",))
 
 UNCHECKED_PROCESS = "its process: the verified one was not seen to run, and no other has been checked"
 UNSEEN_PROCESS = "whether it has restarted since: that needs the metadata log, and for a controller 3.7-IV0"
-_EARLIER_RESTART = "at an earlier restart, "
 _OTHER_GOAL = "its restart: it was checked only for another goal"
 
 
@@ -29,23 +28,9 @@ def keep_accounts(before: State, after: State) -> State:
     ended_ids = [node_id for node_id in before.begun_ids if node_id not in after.pending]
     accounts = {**before.accounts, **after.accounts, **dict.fromkeys(ended_ids, UNVERIFIED)}
     for node_id, earlier in before.accounts.items():
-        if earlier.crash_gaps:
-            accounts[node_id] = accounts[node_id].add_crash_gaps(*earlier.crash_gaps)
+        if earlier.lasting_gaps:
+            accounts[node_id] = accounts[node_id].add_lasting_gaps(*earlier.lasting_gaps)
     return replace(after, accounts=accounts)
-
-
-def inherit_gaps(state: State, node_id: int, account: NodeAccount) -> NodeAccount:
-    """Return the account of a node's further restart, with the gaps of its earlier ones.
-
-    Its checks compare only with the previous process, so they cannot show what an earlier restart has lost.
-    """
-    earlier = state.accounts.get(node_id)
-    is_for_this_goal = any(node.node_id == node_id for node in state.restarted)
-    if earlier is None or earlier.process is None or not is_for_this_goal:
-        return account
-    gaps = [gap.removeprefix(_EARLIER_RESTART) for gap in earlier.gaps]
-    omitted_gaps = {*account.gaps, UNCHECKED_PROCESS}
-    return account.add_gaps(*(_EARLIER_RESTART + gap for gap in gaps if gap not in omitted_gaps))
 
 
 def list_doubts(state: State) -> dict[int, list[str]]:
@@ -55,7 +40,7 @@ def list_doubts(state: State) -> dict[int, list[str]]:
     doubts = {}
     for node_id in sorted(changed_ids.difference(state.begun_ids)):
         account = state.accounts.get(node_id, UNVERIFIED)
-        gaps = [*account.crash_gaps, *account.gaps]
+        gaps = [*account.lasting_gaps, *account.gaps]
         if account.incident is not None:
             gaps = [f"its process: it {account.incident}", *(gap for gap in gaps if gap != UNCHECKED_PROCESS)]
         if account.process is not None and not account.process.changes_at_each_start:

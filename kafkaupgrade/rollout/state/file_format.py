@@ -125,7 +125,7 @@ class StoredAccount(TypedDict):
     release: str | None
     evidence: dict[str, Any]
     incident: str | None
-    crash_gaps: list[str]
+    lasting_gaps: list[str]
 
 
 class StoredStep(TypedDict):
@@ -244,7 +244,7 @@ def _migrate_version_3(document: dict[str, Any]) -> None:
             release=node["process"]["release"] or node["release"] or node["previous_release"],
             evidence={},
             incident=None,
-            crash_gaps=[],
+            lasting_gaps=[],
         )
         for key, node in last_changes.items()
         if node["process"] is not None

@@ -264,7 +264,6 @@ class Journal:
         """Outcome: VERIFY. The node is done."""
         with self._outcome():
             pending = self._state.pending[node_id]
-            account = accounts.inherit_gaps(self._state, node_id, account)
             self._move_restart(pending, Trigger.VERIFY)
             self._change(
                 restarted=merge_changes(

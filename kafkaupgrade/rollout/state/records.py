@@ -170,8 +170,8 @@ class NodeAccount:
     """The directories and listeners of that process, unless an earlier release of this tool has verified it."""
     incident: str | None = None
     """What has become of that process, if the operator has yet to accept it. It completes "Node 1 ..."."""
-    crash_gaps: tuple[str, ...] = ()
-    """The gaps for earlier processes that have crashed, or may have. No later verification closes them."""
+    lasting_gaps: tuple[str, ...] = ()
+    """The crashes and losses that it has had, or may have had. No later verification closes them."""
 
     @property
     def shows_each_start(self) -> bool:
@@ -182,9 +182,9 @@ class NodeAccount:
         """Return a copy without this gap."""
         return replace(self, gaps=tuple(gap for gap in self.gaps if gap != closed_gap))
 
-    def add_crash_gaps(self, *gaps: str) -> NodeAccount:
-        """Return a copy that has these gaps of crashes too."""
-        return replace(self, crash_gaps=tuple(dict.fromkeys([*self.crash_gaps, *gaps])))
+    def add_lasting_gaps(self, *gaps: str) -> NodeAccount:
+        """Return a copy that has these lasting gaps too."""
+        return replace(self, lasting_gaps=tuple(dict.fromkeys([*self.lasting_gaps, *gaps])))
 
     def add_gaps(self, *gaps: str) -> NodeAccount:
         """Return a copy that has these gaps too."""

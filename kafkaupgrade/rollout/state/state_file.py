@@ -298,7 +298,7 @@ def _encode_account(account: NodeAccount) -> StoredAccount:
         "release": account.release,
         "evidence": dict(account.evidence),
         "incident": account.incident,
-        "crash_gaps": list(account.crash_gaps),
+        "lasting_gaps": list(account.lasting_gaps),
     }
 
 
@@ -309,7 +309,7 @@ def _decode_account(stored: StoredAccount) -> NodeAccount:
         release=stored["release"],
         evidence=stored["evidence"],
         incident=stored["incident"],
-        crash_gaps=tuple(stored["crash_gaps"]),
+        lasting_gaps=tuple(stored["lasting_gaps"]),
     )
 
 

@@ -99,7 +99,6 @@ async def offer_operator_check(context: RunContext, situation: Situation, node_i
 async def _find_unverified(context: RunContext, members: Sequence[Member]) -> dict[str, str]:
     """Return the first reason for each such listener. Brokers may differ, as during a rotation of a CA."""
     reasons: dict[str, str] = {}
-    verified_names: set[str] = set()
     for member in members:
         listeners = [listener for listener in _list_secured_client_listeners(member) if listener.name not in reasons]
         if member.has_down_role or not listeners:
@@ -108,9 +107,7 @@ async def _find_unverified(context: RunContext, members: Sequence[Member]) -> di
             results = await probe_listeners(context.inputs, listeners)
         for name, result in results.items():
             if reason := _explain_unverified(context, member, result) or _explain_other_clients(result):
-                reasons[name] = f"on node {member.node_id}, {reason}" if name in verified_names else reason
-            else:
-                verified_names.add(name)
+                reasons[name] = f"on node {member.node_id}, {reason}"
     return reasons
 
 

@@ -123,7 +123,7 @@ class ConfigCheck(Check[ConfigRecord]):
         node_id = self._node_id
         if self._old_settings is None:
             self._node.expected_configs = self._list_expected({})
-            self._coverage.add_gap(self.name, "the node did not describe any before its restart")
+            self._coverage.add_gap(self.name, "the node did not describe any before its restart", is_lasting=True)
             reason = f"No config was compared, since node {node_id} did not describe any before its restart."
             for message in context.select_unreported([reason]):
                 context.emit(EventKind.NOTICE, message, node_id)
@@ -140,7 +140,7 @@ class ConfigCheck(Check[ConfigRecord]):
             self._coverage.add_gap(f"the values of {format_names('config', hidden_names)}", Limit.HIDDEN_VALUES.reason)
         if names := list_missing_texts(recover_texts(self._old_settings, settings)):
             reason = "an earlier release of this tool has not recorded the old values"
-            self._coverage.add_gap(f"the change of {format_names('config', names)}", reason)
+            self._coverage.add_gap(f"the change of {format_names('config', names)}", reason, is_lasting=True)
         self._report(node_id, self._changes, hidden_names)
 
     async def confirm_first_changes(self) -> None:

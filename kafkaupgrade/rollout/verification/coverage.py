@@ -32,17 +32,21 @@ class Coverage:
 
     verified: list[str] = field(default_factory=list)
     gaps: list[str] = field(default_factory=list)
+    lasting_gaps: list[str] = field(default_factory=list)
+    """Those of ``gaps`` that a further restart cannot close, since it is compared only with this process."""
 
     def add(self, subject: str) -> None:
         """Note a subject that has passed."""
         if subject not in self.verified:
             self.verified.append(subject)
 
-    def add_gap(self, subject: str, reason: str) -> None:
+    def add_gap(self, subject: str, reason: str, *, is_lasting: bool = False) -> None:
         """Note a subject that stops nothing, since it could not be checked or had its defect before."""
         gap = f"{subject}: {reason.rstrip('.')}"
         if gap not in self.gaps:
             self.gaps.append(gap)
+            if is_lasting:
+                self.lasting_gaps.append(gap)
 
     def describe(self) -> str:
         """Return a sentence on what has passed."""

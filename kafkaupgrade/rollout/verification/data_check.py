@@ -244,17 +244,19 @@ class DataCheck(Check[DataRecord]):
 
     def _note_directories(self, broker: Broker) -> None:
         if not self._record["directory_ids"] or not broker.directory_ids:
-            self._coverage.add_gap(_DIRECTORIES, "that needs CLUSTER_ACTION, and metadata.version 3.7-IV2")
+            self._coverage.add_gap(
+                _DIRECTORIES, "that needs CLUSTER_ACTION, and metadata.version 3.7-IV2", is_lasting=True
+            )
         elif set(self._record["directory_ids"]).issubset(map(uuid_to_text, broker.directory_ids)):
             self._coverage.add(_DIRECTORIES)
         else:
-            self._coverage.add_gap(_DIRECTORIES, "they have changed, which was accepted")
+            self._coverage.add_gap(_DIRECTORIES, "they have changed, which was accepted", is_lasting=True)
 
     def _note_offsets(self, reasons: list[str]) -> None:
         if self._losses or reasons:
-            self._coverage.add_gap(_OFFSETS, "a loss was accepted")
+            self._coverage.add_gap(_OFFSETS, "a loss was accepted", is_lasting=True)
         elif self._record["offsets_gap"] is not None:
-            self._coverage.add_gap(_OFFSETS, self._record["offsets_gap"])
+            self._coverage.add_gap(_OFFSETS, self._record["offsets_gap"], is_lasting=True)
         elif self._record["end_offsets"]:
             self._coverage.add(_OFFSETS)
 

@@ -36,14 +36,15 @@ class ListenerCoverage:
         for name, result in results.items():
             self._note_changes(result)
             if reason := self._explain_omission(result):
-                self._coverage.add_gap(f"listener {name}", reason)
+                is_accepted = name in self._old_stages and name not in self._judged_names
+                self._coverage.add_gap(f"listener {name}", reason, is_lasting=is_accepted)
             else:
                 verified[name] = result
         if verified:
             self._coverage.add(format_names("listener", verified))
-        for name, result in verified.items():
-            if result.has_confirmed_id is False:
-                self._coverage.add_gap(f"the route to listener {name}", UNCONFIRMED_ID)
+        if unconfirmed_names := [name for name, result in verified.items() if result.has_confirmed_id is False]:
+            self._coverage.add_gap(f"the route to {format_names('listener', unconfirmed_names)}", UNCONFIRMED_ID)
+        for result in verified.values():
             self._note_certificate(result)
             note_authentication(self._context, member, result, self._coverage)
 
@@ -51,9 +52,9 @@ class ListenerCoverage:
         name = result.listener.name
         if name in self._judged_names and name not in self._old_terms:
             reason = "an earlier release of this tool has not recorded them"
-            self._coverage.add_gap("the mechanisms and CAs of its listeners", reason)
+            self._coverage.add_gap("the mechanisms and CAs of its listeners", reason, is_lasting=True)
         for change in list_changes_of_trust(self._old_terms.get(name), result):
-            self._coverage.add_gap(f"the clients of listener {name}", f"it {change}")
+            self._coverage.add_gap(f"the clients of listener {name}", f"it {change}", is_lasting=True)
             warning = f"Warning: listener {name} {change}. A client that is not prepared for that cannot connect."
             for message in self._context.select_unreported([warning]):
                 self._context.emit(EventKind.NOTICE, message, self._node_id)

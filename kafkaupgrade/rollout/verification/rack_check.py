@@ -93,9 +93,11 @@ class RackCheck(Check[RackRecord]):
         own = histories.get(self._node_id)
         if own is None or self.before is None:
             if self._may_have_joined_rack(histories):
-                self._coverage.add_gap(self.name, "its rack was not known both before and after the restart")
+                self._coverage.add_gap(
+                    self.name, "its rack was not known both before and after the restart", is_lasting=True
+                )
         elif own.present != own.previous and (reason := await self._judge_new_rack(facts, histories)):
-            self._coverage.add_gap(self.name, reason)
+            self._coverage.add_gap(self.name, reason, is_lasting=True)
         elif own.present:
             self._coverage.add(self.name)
 
@@ -141,7 +143,7 @@ class RackCheck(Check[RackRecord]):
             and _has_fewer_racks(histories[node_id] for node_id in state.replicas if node_id in histories)
         ]
         if narrowed and self._is_change_expected():
-            return "a partition has fewer than before, which was announced or accepted"
+            return "its restart left a partition in fewer, which was announced or accepted"
         if narrowed:
             raise self._build_failure(histories, narrowed)
         if unknown_ids := {node_id for state in states for node_id in state.replicas} - histories.keys():

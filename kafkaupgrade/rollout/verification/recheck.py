@@ -66,9 +66,9 @@ class Recheck:
         coverage = self._coverage
         earlier = self._account
         if DataCheck.name not in earlier.evidence:
-            coverage.add_gap("the directories of its new process", "they were not recorded")
+            coverage.add_gap("the directories of its new process", "they were not recorded", is_lasting=True)
         if ListenerCheck.name not in earlier.evidence:
-            coverage.add_gap("the listeners of its new process", "they were not recorded")
+            coverage.add_gap("the listeners of its new process", "they were not recorded", is_lasting=True)
         for check in self._others:
             await check.compare(self.facts)
         if coverage.verified:

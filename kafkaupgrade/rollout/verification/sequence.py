@@ -42,7 +42,8 @@ def open_account(
     records = {check.name: check.record_verified(facts) for check in checks}
     evidence = {name: record for name, record in records.items() if record is not None}
     release = node.context.identify_process(facts, node.node_id).release
-    return NodeAccount(process=process, release=release, evidence=evidence)
+    account = NodeAccount(process=process, release=release, evidence=evidence)
+    return account.add_lasting_gaps(*node.coverage.lasting_gaps)
 
 
 async def verify_together(
@@ -178,4 +179,5 @@ class Verification:
         for check in self._later_checks:
             await check.compare(facts)
         if names := [check.name for check in self._checks if check.before is None and not check.handles_missing_record]:
-            self.coverage.add_gap(f"its {' and '.join(names)}", "they were not recorded, as for a node that was down")
+            reason = "they were not recorded, as for a node that was down"
+            self.coverage.add_gap(f"its {' and '.join(names)}", reason, is_lasting=True)

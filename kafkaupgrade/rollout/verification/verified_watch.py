@@ -143,4 +143,4 @@ class VerifiedWatch:
             account = context.state.accounts[node_id]
             assert account.process is not None
             if not account.process.is_comparable_with(context.identify_process(facts, node_id)):
-                context.journal.record_account(node_id, account.add_crash_gaps(_ABSENCE))
+                context.journal.record_account(node_id, account.add_lasting_gaps(_ABSENCE))

@@ -16,7 +16,7 @@ from tests.property.upgrades.startup import simulate
 from tests.unit.kafkaupgrade.rollout.serving_cluster import HIDDEN_LOG, QUICK, ServingCluster, virtually
 
 CHANGE = "change=broker.rack"
-LOSS = "racks: a partition has fewer than before, which was announced or accepted."
+LOSS = "racks: its restart left a partition in fewer, which was announced or accepted."
 PAIRS = ((2, 3), (4, 5))
 
 
@@ -101,6 +101,16 @@ async def test_an_accepted_loss_does_not_stop_a_later_renaming(tmp_path):
 
 
 @virtually
+async def test_an_accepted_loss_stays_listed_after_a_restart_for_another_goal(tmp_path):
+    async with serve_racks(tmp_path, "abc", "bbc") as cluster:
+        await roll(cluster, CHANGE, max_nodes=2)
+        ending = await roll(cluster, goal=Goal(release_version="4.3"), replan=True)
+
+    assert (ending.kind, cluster.restarted_ids.count(2)) == ("held", 2)
+    assert f"On node 2, {LOSS}" in ending.fields["notVerified"]
+
+
+@virtually
 async def test_an_announced_rack_stops_nothing(tmp_path, monkeypatch):
     monkeypatch.setattr(config_check, "list_announced", lambda *_: {"broker.rack"})
     async with serve_racks(tmp_path, "abc", "ccc") as cluster:
@@ -129,9 +139,7 @@ async def test_a_broker_that_joins_a_rack_between_two_runs_stops_the_second(tmp_
 
         assert (await roll(cluster, "restarted=2")).fields["accept"] == [CHANGE]
         # A roll restarts such a node once more.
-        assert list_rack_gaps(await roll(cluster, "restarted=2", CHANGE)) == [
-            f"On node 2, at an earlier restart, {LOSS}"
-        ]
+        assert list_rack_gaps(await roll(cluster, "restarted=2", CHANGE)) == [f"On node 2, {LOSS}"]
 
 
 @pytest.mark.parametrize(("after", "gaps"), [("xyz", []), ("bbc", ["On node 2, racks: no response."])])

@@ -39,7 +39,7 @@ def test_version_1_is_migrated_whole_and_written_only_for_its_owner(tmp_path):
     pending["evidence"] = {"configs": {"settings": pending.pop("settings"), "announced_configs": {}}}
     process = progress["restarted"][0]["process"]
     account = {"gaps": [ANY], "process": process, "release": "4.2", "evidence": {}, "incident": None}
-    progress.update(accounts={"2": {**account, "crash_gaps": []}}, command_options=None)
+    progress.update(accounts={"2": {**account, "lasting_gaps": []}}, command_options=None)
     progress.update(other_changes=progress.pop("unverified"), steps=progress.pop("taken_steps"), replaced_goals=[])
     assert json.loads(path.read_text()) == expected
     assert read_state(path) == read_state(VERSION_1)
