@@ -207,6 +207,8 @@ def iter_deviations(
 
 
 def _asks_for_known_releases(finding: Finding, state: State) -> bool:
-    """Return whether the finding only asks to confirm releases that this rollout has installed."""
+    """Return whether the finding only asks to confirm releases that this rollout installs."""
     upgraded_ids = {node.node_id for node in state.restarted if node.release is not None}
+    # No step follows until these are verified too, or set aside and thus asked about again.
+    upgraded_ids.update(pending.node_id for pending in state.begun if pending.planned.release is not None)
     return finding.is_choice and finding.is_from(kafka_accepts_dry_run) and upgraded_ids.issuperset(finding.node_ids)

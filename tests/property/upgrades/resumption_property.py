@@ -79,6 +79,14 @@ def verify_resumption(
         counts["rollouts with a kill"] += 1
 
 
+def verify_kill_after_last_launch(scenario: Scenario, spec: ClusterSpec, rng: random.Random) -> None:
+    """Repeat a rollout with a kill once its last COMMAND has launched the node."""
+    timing_seed = rng.random()
+    points = run_virtually(_verify_rollout, scenario, spec, timing_seed, [], rng, Counter())
+    numbers = [number for number, point in enumerate(points) if point == "COMMAND, after the launch"]
+    run_virtually(_verify_rollout, scenario, spec, timing_seed, numbers[-1:], rng, Counter())
+
+
 async def _verify_rollout(
     scenario: Scenario,
     spec: ClusterSpec,
