@@ -84,7 +84,7 @@ def verify_kill_after_last_launch(scenario: Scenario, spec: ClusterSpec, rng: ra
     timing_seed = rng.random()
     points = run_virtually(_verify_rollout, scenario, spec, timing_seed, [], rng, Counter())
     numbers = [number for number, point in enumerate(points) if point == "COMMAND, after the launch"]
-    run_virtually(_verify_rollout, scenario, spec, timing_seed, numbers[-1:], rng, Counter())
+    run_virtually(_verify_rollout, scenario, spec, timing_seed, [numbers[-1]], rng, Counter())
 
 
 async def _verify_rollout(
