@@ -72,6 +72,7 @@ class DataCheck(Check[DataRecord]):
         super().__init__(node)
         self._record = self.before or _record_directories(None)
         self._losses: dict[PartitionKey, str] = {}
+        self._comparison_gap: str | None = None
         self._stranded_since: float | None = None
 
     @classmethod
@@ -183,6 +184,7 @@ class DataCheck(Check[DataRecord]):
         except ClientError as error:
             return [str(error)]
         self._losses = comparison.losses
+        self._comparison_gap = comparison.gap
         return [] if self._losses else comparison.unread
 
     async def _reject_losses(self, broker: Broker, *, are_offsets_unread: bool) -> None:
@@ -255,8 +257,8 @@ class DataCheck(Check[DataRecord]):
     def _note_offsets(self, reasons: list[str]) -> None:
         if self._losses or reasons:
             self._coverage.add_gap(_OFFSETS, "a loss was accepted", is_lasting=True)
-        elif self._record["offsets_gap"] is not None:
-            self._coverage.add_gap(_OFFSETS, self._record["offsets_gap"], is_lasting=True)
+        elif gaps := [gap for gap in (self._record["offsets_gap"], self._comparison_gap) if gap is not None]:
+            self._coverage.add_gap(_OFFSETS, "; ".join(gaps), is_lasting=True)
         elif self._record["end_offsets"]:
             self._coverage.add(_OFFSETS)
 

@@ -21,6 +21,7 @@ from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.verification.check import StoppingNode
 
 _DENIED = "that needs DESCRIBE permission on each topic"
+_UNKNOWN_EPOCH_END = "new records could hide a loss, since the end of the earlier leader epoch is unknown"
 
 
 class EndOffset(TypedDict):
@@ -44,6 +45,8 @@ class OffsetComparison(NamedTuple):
 
     losses: dict[PartitionKey, str]
     unread: list[str]
+    gap: str | None
+    """Why a partition whose end has not fallen may still have lost records."""
 
 
 async def record_end_offsets(node: StoppingNode, broker: Broker) -> tuple[list[TopicOffsets], str | None]:
@@ -87,6 +90,7 @@ async def compare_end_offsets(
 
     losses = {}
     unread = []
+    gap = None
     for key, end in earlier.items():
         result = results.get(key)
         if result is None or result.error_code:
@@ -94,7 +98,9 @@ async def compare_end_offsets(
             unread.append(f"The end offset of partition {key} cannot be read: {cause}.")
         elif (offset := min(result.offset, epoch_ends.get(key, result.offset))) < end["offset"]:
             losses[key] = f"The end offset of partition {key} fell from {end['offset']} to {offset}."
-    return OffsetComparison(losses, unread)
+        elif key not in epoch_ends and result.offset > end["offset"]:
+            gap = _UNKNOWN_EPOCH_END
+    return OffsetComparison(losses, unread, gap)
 
 
 async def _select_remaining(

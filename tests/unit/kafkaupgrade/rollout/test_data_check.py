@@ -92,6 +92,16 @@ async def test_an_end_offset_that_stays_or_grows_is_verified(tmp_path, after, en
 
 
 @virtually
+async def test_a_grown_log_is_not_verified_without_the_end_of_its_earlier_epoch(tmp_path):
+    async with serve(tmp_path, SINGLE) as cluster:
+        serve_offsets(cluster, before=100, after=500, end_of_epoch=-1)
+        ending = await cluster.apply(accept=[OUTAGE], **QUICK)
+
+    assert ending.kind == "completed"
+    assert "end offsets: new records could hide a loss" in str(ending.fields["notVerified"])
+
+
+@virtually
 async def test_a_topic_that_is_deleted_meanwhile_is_no_loss(tmp_path):
     async with serve(tmp_path, SINGLE) as cluster, trio.open_nursery() as nursery:
 
