@@ -204,8 +204,9 @@ class Restarts:
 
     async def postpone(self, facts: ClusterFacts, pending: PendingRestart) -> None:
         """Leave a node that serves to the order of the plan, unless its failed restart has lost something."""
-        await Verification(self._context, pending, self.watch).compare_once(facts)
-        self._context.journal.set_aside(pending.node_id)
+        verification = Verification(self._context, pending, self.watch)
+        await verification.compare_once(facts)
+        self._context.journal.set_aside(pending.node_id, verification.coverage.lasting_gaps)
 
     async def verify_pending(self) -> None:
         """Verify each node whose COMMAND has run, and record it as done. Up to a batch's size, they share a watch."""

@@ -248,10 +248,12 @@ class Journal:
         with self._outcome():
             self._move_restart(replace(self._state.pending[node_id], failed_process=process), Trigger.FAIL)
 
-    def set_aside(self, node_id: int) -> None:
+    def set_aside(self, node_id: int, lasting_gaps: Iterable[str]) -> None:
         """Outcome: SET_ASIDE. The plan now restarts this node later, and COMMAND may have changed it already."""
         with self._outcome():
             self._drop(self._state.pending[node_id])
+            if (account := self._state.accounts.get(node_id)) is not None:
+                self._set_accounts([node_id], account.add_lasting_gaps(*lasting_gaps))
 
     def _drop(self, pending: PendingRestart) -> None:
         if pending.stage is RestartStage.QUEUED:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Collection, Sequence
+from functools import partial
 
 from kafkaproto.config.precedence import name_inter_broker_listener
 from kafkaproto.constants import SecurityProtocol
@@ -17,10 +18,13 @@ from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResult, probe_listeners
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.events import Event, EventKind
+from kafkaupgrade.rollout.verification.concurrency import run_for_each
 from kafkaupgrade.rollout.verification.coverage import Coverage, Limit
 from kafkaupgrade.text.document import Item, Section
 from kafkaupgrade.text.remedies import run_gate
 from kafkaupgrade.text.wording import format_names
+
+_DOWN = "it cannot be tried while the node is down"
 
 
 def explain_silence(result: ProbeResult) -> str:
@@ -75,7 +79,7 @@ def _is_used_by_run(context: RunContext, member: Member, listener: Listener) -> 
 
 async def offer_operator_check(context: RunContext, situation: Situation, node_ids: Sequence[int]) -> None:
     """Name each client listener of these nodes that could reject its clients unnoticed, with a ``--verify`` for it."""
-    reasons = await _find_unverified(context, [situation.members[node_id] for node_id in node_ids])
+    reasons = await _find_unverified(context, situation, [situation.members[node_id] for node_id in node_ids])
     if not reasons:
         return
 
@@ -96,26 +100,40 @@ async def offer_operator_check(context: RunContext, situation: Situation, node_i
     context.publish(Event(EventKind.NOTICE, message, fields=fields, sections=sections))
 
 
-async def _find_unverified(context: RunContext, members: Sequence[Member]) -> dict[str, str]:
+async def _find_unverified(context: RunContext, situation: Situation, members: Sequence[Member]) -> dict[str, str]:
     """Return the first reason for each such listener. Brokers may differ, as during a rotation of a CA."""
+    running = [member for member in members if not member.has_down_role]
+    with context.clock.wait("Trying the brokers' listeners."):
+        reasons_of_members = await run_for_each(partial(_explain_listeners, context), running)
     reasons: dict[str, str] = {}
+    for member, own_reasons in zip(running, reasons_of_members, strict=True):
+        for name, reason in own_reasons.items():
+            reasons.setdefault(name, f"on node {member.node_id}, {reason}")
+
+    # A broker that is down does not show which of its listeners is for its peers.
+    peer = next((member for member in situation.broker_members if list_described_values(member)), None)
     for member in members:
-        listeners = [listener for listener in _list_secured_client_listeners(member) if listener.name not in reasons]
-        if member.has_down_role or not listeners:
-            continue
-        with context.clock.wait("Trying its listeners.", member.node_id):
-            results = await probe_listeners(context.inputs, listeners)
-        for name, result in results.items():
-            if reason := _explain_unverified(context, member, result) or _explain_other_clients(result):
-                reasons[name] = f"on node {member.node_id}, {reason}"
+        if member.has_down_role:
+            for listener in _list_secured_client_listeners(member, peer or member):
+                reasons.setdefault(listener.name, f"on node {member.node_id}, {_DOWN}")
     return reasons
 
 
-def _list_secured_client_listeners(member: Member) -> list[Listener]:
+async def _explain_listeners(context: RunContext, member: Member) -> dict[str, str]:
+    """Return why the authentication cannot be verified, for each such listener of a running broker."""
+    results = await probe_listeners(context.inputs, _list_secured_client_listeners(member, member))
+    reasons = {}
+    for name, result in results.items():
+        if reason := _explain_unverified(context, member, result) or _explain_other_clients(result):
+            reasons[name] = reason
+    return reasons
+
+
+def _list_secured_client_listeners(member: Member, config_source: Member) -> list[Listener]:
     """Leave out the inter-broker listener unless it is the only one, since the followers authenticate there."""
     listeners = [listener for listener in list_listeners(member, ()).values() if listener.is_for_brokers]
     if len(listeners) > 1:
-        peer_name = name_inter_broker_listener(list_described_values(member))
+        peer_name = name_inter_broker_listener(list_described_values(config_source))
         listeners = [listener for listener in listeners if listener.name != peer_name]
     return [listener for listener in listeners if listener.protocol != SecurityProtocol.PLAINTEXT]
 

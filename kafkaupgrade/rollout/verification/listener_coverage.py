@@ -38,6 +38,8 @@ class ListenerCoverage:
             if reason := self._explain_omission(result):
                 is_accepted = name in self._old_stages and name not in self._judged_names
                 self._coverage.add_gap(f"listener {name}", reason, is_lasting=is_accepted)
+            elif doubt := find_doubtful_port(self._old_terms.get(name), result):
+                self._coverage.add_gap(f"listener {name}", doubt, is_lasting=True)
             else:
                 verified[name] = result
         if verified:
@@ -72,9 +74,7 @@ class ListenerCoverage:
             return "another node advertises the same address, as before the restart"
         if ListenerStage.OWN_LISTENER not in result.passed:
             return f"{result.stages[ListenerStage.OWN_LISTENER]}, and no pass was recorded before the restart"
-        if not result.has_responded:
-            return explain_silence(result)
-        return find_doubtful_port(self._old_terms.get(name), result)
+        return None if result.has_responded else explain_silence(result)
 
     def _note_certificate(self, result: ProbeResult) -> None:
         if ListenerStage.NAMES not in result.stages:

@@ -11,7 +11,7 @@ from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResu
 from kafkaupgrade.rollout.endings.gaps import LIMITS_PAGE
 from kafkaupgrade.rollout.verification import authentication, listener_check
 from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
-from tests.unit.kafkaupgrade.clusters import build_cluster, configure
+from tests.unit.kafkaupgrade.clusters import build_cluster, configure, stop, with_topic_configs
 
 PLAINTEXT = {"protocol": "PLAINTEXT"}
 TLS = {"protocol": "SSL", "issuer": "CN=a"}
@@ -114,6 +114,17 @@ def test_what_may_be_intended_is_only_named_before_the_limits(cluster, change, b
     assert ("APPS" in cluster.list_events("restarted")[0].message) == is_verified
 
 
+def bind_other_listener(cluster):
+    for node_id in cluster.facts.brokers:
+        values = {
+            "listeners": "CONTROLLER://:9093,PLAINTEXT://:9092,APPS://:9094,OTHER://:9095",
+            "advertised.listeners": f"PLAINTEXT://b{node_id}:9092,OTHER://internal{node_id}:9095",
+            "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,APPS:SASL_PLAINTEXT,"
+            "OTHER:SASL_PLAINTEXT",
+        }
+        cluster.facts = configure(cluster.facts, node_id, values)
+
+
 def list_printed_gaps(ending):
     return [item.text for section in ending.sections if section.title == "Not verified" for item in section.items]
 
@@ -183,14 +194,7 @@ def test_accepted_change_excuses_a_rejection_only_if_it_requires_a_certificate(
 
 @pytest.mark.parametrize(("old_port", "kind"), [(9094, "failed"), (9095, "held")], ids=["mistake", "router"])
 def test_port_of_another_sasl_listener_stops_the_run_only_if_it_is_new(cluster, change, old_port, kind):
-    for node_id in cluster.facts.brokers:
-        values = {
-            "listeners": "CONTROLLER://:9093,PLAINTEXT://:9092,APPS://:9094,OTHER://:9095",
-            "advertised.listeners": f"PLAINTEXT://b{node_id}:9092,OTHER://internal{node_id}:9095",
-            "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,APPS:SASL_PLAINTEXT,"
-            "OTHER:SASL_PLAINTEXT",
-        }
-        cluster.facts = configure(cluster.facts, node_id, values)
+    bind_other_listener(cluster)
     change({**SASL, "port": old_port}, {**SASL, "port": 9095})
 
     ending = cluster.apply()
@@ -199,3 +203,53 @@ def test_port_of_another_sasl_listener_stops_the_run_only_if_it_is_new(cluster, 
     assert ("the port that listener OTHER binds" in str(ending.fields["seen"])) == (kind == "failed")
     (offer,) = [event for event in cluster.events if "verify" in event.fields]
     assert ("--connect-to b3:9095=b3:9095" in str(offer.sections)) == (old_port == 9095)
+
+
+def test_doubtful_port_stays_listed_after_a_restart_for_another_goal(cluster, change):
+    bind_other_listener(cluster)
+    change(SASL, {**SASL, "port": 9095})
+    accept = ["change=advertised.listeners"]
+    cluster.apply(accept=accept, max_nodes=1)
+
+    ending = cluster.apply("4.3", accept=accept, replan=True, max_nodes=1)
+
+    assert cluster.restarted_ids == [2, 2]
+    assert "the port that listener OTHER binds" in str(ending.fields["notVerified"])
+
+
+def test_loss_of_a_postponed_restart_stays_listed(cluster, change):
+    cluster.facts = build_cluster("3.9", brokers=(1, 2, 3))
+    change(MUTUAL, {**MUTUAL, "authorities": ["CN=a"]})
+    restart = cluster.restart
+    cluster.restart = lambda request: None
+    cluster.apply()
+    cluster.restart = restart
+    cluster.facts = with_topic_configs(cluster.facts, a={"segment.bytes": "100"})
+
+    ending = cluster.apply(replan=True, accept=["edit=segment.bytes"], max_nodes=1)
+
+    assert cluster.restarted_ids == [2, 2]
+    assert 'no longer lists CA "CN=b"' in str(ending.fields["notVerified"])
+
+
+def test_check_is_offered_for_a_broker_that_is_down(cluster, change):
+    change(TLS, TLS)
+    cluster.facts = stop(cluster.facts, 3)
+
+    cluster.apply(confirm=lambda _: False)
+
+    (offer,) = [event for event in cluster.events if "verify" in event.fields]
+    assert offer.sections[0].items[0].text == "APPS: on node 3, it cannot be tried while the node is down."
+
+
+def test_no_check_is_offered_for_the_inter_broker_listener_of_a_broker_that_is_down(cluster, change):
+    change(TLS, TLS)
+    for node_id in (1, 2):
+        cluster.facts = configure(cluster.facts, node_id, {"inter.broker.listener.name": "APPS"})
+    cluster.facts = stop(cluster.facts, 3)
+    questions = []
+
+    cluster.apply(confirm=questions.append)
+
+    assert questions
+    assert not any("verify" in event.fields for event in cluster.events)
