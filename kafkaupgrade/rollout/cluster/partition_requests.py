@@ -17,6 +17,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.elect_leaders_request import TopicPartitions
 from kafkaproto.messages.offset_for_leader_epoch_request import OffsetForLeaderPartition, OffsetForLeaderTopic
+from kafkaproto.messages.offset_for_leader_epoch_response import EpochEndOffset
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.unknown import Unknown
@@ -123,8 +124,8 @@ async def read_end_offsets(
 
 async def read_epoch_ends(
     connection: Connection, epochs: Mapping[PartitionKey, int], deadline: float
-) -> dict[PartitionKey, int]:
-    """Ask the leader where each partition's log ends for this leader epoch, if it knows. Raises ``ClientError``."""
+) -> dict[PartitionKey, EpochEndOffset]:
+    """Ask the leader where each partition's log ends for this leader epoch. Raises ``ClientError``."""
     topics = [
         OffsetForLeaderTopic(
             topic=topic,
@@ -137,12 +138,7 @@ async def read_epoch_ends(
     ]
     request = OffsetForLeaderEpochRequest(replica_id=CONSUMER_ID, topics=topics)
     response = await connection.request(request, OffsetForLeaderEpochResponse, deadline)
-    return {
-        PartitionKey(topic.topic, end.partition): end.end_offset
-        for topic in response.topics
-        for end in topic.partitions
-        if not end.error_code and end.end_offset >= 0
-    }
+    return {PartitionKey(topic.topic, end.partition): end for topic in response.topics for end in topic.partitions}
 
 
 async def elect_preferred(

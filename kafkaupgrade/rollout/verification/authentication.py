@@ -6,6 +6,8 @@ import shlex
 from collections.abc import Collection, Sequence
 from functools import partial
 
+import trio
+
 from kafkaproto.config.precedence import name_inter_broker_listener
 from kafkaproto.constants import SecurityProtocol
 from kafkaproto.protocol.addresses import AddressMap
@@ -24,6 +26,8 @@ from kafkaupgrade.text.document import Item, Section
 from kafkaupgrade.text.remedies import run_gate
 from kafkaupgrade.text.wording import format_names
 
+_MAX_BROKERS_AT_ONCE = 16
+"""Keeps the sockets below the usual limits of open files."""
 _DOWN = "it cannot be tried while the node is down"
 
 
@@ -103,8 +107,9 @@ async def offer_operator_check(context: RunContext, situation: Situation, node_i
 async def _find_unverified(context: RunContext, situation: Situation, members: Sequence[Member]) -> dict[str, str]:
     """Return the first reason for each such listener. Brokers may differ, as during a rotation of a CA."""
     running = [member for member in members if not member.has_down_role]
+    limiter = trio.CapacityLimiter(_MAX_BROKERS_AT_ONCE)
     with context.clock.wait("Trying the brokers' listeners."):
-        reasons_of_members = await run_for_each(partial(_explain_listeners, context), running)
+        reasons_of_members = await run_for_each(partial(_explain_listeners, context, limiter), running)
     reasons: dict[str, str] = {}
     for member, own_reasons in zip(running, reasons_of_members, strict=True):
         for name, reason in own_reasons.items():
@@ -119,9 +124,10 @@ async def _find_unverified(context: RunContext, situation: Situation, members: S
     return reasons
 
 
-async def _explain_listeners(context: RunContext, member: Member) -> dict[str, str]:
+async def _explain_listeners(context: RunContext, limiter: trio.CapacityLimiter, member: Member) -> dict[str, str]:
     """Return why the authentication cannot be verified, for each such listener of a running broker."""
-    results = await probe_listeners(context.inputs, _list_secured_client_listeners(member, member))
+    async with limiter:
+        results = await probe_listeners(context.inputs, _list_secured_client_listeners(member, member))
     reasons = {}
     for name, result in results.items():
         if reason := _explain_unverified(context, member, result) or _explain_other_clients(result):

@@ -84,7 +84,7 @@ class CoordinatorCheck(Check[CoordinatorRecord]):
             self._coverage.add_gap(COORDINATORS, "the broker cannot be asked from here")
             return
         if COORDINATORS in context.acceptances.risks:
-            self._coverage.add_gap(COORDINATORS, "that risk was accepted")
+            self._coverage.add_gap(COORDINATORS, "that risk was accepted", is_lasting=True)
             return
         attempt = partial(self._list_defects, broker)
         if reasons := await retry_check(
@@ -151,6 +151,6 @@ class CoordinatorCheck(Check[CoordinatorRecord]):
         elif OFFSETS_TOPIC in facts.topic_names:
             coverage.add_gap("the group coordinator", f"the broker leads no partition of {OFFSETS_TOPIC}")
         for reason in self._successor_gaps:
-            coverage.add_gap("the groups that other brokers have taken over", reason)
+            coverage.add_gap("the groups that other brokers have taken over", reason, is_lasting=True)
         if TRANSACTIONS_TOPIC in facts.topic_names:
             coverage.add_gap("the loading of transaction state", Limit.TRANSACTION_LOADING.reason)

@@ -84,9 +84,13 @@ async def compare_end_offsets(
         # Producers may have filled an emptied log beyond its earlier end, but not in the earlier leader epoch.
         epochs = {key: end["leader_epoch"] for key, end in earlier.items() if end["leader_epoch"] >= 0}
         try:
-            epoch_ends = await read_epoch_ends(connection, epochs, deadline)
+            epoch_results = await read_epoch_ends(connection, epochs, deadline)
         except UnsupportedByServerError:
-            epoch_ends = {}
+            epoch_results = {}
+    epoch_errors = {key: end.error_code for key, end in epoch_results.items() if end.error_code}
+    epoch_ends = {
+        key: end.end_offset for key, end in epoch_results.items() if not end.error_code and end.end_offset >= 0
+    }
 
     losses = {}
     unread = []
@@ -98,6 +102,9 @@ async def compare_end_offsets(
             unread.append(f"The end offset of partition {key} cannot be read: {cause}.")
         elif (offset := min(result.offset, epoch_ends.get(key, result.offset))) < end["offset"]:
             losses[key] = f"The end offset of partition {key} fell from {end['offset']} to {offset}."
+        elif key in epoch_errors:
+            cause = f"OffsetForLeaderEpoch returned {error_name(epoch_errors[key])}"
+            unread.append(f"The earlier end of partition {key} cannot be read: {cause}.")
         elif key not in epoch_ends and result.offset > end["offset"]:
             gap = _UNKNOWN_EPOCH_END
     return OffsetComparison(losses, unread, gap)

@@ -63,7 +63,7 @@ class ListenerCheck(Check[ListenerRecord]):
         if reasons := await retry_check(self._context, self._try, _ACTIVITY, self._node_id, self._node.on_round):
             raise self._build_failure(reasons)
         if not self._old_stages:
-            self._coverage.add_gap(self.name, "that needs CLUSTER_ACTION or DESCRIBE_CONFIGS")
+            self._coverage.add_gap(self.name, "that needs CLUSTER_ACTION or DESCRIBE_CONFIGS", is_lasting=True)
         else:
             assert self._member is not None
             ListenerCoverage(self._node, self.before, self._judged_names).note_results(self._member, self._results)

@@ -32,12 +32,14 @@ class ListenerCoverage:
 
     def note_results(self, member: Member, results: Mapping[str, ProbeResult]) -> None:
         """List each listener as verified or as a gap, and warn of each change of trust."""
+        for name in self._old_stages:
+            if name not in results:
+                self._coverage.add_gap(f"the clients of listener {name}", "it is gone", is_lasting=True)
         verified = {}
         for name, result in results.items():
             self._note_changes(result)
             if reason := self._explain_omission(result):
-                is_accepted = name in self._old_stages and name not in self._judged_names
-                self._coverage.add_gap(f"listener {name}", reason, is_lasting=is_accepted)
+                self._coverage.add_gap(f"listener {name}", reason, is_lasting=name in self._old_stages)
             elif doubt := find_doubtful_port(self._old_terms.get(name), result):
                 self._coverage.add_gap(f"listener {name}", doubt, is_lasting=True)
             else:

@@ -5,6 +5,7 @@ import pytest
 from kafkaproto.client import ClientError
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaupgrade.facts.goal import Goal
 from kafkaupgrade.inspection.coordinators import read_coordinators
 from kafkaupgrade.rollout.verification import coordinator_check
 from tests.unit.kafkaupgrade.rollout.serving_cluster import (
@@ -105,3 +106,14 @@ async def test_successors_are_not_verified_if_the_broker_could_not_be_asked_befo
     assert (
         "On node 2, the groups that other brokers have taken over: the broker could not be asked before the restart."
     ) in ending.fields["notVerified"]
+
+
+@virtually
+async def test_an_accepted_failure_stays_listed_after_a_restart_for_another_goal(tmp_path):
+    async with serve(tmp_path, OFFSETS) as cluster:
+        fail_groups(cluster, ErrorCode.NOT_COORDINATOR, lambda node_id: cluster.restarted_ids and node_id == 3)
+        await cluster.apply(accept=["risk=coordinators"], max_nodes=1, **QUICK)
+        ending = await cluster.apply(goal=Goal(release_version="4.3"), replan=True, max_nodes=1, **QUICK)
+
+    assert cluster.restarted_ids == [2, 2]
+    assert "On node 2, coordinators: that risk was accepted." in ending.fields["notVerified"]

@@ -35,7 +35,7 @@ def change_directory(cluster, **fields):
     cluster.on_start = on_start
 
 
-def serve_offsets(cluster, *, before, after, end_of_epoch=None):
+def serve_offsets(cluster, *, before, after, end_of_epoch=None, epoch_errors=()):
     """Give each partition these end offsets before and after the first restart."""
 
     def set_latest(_, response):
@@ -47,6 +47,8 @@ def serve_offsets(cluster, *, before, after, end_of_epoch=None):
         for topic in response.topics:
             for partition in topic.partitions:
                 partition.end_offset = after if end_of_epoch is None else end_of_epoch
+                if epoch_errors:
+                    partition.error_code = epoch_errors.pop()
 
     cluster.edit(ApiKey.LIST_OFFSETS, set_latest)
     cluster.edit(ApiKey.OFFSET_FOR_LEADER_EPOCH, set_end_of_epoch)
@@ -99,6 +101,16 @@ async def test_a_grown_log_is_not_verified_without_the_end_of_its_earlier_epoch(
 
     assert ending.kind == "completed"
     assert "end offsets: new records could hide a loss" in str(ending.fields["notVerified"])
+
+
+@virtually
+async def test_an_error_for_the_earlier_epoch_is_retried_and_hides_no_loss(tmp_path):
+    error_codes = [int(ErrorCode.NOT_LEADER_OR_FOLLOWER)]
+    async with serve(tmp_path, SINGLE) as cluster:
+        serve_offsets(cluster, before=100, after=500, end_of_epoch=0, epoch_errors=error_codes)
+
+        check_stopped_at_first(cluster, await cluster.apply(accept=[OUTAGE], **QUICK), f"data-loss={FIRST}")
+    assert error_codes == []
 
 
 @virtually

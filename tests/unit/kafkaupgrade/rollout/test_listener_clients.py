@@ -253,3 +253,22 @@ def test_no_check_is_offered_for_the_inter_broker_listener_of_a_broker_that_is_d
 
     assert questions
     assert not any("verify" in event.fields for event in cluster.events)
+
+
+def test_listener_whose_removal_is_accepted_is_listed(cluster, change):
+    change(TLS, None)
+
+    ending = cluster.apply(accept=["listener=APPS"])
+
+    assert "the clients of listener APPS: it is gone" in str(ending.fields["notVerified"])
+
+
+def test_listener_that_was_not_compared_stays_listed_after_a_further_restart(cluster, change):
+    change(UNTRUSTING, UNTRUSTING)
+    cluster.apply(max_nodes=1)
+    change(MUTUAL, MUTUAL)
+
+    ending = cluster.apply("4.3", replan=True, max_nodes=1)
+
+    assert cluster.restarted_ids == [2, 2]
+    assert "listener APPS: it does not accept" in str(ending.fields["notVerified"])
