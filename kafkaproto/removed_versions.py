@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.errors import DecodeError, UnknownMessageError
 from kafkaproto.protocol.frames import peek
+from kafkaproto.protocol.releases import RELEASES, release_facts
 from kafkaproto.schema.directories import data_directory
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.schema.versions import NO_VERSIONS, Versions
@@ -44,6 +45,16 @@ def is_removed(api_key: int | None, version: int | None) -> bool:
     if api_key is None or version in api_versions(SchemaSet.bundled(), api_key):
         return False
     return version in api_versions(removed_schemas(), api_key)
+
+
+@lru_cache(maxsize=1024)
+def find_rejecting_release(api_key: int | None, version: int | None) -> str | None:
+    """Return the first release for which a client with this version is too old, if there is one."""
+    for release in RELEASES:
+        api = None if api_key is None else release_facts(release).apis.get(api_key)
+        if api is not None and version in api.rejected_versions:
+            return release
+    return None
 
 
 @lru_cache(maxsize=1024)

@@ -46,6 +46,14 @@ class ApiFacts(NamedTuple):
     cluster_action: bool
     """Kafka's ``ApiKeys.clusterAction``, which marks the APIs that nodes use among themselves."""
 
+    @property
+    def rejected_versions(self) -> range:
+        """The versions of clients that are too old. Kafka's deprecation flag is also on many that it has kept.
+
+        An API that was removed altogether has none, since only nodes in ZooKeeper mode sent it.
+        """
+        return range(self.min)
+
 
 class MetadataVersionFacts(NamedTuple):
     """A level of metadata.version. ``version`` is its name, such as ``3.7-IV0``."""

@@ -16,7 +16,7 @@ from kafkaproto.captures.formatter import ExchangeFormatter
 from kafkaproto.captures.pcap_reader import new_tuple
 from kafkaproto.explanation.table import Line, Segment
 from kafkaproto.jsonform import JsonValue
-from kafkaproto.removed_versions import LABEL, is_removed
+from kafkaproto.removed_versions import LABEL, find_rejecting_release, is_removed
 
 API_WIDTH = 24
 """The width of the API column, which fits nearly every API name with its version."""
@@ -136,7 +136,7 @@ def exchange_object(
 
 
 class OutdatedClients:
-    """Counts, per client, the requests with API versions that Kafka 4.0 removed."""
+    """Counts, per client, the requests with API versions that Kafka has removed."""
 
     # Clients choose their own ids, so these limits bound the memory.
     _MAX_CLIENTS = 10_000
@@ -145,11 +145,14 @@ class OutdatedClients:
     def __init__(self, formatter: ExchangeFormatter) -> None:
         self._formatter = formatter
         self._counts: dict[str, Counter[str]] = {}
+        self._releases: set[str] = set()
 
     def add(self, connection: CapturedConnection, exchange: Exchange) -> None:
-        """Count the request if its API version was removed."""
-        if not is_removed(exchange.api_key, exchange.version):
+        """Count the request if a release rejects a client for its API version."""
+        release = find_rejecting_release(exchange.api_key, exchange.version)
+        if release is None:
             return
+        self._releases.add(release)
 
         client_id = _truncate(exchange.client_id or "", self._MAX_CLIENT_ID_LENGTH)
         client = f"client id {client_id!r}"
@@ -165,7 +168,8 @@ class OutdatedClients:
     def summary(self) -> Iterator[str]:
         """Yield a heading and a line per outdated client, or nothing if there is no such client."""
         if self._counts:
-            yield f"These clients use API versions {LABEL}, and will fail after an upgrade:"
+            releases = " or ".join(sorted(self._releases))
+            yield f"These clients use API versions removed in Kafka {releases}, and will fail after an upgrade:"
         for client, counts in self._counts.items():
             usage = ", ".join(f"{api_version} ({count}×)" for api_version, count in counts.items())
             yield f"  {client}: {usage}"
