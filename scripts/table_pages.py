@@ -12,6 +12,7 @@ from kafkaproto.client.blocking import AdminClient
 from kafkaproto.protocol.releases import known_metadata_versions
 from kafkaupgrade.checks.patches import PATCH_DEFECTS
 from kafkaupgrade.checks.rule_sets import list_all_rules
+from kafkaupgrade.checks.shared_configs import SHARED_CONFIGS
 from mockcontroller.options.faults import PARAMETERS
 from mockcontroller.options.scenario import list_scenarios
 from scripts.pages import REFERENCE, render_table, replace_generated_part
@@ -89,6 +90,11 @@ def _render_patch_defects() -> str:
     return render_table(("Fixed in", "Defect", "No fix in"), rows)
 
 
+def _render_shared_configs() -> str:
+    rows = [(f"`{config.name}`", config.readers, config.cost or "", config.effect) for config in SHARED_CONFIGS]
+    return "\n## Shared configs\n\n" + render_table(("Config", "Must agree on", "At risk", "Effect"), rows)
+
+
 def _render_rules() -> str:
     sections = [f"\n### `{rule.name}`\n\n{rule.reason}\n\nSource: {rule.source}\n" for rule in list_all_rules()]
-    return "\n## Rules\n" + "".join(sections)
+    return _render_shared_configs() + "\n## Rules\n" + "".join(sections)

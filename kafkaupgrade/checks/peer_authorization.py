@@ -20,7 +20,7 @@ from kafkaupgrade.facts.unknown import Unknown
 
 AUTHORIZER = "authorizer.class.name"
 SUPER_USERS = "super.users"
-_ALLOW_EVERYONE = "allow.everyone.if.no.acl.found"
+ALLOW_EVERYONE = "allow.everyone.if.no.acl.found"
 _STANDARD_AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 
@@ -44,7 +44,7 @@ class AuthorizerSettings(NamedTuple):
     def read(cls, properties: Properties) -> AuthorizerSettings:
         """Read the settings from a node's configs."""
         users_text = read_setting(properties, SUPER_USERS)
-        flag_text = read_setting(properties, _ALLOW_EVERYONE)
+        flag_text = read_setting(properties, ALLOW_EVERYONE)
         return cls(
             class_name=read_setting(properties, AUTHORIZER),
             super_users=users_text if isinstance(users_text, Unknown) else _parse_super_users(users_text),
@@ -61,7 +61,7 @@ def iter_restrictions(running: Properties, written: Properties) -> Iterator[str]
     """Yield the name of each setting that a file is seen to change in a way that may take a permission away."""
     if read_setting(running, AUTHORIZER) != read_setting(written, AUTHORIZER):
         yield AUTHORIZER
-    for name in (SUPER_USERS, _ALLOW_EVERYONE):
+    for name in (SUPER_USERS, ALLOW_EVERYONE):
         running_value = running.get(name)
         is_removed = running_value is not None and name not in written
         is_edited = isinstance(running_value, str) and running_value != written.get(name)

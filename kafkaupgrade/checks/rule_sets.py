@@ -14,6 +14,7 @@ from kafkaupgrade.checks.rules import (
     binaries,
     clients,
     completeness,
+    config_agreement,
     config_overrides,
     configs,
     conversion,
@@ -132,6 +133,7 @@ _STATE_RULES = (
     replicas.no_reassignment_is_running,
     replicas.shutdown_is_controlled,
     partitions.min_isr_can_be_met,
+    config_agreement.shared_configs_agree,
     completeness.releases_are_known,
 )
 _UPGRADE_RULES = (

@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from functools import partial
 
+from confluent_kafka.admin import AdminClient, NewTopic
 from javaproperties import dumps
 
 from kafkaproto.client import ClientConfig
@@ -17,7 +18,7 @@ from tests.releases import NEWEST_RELEASE
 from .node import BROKER, COMBINED, CONTROLLER
 from .planner import ask_to_stop, request_report
 from .polling import eventually, poll
-from .security import AUTHORIZER
+from .security import AUTHORIZER, allow
 from .upgrade import under_load
 
 _SCRAM = "SCRAM-SHA-256"
@@ -25,7 +26,7 @@ _OPERATOR_SCRAM = "SCRAM-SHA-512"
 _PASSWORD = "not-for-reports"
 _ELECTION_S = 20
 """Long enough for several elections."""
-_PLAIN_USERS = ("quorum", "replica", "ops")
+_PLAIN_USERS = ("quorum", "replica", "ops", "guest")
 
 
 def _write_next_files(cluster, changes=()):
@@ -75,8 +76,8 @@ def _format_plain_jaas_config(own_user):
     return format_jaas_config("plain.Plain", options=f'username="{own_user}" password="{_PASSWORD}" {accepted}')
 
 
-def _boot_with_plain(cluster, release):
-    """Start three combined nodes, which connect to controllers as "quorum" and to brokers as "replica"."""
+def _configure_plain(cluster):
+    """Let the nodes connect to controllers as "quorum" and to brokers as "replica"."""
     cluster.settings |= {
         "listener.security.protocol.map": "CONTROLLER:SASL_PLAINTEXT,CLIENT:SASL_PLAINTEXT",
         "sasl.enabled.mechanisms": "PLAIN",
@@ -88,6 +89,10 @@ def _boot_with_plain(cluster, release):
     properties, _ = _authenticate_clients(cluster, "PLAIN", "ops")
     cluster.controller_config = ClientConfig.from_properties(properties)
     cluster.planner_credentials = cluster.broker_credentials
+
+
+def _boot_with_plain(cluster, release):
+    _configure_plain(cluster)
     cluster.boot(release, dict.fromkeys((1, 2, 3), COMBINED))
 
 
@@ -224,7 +229,45 @@ def check_credential(cluster, release):
     assert follower_id not in cluster.probe.read_partitions()["orders"].isr
 
 
-_CHECKS = {"authorizer": check_authorizer, "voters": check_voters_without_super_users, "credential": check_credential}
+def check_controller_configs(cluster, release):
+    """A controller without the broker's configs lets anyone delete a topic, until it gets them as the plan advises."""
+    _configure_plain(cluster)
+    shared = AUTHORIZER | {"super.users": "User:ops;User:replica", "num.partitions": "2"}
+    cluster.define(release, {1: CONTROLLER, 2: BROKER}, settings={2: shared})
+    cluster.start_all()
+    assert _create_and_delete_as_guest(cluster, "before") == (1, True)
+
+    report = request_report(cluster, "check")
+    assert report["outcome"] == "passed"
+    assert all(text in str(report["warnings"]) for text in ("none on controller 1", "num.partitions")), report
+    report = _request_restart_plan(cluster, *_write_next_files(cluster))
+    principals = re.search(r"principals \((.*?)\)", str(report["warnings"]))[1]
+
+    cluster.nodes[1].change(properties=shared | {"super.users": f"{shared['super.users']};{principals}"})
+    assert _request_restart_plan(cluster, *_write_next_files(cluster))["ready"]
+    cluster.restart(1)
+    assert _create_and_delete_as_guest(cluster, "after") == (2, False)
+    allow(cluster, "guest", "--topic", "after", "--operation", "Read")
+    assert "differ" not in str(request_report(cluster, "check")["warnings"])
+
+
+def _create_and_delete_as_guest(cluster, topic):
+    """Return the default number of partitions, and whether a user without ACLs can delete the topic."""
+    admin = cluster.topics.make_admin()
+    admin.create_topics([NewTopic(topic)])[topic].result()
+    partitions = eventually(lambda: admin.list_topics(topic, timeout=10).topics[topic].partitions, "it has partitions")
+    guest = AdminClient(cluster.topics.make_client_config() | {"sasl.username": "guest"})
+    error = guest.delete_topics([topic])[topic].exception()
+    assert error is None or "TOPIC_AUTHORIZATION_FAILED" in str(error)
+    return len(partitions), error is None
+
+
+_CHECKS = {
+    "authorizer": check_authorizer,
+    "controller": check_controller_configs,
+    "voters": check_voters_without_super_users,
+    "credential": check_credential,
+}
 PEER_CHECKS = {
     f"peer-{name}-{release}": partial(check, release=release)
     for name, check in _CHECKS.items()
