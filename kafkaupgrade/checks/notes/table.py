@@ -117,6 +117,13 @@ NOTICES: Mapping[str, Notice] = {
         role=Role.BROKER,
         only_if=request_logging.lacks_evidence,
     ),
+    "request-log-size": Notice(
+        "4.0",
+        "Even at INFO, a request log can fill the disk. Begin with minutes, and watch the disk.",
+        source="measured on 3.9.2",
+        role=Role.BROKER,
+        only_if=request_logging.lacks_evidence,
+    ),
     "old-client-log": Notice(
         "4.0",
         "Request logs and captures hold credentials.",
