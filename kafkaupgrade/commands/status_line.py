@@ -25,17 +25,21 @@ class StatusLine:
         self._line = ProgressLine("") if self.is_terminal else None
 
     def show(self, status: WaitStatus) -> None:
-        """Replace the line."""
-        if self._line is None:
-            return
+        """Replace the line by a wait."""
         node = "" if status.node_id is None else f"[node {status.node_id}] "
-        text = f"({status.format_times()}) {node}{visible(status.reason)}"
+        text = f"({status.format_times()}) {node}{status.reason}"
         if status.progress:
             text = f"{status.progress} | {text}"
+        self.show_text(text)
+
+    def show_text(self, text: str) -> None:
+        """Replace the line by this text."""
+        if self._line is None:
+            return
         with suppress(OSError):
             # A line that wraps could not be rewritten.
             columns = os.get_terminal_size(sys.stderr.fileno()).columns or _DEFAULT_COLUMNS
-            self._line.show(text[: columns - 1])
+            self._line.show(visible(text)[: columns - 1])
             self.is_shown = True
 
     def erase(self) -> None:

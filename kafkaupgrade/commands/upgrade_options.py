@@ -282,10 +282,10 @@ def _read_evidence(paths: list[str] | None, release_version: str | None) -> Clie
         return None
     if release_version is None:
         raise ToolError("--client-evidence needs --release-version")
-    from kafkaupgrade.inspection.client_evidence import read_client_evidence
+    from kafkaupgrade.commands.evidence_progress import read_evidence
 
     try:
-        return read_client_evidence(paths, release_version)
+        return read_evidence(paths, release_version)
     except ToolError as error:
         raise ToolError(f"--client-evidence {error}") from None
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from enum import StrEnum
 from typing import NamedTuple
 
@@ -27,19 +27,29 @@ class ApiVersion(NamedTuple):
 
 
 def list_rejected_versions(release: str) -> frozenset[ApiVersion]:
-    """Return the versions that are too old for a release. Kafka's deprecation flag is also on many that it kept.
-
-    The APIs that were removed altogether are left out, since only nodes in ZooKeeper mode sent them.
-    """
+    """Return the versions that are too old for a release."""
     if not is_since(release, RELEASES[0]):
         return frozenset()
     apis = release_facts(release).apis.values()
-    return frozenset(ApiVersion(api.key, version) for api in apis for version in range(api.min))
+    return frozenset(ApiVersion(api.key, version) for api in apis for version in api.rejected_versions)
 
 
 def sort_times(times: Iterable[datetime | None]) -> list[datetime]:
     """Sort the known times. Log4j writes no time zone by default, and such a time counts as UTC here."""
-    return sorted(filter(None, times), key=lambda time: time.replace(tzinfo=time.tzinfo or UTC))
+    return sorted(filter(None, times), key=_assume_zone)
+
+
+def is_later(time: datetime | None, other: datetime | None, by: timedelta = timedelta()) -> bool:
+    """Compare two times like `sort_times`. Any known time is later than an unknown one."""
+    if time is None or other is None:
+        return time is not None
+    if time.tzinfo is other.tzinfo:
+        return time - other > by
+    return _assume_zone(time) - _assume_zone(other) > by
+
+
+def _assume_zone(time: datetime) -> datetime:
+    return time.replace(tzinfo=time.tzinfo or UTC)
 
 
 class Period(NamedTuple):
@@ -69,12 +79,26 @@ class RejectedClient:
     last_seen: datetime | None
     omits_names: bool = False
     """Whether it has further hosts, topics or groups, beyond the limit of a report."""
+    is_id_known: bool = True
+    """A broker's error has no client id. Such a row has an empty one, and stands for all clients of its host."""
+    has_failed: bool = False
+    """Whether a broker has already rejected it."""
+
+    @property
+    def label(self) -> str:
+        """The client id for a report, or what stands in its place."""
+        if self.client_id is None:
+            return "(others)"
+        if not self.is_id_known:
+            return f"(unknown at {self.hosts[0]})" if self.hosts else "(unknown)"
+        return self.client_id or "(empty)"
 
 
 class EvidenceKind(StrEnum):
     """The format of a file."""
 
     REQUEST_LOG = "request log"
+    SERVER_LOG = "server log"
     CAPTURE = "capture"
 
 
@@ -87,6 +111,8 @@ class EvidenceFile(NamedTuple):
     period: Period | None
     gaps: tuple[str, ...]
     """The reasons why it may hide a rejected request."""
+    omission: str | None = None
+    """The rotated siblings that were not passed, if they leave the evidence complete."""
 
 
 @dataclass(frozen=True, slots=True)

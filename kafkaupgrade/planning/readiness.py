@@ -15,6 +15,7 @@ from kafkaupgrade.checks.findings import Finding, Severity
 from kafkaupgrade.checks.rule_sets import DEFECT_RULES
 from kafkaupgrade.checks.rules import (
     binaries,
+    clients,
     configs,
     features,
     quorum,
@@ -117,7 +118,8 @@ def _select_list(triage: Triage, finding: Finding) -> list[Finding]:
         return triage.work if is_resolved else triage.problems
     if finding.is_from(*_HEALTH_RULES):
         return triage.problems
-    if finding.is_choice and triage.steps:
+    # Upgraded brokers reject a client even if no step remains.
+    if finding.is_choice and (triage.steps or finding.is_from(clients.clients_are_accepted)):
         return triage.decisions
     if _is_announced_outage(finding, triage.steps):
         return triage.outages

@@ -11,7 +11,6 @@ from kafkaupgrade.facts.outcome import Outcome
 from kafkaupgrade.text import document
 from kafkaupgrade.text.document import Item, Section
 from kafkaupgrade.text.wording import (
-    format_client_id,
     format_count,
     format_list,
     format_names,
@@ -62,6 +61,7 @@ def render_json(evidence: ClientEvidence) -> dict[str, Any]:
         "clients": list(map(_render_client, evidence.clients)),
         "files": list(map(_render_file, evidence.files)),
         "notChecked": _list_not_checked(evidence),
+        "leftOut": _list_omissions(evidence),
     }
 
 
@@ -91,6 +91,7 @@ def _build_sections(evidence: ClientEvidence) -> list[Section]:
     sections = [
         Section("Clients", rows=[client_header, *client_rows] if client_rows else []),
         Section("Not checked", list(map(Item, _list_not_checked(evidence)))),
+        Section("Left out", list(map(Item, _list_omissions(evidence)))),
         Section("Files", rows=[("FILE", "KIND", "FROM", "TO"), *file_rows] if file_rows else []),
     ]
     return [section for section in sections if section.items or section.rows]
@@ -100,7 +101,7 @@ def _build_client_row(client: RejectedClient) -> Sequence[str]:
     resources = {"topic": client.topics, "group": client.groups}
     phrases = [format_names(noun, names, _MAX_NAMES_IN_CELL) for noun, names in resources.items() if names]
     return (
-        format_client_id(client.client_id),
+        client.label,
         client.principal or _UNKNOWN,
         format_list(client.hosts, _MAX_NAMES_IN_CELL) or _UNKNOWN,
         ", ".join(map(str, client.api_versions)),
@@ -118,9 +119,14 @@ def _list_not_checked(evidence: ClientEvidence) -> list[str]:
     return [f"{file.name}: {'; '.join(file.gaps)}." for file in evidence.files if file.gaps]
 
 
+def _list_omissions(evidence: ClientEvidence) -> list[str]:
+    return [f"{file.name}: {file.omission}." for file in evidence.files if file.omission]
+
+
 def _render_client(client: RejectedClient) -> dict[str, object]:
     return {
         "clientId": client.client_id,
+        "clientIdKnown": client.is_id_known,
         "principal": client.principal,
         "hosts": list(client.hosts),
         "apiVersions": [

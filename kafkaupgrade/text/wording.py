@@ -25,13 +25,6 @@ def format_list(names: Sequence[str], limit: int) -> str:
     return name_list
 
 
-def format_client_id(client_id: str | None) -> str:
-    """Format the id of a rejected client, which may be empty, or ``None`` for all further clients."""
-    if client_id is None:
-        return "(others)"
-    return client_id or "(empty)"
-
-
 def format_time(time: datetime) -> str:
     """Format a time to the second, with its zone if it has one."""
     return f"{time:%Y-%m-%d %H:%M:%S %Z}".rstrip()

@@ -9,15 +9,18 @@ import json
 import os
 import re
 import shlex
+import socket
+import struct
 import subprocess
 from contextlib import contextmanager
 from functools import partial
 
 from kafkaproto.kraft.binaries.distribution import KafkaDistribution
+from kafkaproto.protocol.api_keys import ApiKey
 
 from . import old_clients
 from .node import COMBINED, VERSIONS
-from .planner import BLOCKED, INCOMPLETE, request_plan, run_planner
+from .planner import BLOCKED, INCOMPLETE, PASSED, request_plan, run_planner
 from .polling import eventually
 
 _REJECTED = {"java-0.10.2.2", "kafka-python-2.0.2-pinned", "sarama-1.38.0"}
@@ -75,6 +78,40 @@ def check_clients(cluster, release):
     assert old_clients.find_failing(cluster, commands) == _REJECTED | {_AHEAD}
 
 
+def check_rejections(cluster, release):
+    """An upgraded broker's output names the clients that it rejects, but none whose version is too new."""
+    [node] = cluster.define(release, {1: COMBINED})
+    node.jvm_options = ["-Dorg.slf4j.simpleLogger.log.kafka.request.logger=debug"]
+    cluster.start_all()
+    _send_until_closed(node, "too-new", [(ApiKey.LIST_OFFSETS, 99)])
+    node.wait_for_log("unsupported version 99")
+    assert _report(cluster, node.log_file, PASSED)["clients"] == []
+
+    _send_until_closed(node, "unnamed", [(ApiKey.LIST_OFFSETS, 0)])
+    _send_until_closed(node, "named", [(ApiKey.API_VERSIONS, 0), (ApiKey.PRODUCE, 2)])
+    node.wait_for_log("unsupported version 2")
+    report = _report(cluster, node.log_file, BLOCKED)
+    rows = [(row["clientId"], row["hosts"], row["apiVersions"][0]["api"]) for row in report["clients"]]
+    assert rows == [("", ["127.0.0.1"], "ListOffsets"), ("named", ["127.0.0.1"], "Produce")], rows
+    assert report["complete"]
+    assert request_plan(cluster, release, "--client-evidence", str(node.log_file))["readiness"] == "needs a decision"
+
+    request_log = cluster.directory / "kafka-request.log"
+    request_log.write_text("".join(re.findall(r"(?m)^.*Completed request:.*\n", node.log_file.read_text())))
+    assert "server.log*" in _report(cluster, request_log, INCOMPLETE)["notChecked"][0]
+
+
+def _send_until_closed(node, client_id, apis):
+    """Send requests without bodies, of which the broker rejects the last by its header."""
+    host, port = node.broker_address.split(":")
+    with socket.create_connection((host, int(port)), timeout=60) as connection:
+        for api_key, version in apis:
+            header = struct.pack(">hhih", api_key, version, 1, len(client_id)) + client_id.encode() + b"\0"
+            connection.sendall(struct.pack(">i", len(header)) + header)
+        while connection.recv(4096):
+            pass
+
+
 def _configure_log4j(cluster, release, request_log):
     """Return the JVM options that give a node Kafka's usual logging, which admin clients can change."""
     properties = cluster.directory / "log4j.properties"
@@ -113,3 +150,6 @@ def _verify_plan(cluster, request_log):
 
 
 CLIENT_CHECKS = {f"clients-{release}": partial(check_clients, release=release) for release in ("3.7", "3.9")}
+CLIENT_CHECKS |= {
+    f"clients-rejected-{release}": partial(check_rejections, release=release) for release in ("4.0", "4.4")
+}

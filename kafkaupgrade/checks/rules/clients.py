@@ -7,7 +7,7 @@ The docstring of a rule is output: reports quote it as the reason for the rule.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.kraft.controller_rules.release_changes import REMOVED_TOPIC_CONFIGS
@@ -15,11 +15,12 @@ from kafkaproto.kraft.metadata.configs import Resource
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule
 from kafkaupgrade.checks.notes import conditions
 from kafkaupgrade.checks.notes.notice import Role, Scope
+from kafkaupgrade.facts.client_evidence import RejectedClient
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.timestamps import LIMIT_CONFIG, LIMITING_RELEASE
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import format_client_id, format_names, format_period
+from kafkaupgrade.text.wording import format_names, format_period
 
 _MAX_NAMED = 5
 
@@ -30,13 +31,16 @@ def clients_are_accepted(situation: Situation) -> Iterator[Finding]:
     evidence = situation.goal.client_evidence
     # A source that hides the brokers still shows the release of the controllers.
     members = situation.broker_members or situation.members.values()
-    if evidence is None or not any(map(situation.needs_new_binaries, members)):
+    if evidence is None:
+        return
+    if not any(map(situation.needs_new_binaries, members)):
+        # Only a rollback serves such a client again, and a finalization rules that out.
+        if failed := [client for client in evidence.clients if client.has_failed]:
+            yield _report_clients("Brokers already reject", failed)
         return
 
     if evidence.clients:
-        names = format_names("client", (format_client_id(client.client_id) for client in evidence.clients), _MAX_NAMED)
-        advice = Advice.of("upgrade or reconfigure those first; `kafka-upgrade clients` lists their hosts and topics")
-        yield Finding(Severity.WARNING, f"Kafka {evidence.release} will reject {names}.", advice, is_choice=True)
+        yield _report_clients(f"Kafka {evidence.release} will reject", evidence.clients)
     elif evidence.has_requests:
         period = "" if evidence.period is None else f" {format_period(*evidence.period)}"
         text = f"The evidence{period} shows no client that Kafka {evidence.release} rejects. It misses idle clients."
@@ -44,6 +48,14 @@ def clients_are_accepted(situation: Situation) -> Iterator[Finding]:
     for file in evidence.files:
         for gap in file.gaps:
             yield report_unknown(f"the clients in {file.name}", Unknown(gap))
+        if file.omission is not None:
+            yield Finding(Severity.WARNING, f"The evidence has {file.name} without {file.omission}.")
+
+
+def _report_clients(statement: str, clients: Iterable[RejectedClient]) -> Finding:
+    names = format_names("client", (client.label for client in clients), _MAX_NAMED)
+    advice = Advice.of("upgrade or reconfigure those first; `kafka-upgrade clients` lists their hosts and topics")
+    return Finding(Severity.WARNING, f"{statement} {names}.", advice, is_choice=True)
 
 
 @rule(source="KIP-1030; measured on 3.7.2 and 3.9.2")

@@ -2,8 +2,10 @@
 
 * ``sources`` opens a file through its compression, and lists the members of an archive.
 * ``request_logs`` and ``captures`` find the rejected requests.
-* ``log_blocks`` divides a log into records, and ``log_records`` parses one.
-* ``sightings`` groups those requests by client.
+* ``log_blocks`` divides a log into records, ``quick_search`` removes most of them, and ``log_records`` parses one.
+* ``record_fragments`` and ``server_lines`` account for the remaining text.
+* ``sightings`` groups the requests by client, and ``rejections`` finds the clients of a broker's errors.
+* ``file_sets`` judges the files together, with their siblings from ``rotation``.
 
 The files hold credentials, so nothing is kept but the fields of a `RejectedClient`. The package is apart from
 ``planner``, whose imports take longer than reading a large log.

@@ -20,22 +20,24 @@ _OPENING = re.compile(rb' ?\{(?P<quote>[\\"]+)\w')
 
 
 def iter_blocks(source: Source) -> Iterator[bytes]:
-    """Yield the log in UTF-8, in blocks that do not split a record."""
+    """Yield the log in UTF-8 and with Unix line ends, in blocks that do not split a record."""
     rest = b""
     for chunk in _iter_chunks(source):
         block = rest + chunk
         end = _find_block_end(block)
         rest = block[end:]
-        yield block[:end]
-    yield rest
+        yield _convert_line_ends(block[:end])
+    yield _convert_line_ends(rest)
+
+
+def _convert_line_ends(block: bytes) -> bytes:
+    return block.replace(b"\r\n", b"\n").replace(b"\r", b"\n") if b"\r" in block else block
 
 
 def _find_block_end(block: bytes) -> int:
     last_start = find_previous_start(block, len(block))
     if last_start >= 0 and len(block) - last_start <= MAX_RECORD_BYTES:
-        last_end = block.find(RECORD_END, last_start)
-        if last_end < 0 or block.find(b"\n", last_end) < 0:
-            return find_layout_start(block, last_start)
+        return find_layout_start(block, last_start)
     return find_layout_start(block, len(block))
 
 
@@ -81,4 +83,7 @@ def find_layout_start(block: bytes, position: int) -> int:
         index = block.rfind(boundary, start, position)
         if index >= 0:
             start = index + len(boundary)
+    # The quote and the colon after the key belong to the earlier record.
+    if block.endswith(RECORD_END, 0, start):
+        return max(start, block.find(b":", start, position) + 1)
     return start

@@ -11,29 +11,31 @@ import json
 import re
 from contextlib import suppress
 from datetime import UTC, datetime
+from functools import lru_cache
 from typing import Any
 
 from kafkaupgrade.facts.client_evidence import ApiVersion
+from kafkaupgrade.inspection.client_evidence.line_breaks import join_lines
 from kafkaupgrade.inspection.client_evidence.sightings import Sighting
 
 RECORD_START = b"Completed request:"
+RECORD_HEADER = b"requestHeader"
 RECORD_END = b"clientInformation"
 """The first field after all those that are needed."""
+CONNECTION_ID = r'(?P<id>[^"\s]{0,99}?:\d+-\[?(?P<host>[^"\s]{0,99}?)\]?:\d+-\d+(?P<index_since_4_0>-\d+)?)'
+"""The broker's address, the client's, and an index. Kafka 4.0 has put the number of the processor before the index."""
 
 _DECODER = json.JSONDecoder(strict=False)
 _MAX_ESCAPE_LEVELS = 3
 """A JSON layout adds one, a container's JSON log another, and a collector a third."""
-_LINE_JOINT = re.compile(
-    r'","stream":"std(?:out|err)"[^\n]{0,500}\n\{"log":"'  # Docker's json-file splits lines at 16 KiB,
-    r"|\r?\n\S{1,40} std(?:out|err) [PF] "  # as Kubernetes' runtimes do,
-    r"|\r?\n[^\n{\"]{0,200}?\S\[\d+\]: "  # and journald at 48 KiB.
-    r"|\r?\n"
-)
-_HEADER = re.compile(r'"requestHeader": ?')
-_BODY = re.compile(r', ?"request": ?')
-_FORWARDED = re.compile(r' ?\{"isForwarded": ?true')
-_CONNECTION = re.compile(r'"connection": ?"[^"]*?:\d+-\[?(?P<host>[^"]*?)\]?:\d+-[\d-]+"')
-_PRINCIPAL = re.compile(r'"principal": ?')
+_MAX_OPENING_BYTES = 100
+_MAX_TRAILER_BYTES = 2_000
+_QUOTE = re.compile(rb'\\*"[\\"]*')
+_HEADER = re.compile(r'"requestHeader" ?: ?')
+_BODY = re.compile(r',\s*"request" ?: ?')
+_FORWARDED = re.compile(r'\s*\{\s*"isForwarded" ?: ?true')
+_CONNECTION = re.compile(rf'"connection" ?: ?"{CONNECTION_ID}"')
+_PRINCIPAL = re.compile(r'"principal" ?: ?')
 
 _MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 _TIME = re.compile(
@@ -44,9 +46,39 @@ _TIME = re.compile(
 )
 
 
-def parse_record(record: bytes, time: datetime | None) -> Sighting | None:
-    """Parse the bytes after `RECORD_START`, or return ``None`` if they have no whole request header."""
-    text = _unwrap(record.decode("utf-8", "replace"))
+def find_quote(text: bytes, start: int = 0) -> bytes:
+    """Return a quote of the record that starts here, as its layout has escaped it."""
+    match = _QUOTE.search(text, start, start + _MAX_OPENING_BYTES)
+    return b'"' if match is None else match[0]
+
+
+def find_end(record: bytes) -> int | None:
+    """Return the position of a record's own `RECORD_END`, unless that is cut off or split."""
+    position = record.find(RECORD_END + find_quote(record) + b":")
+    return None if position < 0 else position
+
+
+def extract_json(record: bytes) -> bytes | None:
+    """Return the JSON object of a record, if it is whole and valid."""
+    text = _unwrap(record).lstrip()
+    try:
+        _, end = _DECODER.raw_decode(text)
+    except (ValueError, RecursionError):
+        return None
+    return text[:end].encode(errors="replace")
+
+
+def parse_record(record: bytes, prefix: bytes) -> Sighting | None:
+    """Parse the text from one `RECORD_START` to the next, or return ``None`` if it has no whole request header.
+
+    ``prefix`` is what the layout has written before it.
+    """
+    end = find_end(record) or len(record)
+    time = parse_time(prefix)
+    if time is None:
+        trailer, _, _ = record[end : end + _MAX_TRAILER_BYTES].partition(b"\n")
+        time = parse_time(trailer)
+    text = _unwrap(record[:end])
     header, header_end = _parse_value(text, _HEADER.search(text))
     if not isinstance(header, dict):
         return None
@@ -59,10 +91,12 @@ def parse_record(record: bytes, time: datetime | None) -> Sighting | None:
     connection = _CONNECTION.search(text, body_end or header_end)
     principal = None
     host = None
+    connection_id = None
     if connection is not None:
         principal, _ = _parse_value(text, _PRINCIPAL.search(text, connection.end()))
         # The connection of a forwarded request is that of the broker.
         host = None if _FORWARDED.match(text) else connection["host"]
+        connection_id = connection["id"] if connection["index_since_4_0"] else None
     return Sighting(
         api_version=ApiVersion(api_key, version),
         client_id=str(header.get("clientId") or ""),
@@ -70,13 +104,13 @@ def parse_record(record: bytes, time: datetime | None) -> Sighting | None:
         host=host,
         time=time,
         body=body,
+        connection_id=connection_id,
     )
 
 
-def _unwrap(text: str) -> str:
+def _unwrap(record: bytes) -> str:
     """Join the lines of a record, and undo the escapes of each JSON string or CSV field that it is in."""
-    if "\n" in text:
-        text = _LINE_JOINT.sub("", text)
+    text = join_lines(record.removeprefix(RECORD_START)).decode("utf-8", "replace")
     if text.lstrip().startswith('{""'):
         text = text.replace('""', '"')
     for _ in range(_MAX_ESCAPE_LEVELS):
@@ -102,17 +136,17 @@ def _parse_value(text: str, key: re.Match[str] | None) -> tuple[Any, int]:
 def parse_time(text: bytes) -> datetime | None:
     """Return the first date and time in the text around a record. One without a year, as in syslog, is not taken."""
     match = _TIME.search(text.decode("latin-1"))
-    if match is None:
-        return None
-    if match["epoch"]:
-        return datetime.fromtimestamp(int(match["epoch"]), UTC)
-    if match["date"]:
-        date = match["date"].replace("/", "-")
-    else:
-        date = f"{match['year']}-{_MONTHS.index(match['month']) + 1:02}-{match['day']}"
-    zone = (match["zone"] or "").replace("UTC", "Z")
+    return None if match is None else _convert_time(match.groups(""))
+
+
+@lru_cache(maxsize=64)
+def _convert_time(groups: tuple[str, ...]) -> datetime | None:
+    date, day, month, year, clock, zone, epoch = groups
+    if epoch:
+        return datetime.fromtimestamp(int(epoch), UTC)
+    date = date.replace("/", "-") if date else f"{year}-{_MONTHS.index(month) + 1:02}-{day}"
     try:
-        time = datetime.fromisoformat(f"{date}T{match['time']}{zone}")
+        time = datetime.fromisoformat(f"{date}T{clock}{zone.replace('UTC', 'Z')}")
         return time.astimezone(UTC) if zone else time
     except (ValueError, OverflowError):
         return None

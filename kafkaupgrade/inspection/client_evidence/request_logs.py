@@ -1,16 +1,12 @@
-"""Finds the rejected requests in a broker's request log.
-
-At DEBUG, a log has gigabytes of other requests. So one regular expression searches whole blocks for the rejected API
-versions, and only those records are parsed. The first and the last record of each block give the period, and show
-whether records can be read at all.
-"""
+"""Accounts for the text of a broker's log: each request is judged, or the log gets a gap."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterator
+from datetime import datetime
 
-from kafkaupgrade.facts.client_evidence import ApiVersion, EvidenceFile, EvidenceKind, Period
+from kafkaupgrade.facts.client_evidence import EvidenceFile, EvidenceKind, Period, is_later
+from kafkaupgrade.inspection.client_evidence.file_sets import Reading
+from kafkaupgrade.inspection.client_evidence.line_breaks import compile_phrase
 from kafkaupgrade.inspection.client_evidence.log_blocks import (
     MAX_LAYOUT_BYTES,
     find_layout_start,
@@ -18,99 +14,132 @@ from kafkaupgrade.inspection.client_evidence.log_blocks import (
     find_previous_start,
     iter_blocks,
 )
-from kafkaupgrade.inspection.client_evidence.log_records import RECORD_END, RECORD_START, parse_record, parse_time
+from kafkaupgrade.inspection.client_evidence.log_records import RECORD_START, find_end, parse_record, parse_time
+from kafkaupgrade.inspection.client_evidence.quick_search import QuickSearch
+from kafkaupgrade.inspection.client_evidence.record_fragments import has_fragment, is_mixed
+from kafkaupgrade.inspection.client_evidence.rejections import Rejections
+from kafkaupgrade.inspection.client_evidence.server_lines import SERVER_CLASS, ServerLines
 from kafkaupgrade.inspection.client_evidence.sightings import Sighting, Sightings
 from kafkaupgrade.inspection.client_evidence.sources import Source
 
-_MAX_JOURNAL_ENTRY_BYTES = 16_384
-"""Without ``--all``, each entry in journalctl's JSON has its message within this many bytes."""
-
-_NO_REQUEST = (
-    "it is no packet capture, and has no logged request; if the logger was at INFO, set DEBUG for a moment to show "
-    "that it writes there"
-)
-_UNREADABLE = "some of its requests are cut off before the end of their headers, or have another format"
-_SUPPRESSION = re.compile(rb"Suppressed \d+ messages from")
-_SUPPRESSED = "journald has dropped messages beyond its rate limit"
-_NULL_MESSAGE = re.compile(rb'MESSAGE" ?: ?null')
-_OMITTED = "journalctl has left out long messages; export them again with --all"
+_UNREADABLE = "some of its requests are cut off in or before their headers, or have another format"
+_BROKEN_START = compile_phrase(RECORD_START)
+_BINARY_BYTES = (b"\x00", b"\x01", b"\x02")
+"""Any compressed or encrypted file soon has one of these."""
 
 
-def read_request_log(source: Source, sightings: Sightings) -> EvidenceFile:
+def read_request_log(source: Source, sightings: Sightings, rejections: Rejections) -> Reading:
     """Add the rejected requests of a log to the sightings, and return what the log covers."""
-    rejected_header = _compile_search(sightings.rejected_versions)
-    period = None
-    has_requests = False
-    gaps: set[str] = set()
+    reader = _LogReader(sightings, rejections)
     for block in iter_blocks(source):
-        gaps.update(_find_losses_of_journal(block))
-        for start in _find_records(block, rejected_header):
-            sighting = None if start is None else _read_record(block, start)
-            if sighting is None:
-                gaps.add(_UNREADABLE)
-                continue
-            has_requests = True
-            if period is None or sighting.time not in period:
-                period = Period.around([*(period or ()), sighting.time])
-            if sighting.api_version in sightings.rejected_versions:
-                sightings.add(sighting)
-
-    if not has_requests and not gaps and not source.damage:
-        gaps.add(_NO_REQUEST)
-    return EvidenceFile(source.name, EvidenceKind.REQUEST_LOG if has_requests else None, period, tuple(sorted(gaps)))
+        reader.read_block(block)
+    return reader.finish(source.name)
 
 
-def _find_losses_of_journal(block: bytes) -> Iterator[str]:
-    """Yield the reasons why journald's output lacks messages."""
-    # This backward search takes a third of the time of the regular expression, or of a forward search.
-    if block.rfind(b" messages from") >= 0 and _SUPPRESSION.search(block):
-        yield _SUPPRESSED
-    if b'"MESSAGE"' in block[:_MAX_JOURNAL_ENTRY_BYTES] and _NULL_MESSAGE.search(block):
-        yield _OMITTED
+class _LogReader:
+    """The state of one file, between its blocks."""
 
+    def __init__(self, sightings: Sightings, rejections: Rejections) -> None:
+        self._sightings = sightings
+        self._rejections = rejections
+        self._search = QuickSearch(sightings.rejected_versions)
+        self._server_lines = ServerLines(self._add_error)
+        self._kind: EvidenceKind | None = None
+        self._period: Period | None = None
+        self._period_of_lines: Period | None = None
+        self._is_readable = True
+        self._is_text = True
+        self._is_record_open = False
+        self._has_server_lines = False
+        self._omits_rejections = False
 
-def _compile_search(rejected_versions: frozenset[ApiVersion]) -> re.Pattern[bytes] | None:
-    """Match the header of a rejected request, however its quotes are escaped."""
-    if not rejected_versions:
-        return None
-    versions_by_key: dict[int, list[str]] = {}
-    for api_key, version in sorted(rejected_versions):
-        versions_by_key.setdefault(api_key, []).append(str(version))
-    quote = r'[\\"]+'
-    choices = [
-        f"{api_key}, ?{quote}requestApiVersion{quote}: ?(?:{'|'.join(versions)})"
-        for api_key, versions in versions_by_key.items()
-    ]
-    # This is the end of requestApiKey. The search is fastest if its first letter is rare.
-    return re.compile(f"Key{quote}: ?(?:{'|'.join(choices)}),".encode())
+    def read_block(self, block: bytes) -> None:
+        """Judge the records of a block, and read the text between them."""
+        self._parse(_BROKEN_START.sub(RECORD_START, self._search.reduce(block)))
+        last_start = find_previous_start(block, len(block))
+        if last_start >= 0:
+            # The quick search may remove the records that give the period.
+            self._judge_record(block, block.find(RECORD_START))
+            self._judge_record(block, last_start)
+        else:
+            self._is_text &= not any(byte in block for byte in _BINARY_BYTES)
+            times = map(parse_time, (block[:MAX_LAYOUT_BYTES], *block[-MAX_LAYOUT_BYTES:].splitlines()))
+            self._period_of_lines = Period.around([*(self._period_of_lines or ()), *times])
+        if self._search.is_full:
+            self._judge_held_lines()
 
+    def finish(self, name: str) -> Reading:
+        """Read what was held back, and return the result."""
+        self._judge_held_lines()
+        self._server_lines.read(b"", is_last=True)
+        gaps = self._server_lines.gaps | (set() if self._is_readable else {_UNREADABLE})
+        period = self._period
+        if self._has_server_lines and self._kind is not EvidenceKind.REQUEST_LOG:
+            period = Period.around([*(period or ()), *(self._period_of_lines or ())])
+        return Reading(
+            EvidenceFile(name, self._kind, period, tuple(sorted(gaps))),
+            is_text=self._is_text,
+            has_server_lines=self._has_server_lines,
+            omits_rejections=self._omits_rejections,
+        )
 
-def _find_records(block: bytes, rejected_header: re.Pattern[bytes] | None) -> Iterator[int | None]:
-    """Yield the starts of the first record, of those that may be rejected, and of the last.
+    def _judge_held_lines(self) -> None:
+        for line in self._search.release_lines():
+            self._judge_record(line, line.find(RECORD_START))
 
-    ``None`` stands for a rejected header on a line that is no record.
-    """
-    first_start = block.find(RECORD_START)
-    if first_start >= 0:
-        yield first_start
-    position = 0
-    while rejected_header is not None and (match := rejected_header.search(block, position)):
-        # A match in a client's own text only makes its record be parsed, by which it is judged.
-        start = find_previous_start(block, match.start())
-        is_in_record = start >= 0 and block.find(b"\n", start, match.start()) < 0
-        yield start if is_in_record else None
-        position = find_next_start(block, match.end())
-    if first_start >= 0:
-        yield find_previous_start(block, len(block))
+    def _parse(self, text: bytes) -> None:
+        start = find_next_start(text, -1)
+        # A record that is longer than a block goes on here.
+        self._is_readable &= not has_fragment(text[:start], is_record_open=self._is_record_open)
+        other_parts = [self._take_other_text(text[:start])]
+        while start < len(text):
+            limit = self._judge_record(text, start)
+            record = text[start:limit]
+            self._is_readable &= not is_mixed(record)
+            self._is_record_open = True
+            other_parts.append(self._take_other_text(record))
+            start = limit
+        self._server_lines.read(b"".join(other_parts))
 
+    def _take_other_text(self, text: bytes) -> bytes:
+        """Return the part that may be outside a record, and note whether it is from the server log."""
+        other_text = text
+        if self._is_record_open and (end := find_end(text)) is not None:
+            self._is_record_open = False
+            # Other lines may lie between the parts of a split record.
+            first_break = text.find(b"\n", 0, end)
+            other_text = text[end if first_break < 0 else first_break :]
+            text = text[end:]
+        # A response may have the names of all loggers.
+        if not self._is_record_open and not self._has_server_lines:
+            self._has_server_lines = SERVER_CLASS.search(text) is not None
+        return other_text
 
-def _read_record(block: bytes, start: int) -> Sighting | None:
-    limit = find_next_start(block, start)
-    end = block.rfind(RECORD_END, start, limit)
-    if end < 0:
-        end = limit
-    time = parse_time(block[find_layout_start(block, start) : start])
-    if time is None:
-        trailer, _, _ = block[end : min(end + MAX_LAYOUT_BYTES, limit)].partition(b"\n")
-        time = parse_time(trailer)
-    return parse_record(block[start + len(RECORD_START) : end], time)
+    def _judge_record(self, text: bytes, start: int) -> int:
+        """Judge the record that starts here, and return the start of the next."""
+        limit = find_next_start(text, start)
+        sighting = parse_record(text[start:limit], prefix=text[find_layout_start(text, start) : start])
+        if sighting is None:
+            self._is_readable = False
+            return limit
+        self._kind = EvidenceKind.REQUEST_LOG
+        self._extend_period(sighting.time)
+        if sighting.api_version in self._sightings.rejected_versions:
+            self._sightings.add(sighting)
+        elif sighting.connection_id is not None and self._sightings.rejected_versions:
+            self._omits_rejections = True
+            self._rejections.add_served(sighting)
+        return limit
+
+    def _add_error(self, error: Sighting) -> None:
+        self._kind = self._kind or EvidenceKind.SERVER_LOG
+        self._has_server_lines = True
+        self._extend_period(error.time)
+        if error.api_version in self._sightings.rejected_versions:
+            self._rejections.add_error(error)
+
+    def _extend_period(self, time: datetime | None) -> None:
+        if time is None:
+            return
+        start, end = self._period or (time, time)
+        self._period = Period(time if is_later(start, time) else start, time if is_later(time, end) else end)

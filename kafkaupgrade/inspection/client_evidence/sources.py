@@ -46,6 +46,8 @@ class Source(NamedTuple):
     stream: IO[bytes]
     damage: list[str]
     """Gets the reason if the stream ends early."""
+    size: int | None = None
+    """It is known only for a plain file."""
 
 
 class _TolerantStream(io.RawIOBase):
@@ -81,6 +83,26 @@ class _TolerantStream(io.RawIOBase):
             return 0
 
 
+class _CountingStream:
+    """Reports how many bytes were read so far."""
+
+    def __init__(self, stream: Any, on_read: Callable[[int], None]) -> None:
+        self._stream = stream
+        self._on_read = on_read
+        self._read_bytes = 0
+
+    def readinto1(self, buffer: Any) -> int:
+        size = int(self._stream.readinto1(buffer))
+        self._read_bytes += size
+        self._on_read(self._read_bytes)
+        return size
+
+
+def watch_source(source: Source, on_read: Callable[[int], None]) -> Source:
+    """Return a source with the same content, which reports how many bytes were read so far."""
+    return _open_source(source.name, _CountingStream(source.stream, on_read), source.damage)
+
+
 def iter_sources(name: str) -> Iterator[Source]:
     """Yield at least one source for a file, or for stdin. Raises ``ToolError`` if it cannot be opened."""
     if name == STDIN:
@@ -108,7 +130,7 @@ def _unpack(source: Source, path: Path | None, depth: int = 0) -> Iterator[Sourc
         raise ToolError(f"{source.name}: has too many layers of archives; unpack it first")
     contents = _open_contents(source, path)
     if contents is None:
-        yield source
+        yield source if path is None else source._replace(size=path.stat().st_size)
         return
     for content in contents:
         yield from _unpack(content, None, depth + 1)

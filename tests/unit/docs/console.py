@@ -121,9 +121,13 @@ class Session:
             shown = "\n".join(step.shown)
             raise AssertionError(f"$ {step.command}\non the page:\n{shown}\nprinted:\n{printed}")
 
+    def _expand_pattern(self, word: str) -> list[str]:
+        """Expand the pattern for a log and its rotated files, as a shell does."""
+        return sorted(path.name for path in self._directory.glob(word)) if word.endswith(".log*") else [word]
+
     def _run(self, step: Step) -> str:
         command = _VARIABLE.sub(lambda match: self._actual_values.get(match[0], match[0]), step.command)
-        arguments = shlex.split(command)
+        arguments = [name for word in shlex.split(command) for name in self._expand_pattern(word)]
         if arguments[0] == "make":
             arguments = _read_make_recipe(arguments[1])
         if step.starts_a_server:

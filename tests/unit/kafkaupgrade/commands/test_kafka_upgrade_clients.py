@@ -1,11 +1,15 @@
 """Tests ``kafka-upgrade clients``, and what a plan says about clients and their timestamps."""
 
+import os
 import re
 import time
 
 import pytest
 
 from kafkaproto.constants import AclResourceType
+from kafkaproto.kraft.log_reading import progress
+from kafkaupgrade import read_client_evidence
+from kafkaupgrade.commands.evidence_progress import read_evidence
 from kafkaupgrade.inspection import timestamps
 from mockcontroller import running_cluster
 from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (
@@ -19,7 +23,7 @@ from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (
     run_json,
     shorten_waits,
 )
-from tests.unit.kafkaupgrade.inspection.client_evidence.logs import RECORDED_LOG, build_line
+from tests.unit.kafkaupgrade.inspection.client_evidence.logs import RECORDED_LOG, build_error_lines, build_line
 from tests.unit.tools.command_lines import run_line
 
 CLIENTS = "clients --release-version 4.4"
@@ -47,6 +51,7 @@ def plan(cluster, options="", target="4.4"):
     [
         (build_line(), BLOCKED, "will reject 1 client."),
         (build_line(api=(0, 3)), PASSED, "will reject no client in these files."),
+        (build_error_lines(), BLOCKED, "will reject 1 client."),
         ("", INCOMPLETE, "the check is incomplete."),
     ],
 )
@@ -70,6 +75,7 @@ def test_json_has_the_rows_the_period_and_the_files(log):
     assert report["clients"] == [
         {
             "clientId": "app",
+            "clientIdKnown": True,
             "principal": "User:shop",
             "hosts": ["10.0.0.7"],
             "apiVersions": [{"api": "Produce", "apiKey": 0, "version": 2}],
@@ -122,6 +128,33 @@ def test_a_plan_needs_a_decision_only_for_a_rejected_client_or_a_file_without_ev
         assert report["readiness"] == readiness
         assert sentence in " ".join(report["warnings"] + report["notChecked"])
         assert (advice in report["warnings"]) == (not content)
+        assert ("Begin with minutes, and watch the disk." in str(report["warnings"])) == (not content)
+
+
+@pytest.mark.parametrize("target", ["4.0", "4.4"])
+def test_a_plan_names_a_client_that_upgraded_brokers_reject(log, monkeypatch, target):
+    shorten_waits(monkeypatch)
+    log.write_text(build_error_lines())
+    with running_cluster(nodes="1=4.0,2=4.0,3=4.0", broker_listen="127.0.0.1:0") as cluster:
+        report = plan(cluster, f"--client-evidence {log}", target).report
+
+    assert "reject client (unknown at 10.0.0.7)." in " ".join(report["warnings"])
+    assert report["readiness"] == "needs a decision"
+
+
+@pytest.mark.parametrize("is_terminal", [True, False])
+def test_progress_is_shown_only_on_a_terminal_and_then_erased(log, monkeypatch, capfd, is_terminal):
+    log.write_text(build_line(response="x" * 10**6) * 3)
+    monkeypatch.setattr(progress, "SHOWN_AFTER_S", 0)
+    monkeypatch.setattr(progress, "EVERY_S", 0)
+    monkeypatch.setattr("sys.stderr.isatty", lambda: is_terminal)
+    monkeypatch.setattr("os.get_terminal_size", lambda _: os.terminal_size((60, 20)))
+
+    assert read_evidence([str(log)], "4.4") == read_client_evidence(log, "4.4")
+
+    screen = capfd.readouterr().err
+    assert ("\rReading file 1 of 1, 2 of 3 MB: " in screen) == is_terminal
+    assert screen.endswith(" " * 59 + "\r") == is_terminal
 
 
 def write_ahead(cluster, hours_by_topic):

@@ -35,6 +35,31 @@ def build_line(*arguments, time="2026-03-04 05:06:07", **options):
     return f"[{time},890] DEBUG {build_message(*arguments, **options)} (kafka.request.logger)\n"
 
 
+def build_connection_id(host="10.0.0.7", port=44244):
+    """Return the id that a broker from 4.0 on gives a connection."""
+    return f"10.0.0.1:9092-{host}:{port}-1-27"
+
+
+def build_error(api=(2, 0), **connection):
+    """Return the message and the stack trace with which a broker from 4.0 on rejects a version."""
+    exception = "org.apache.kafka.common.errors.UnsupportedVersionException"
+    cause = f"Received request for api with key {api[0]} (Name) and unsupported version {api[1]}"
+    return f"Closing socket for {build_connection_id(**connection)} because of error", f"{exception}: {cause}"
+
+
+def build_error_lines(*arguments, **options):
+    message, exception = build_error(*arguments, **options)
+    return f"[2026-03-04 05:06:07,890] ERROR {message} (kafka.network.Processor)\n{exception}\n"
+
+
+def read_files(directory, contents):
+    """Return the evidence in files with these names and texts."""
+    for name, text in contents.items():
+        (directory / name).parent.mkdir(exist_ok=True)
+        (directory / name).write_text(text)
+    return read_client_evidence([directory / name for name in contents], "4.4")
+
+
 def read(directory, content, release="4.4"):
     """Return the evidence in a file with this text or these bytes."""
     path = directory / "evidence"

@@ -1,15 +1,24 @@
 """A request log gives the same rows in each layout and wrapping, and never hides that it could not be read."""
 
-import json
 import random
 from dataclasses import replace
-from datetime import UTC, datetime
 
 import pytest
 
+from kafkaproto.protocol.releases import RELEASES
+from kafkaproto.removed_versions import find_rejecting_release
 from kafkaupgrade import read_client_evidence
 from kafkaupgrade.facts.client_evidence import ApiVersion, RejectedClient, list_rejected_versions
-from kafkaupgrade.inspection.client_evidence import log_blocks, sightings
+from kafkaupgrade.inspection.client_evidence import log_blocks, quick_search, sightings
+from tests.unit.kafkaupgrade.inspection.client_evidence.layouts import (
+    LAYOUTS,
+    LOCAL,
+    SPLITTERS,
+    dump,
+    indent,
+    split,
+    wrap_for_docker,
+)
 from tests.unit.kafkaupgrade.inspection.client_evidence.logs import (
     RECORDED_LOG,
     build_line,
@@ -18,8 +27,6 @@ from tests.unit.kafkaupgrade.inspection.client_evidence.logs import (
     read,
 )
 
-LOCAL = datetime.fromisoformat("2026-03-04T05:06:07")
-IN_UTC = LOCAL.replace(tzinfo=UTC)
 APP = RejectedClient(
     client_id="app",
     principal="User:shop",
@@ -29,18 +36,6 @@ APP = RejectedClient(
     groups=(),
     last_seen=LOCAL,
 )
-
-
-def dump(**fields):
-    return json.dumps(fields, separators=(",", ":")) + "\n"
-
-
-def wrap_for_docker(text):
-    return dump(log=text, stream="stdout", time="2026-03-04T05:06:07.123456789Z")
-
-
-def split(text, size):
-    return [text[start : start + size] for start in range(0, len(text), size)]
 
 
 def test_the_log_of_a_real_broker_names_its_three_old_clients():
@@ -56,28 +51,6 @@ def test_the_log_of_a_real_broker_names_its_three_old_clients():
     assert evidence.is_complete
 
 
-LAYOUTS = {
-    "Kafka's": (lambda text: f"[2026-03-04 05:06:07,890] INFO {text} (kafka.request.logger)\n", LOCAL),
-    "Strimzi's": (lambda text: f"2026-03-04 05:06:07,890 INFO {text} (kafka.request.logger) [thread-1]\n", LOCAL),
-    "with a zone": (lambda text: f"2026-03-04T07:06:07.890+0200 [main] INFO - {text}\r\n", IN_UTC),
-    "Log4j's DATE": (lambda text: f"04 Mar 2026 05:06:07,890 \x1b[32mINFO\x1b[m {text}\r", LOCAL),
-    "without a date": (lambda text: f"05:06:07,890 INFO {text}\n", None),
-    "JSON": (lambda text: dump(instant={"epochSecond": int(IN_UTC.timestamp())}, message=text), IN_UTC),
-    "JSON with a trailing time": (lambda text: dump(message=text, time="2026-03-04T05:06:07Z"), IN_UTC),
-    "journald": (lambda text: f"Mar 04 06:06:07 k1 java[7]: [2026-03-04 05:06:07,890] INFO {text}\n", LOCAL),
-    "journald without a year": (lambda text: f"Mar 04 05:06:07 k1 java[7]: INFO {text}\n", None),
-    "journald's JSON": (
-        lambda text: dump(__REALTIME_TIMESTAMP=f"{IN_UTC.timestamp():.0f}000000", MESSAGE=text),
-        IN_UTC,
-    ),
-    "Compose": (lambda text: f"kafka-1  | [2026-03-04 05:06:07,890] INFO {text}\n", LOCAL),
-    "Docker": (lambda text: wrap_for_docker(f"INFO {text}\n"), IN_UTC),
-    "JSON in Docker": (lambda text: wrap_for_docker(dump(message=text)), IN_UTC),
-    "Kubernetes": (lambda text: f"2026-03-04T05:06:07.123456789Z stdout F INFO {text}\n", IN_UTC),
-    "CSV": (lambda text: '2026-03-04 05:06:07,"{}"\n'.format(text.replace('"', '""')), LOCAL),
-}
-
-
 @pytest.mark.parametrize(("layout", "time"), LAYOUTS.values(), ids=LAYOUTS)
 def test_each_layout_gives_the_same_row(tmp_path, layout, time):
     lines = [layout(build_message("new", (0, 9))), layout(build_message()), layout(build_message("new", (1, 12)))]
@@ -87,13 +60,6 @@ def test_each_layout_gives_the_same_row(tmp_path, layout, time):
     assert evidence.clients == (replace(APP, last_seen=time),)
     assert evidence.period == (time and (time, time))
     assert evidence.is_complete
-
-
-SPLITTERS = {
-    "Docker": lambda parts: map(wrap_for_docker, parts),
-    "Kubernetes": lambda parts: (f"2026-03-04T05:06:07Z stdout P {part.rstrip(chr(10))}\n" for part in parts),
-    "journald": lambda parts: (f"Mar 04 05:06:07 k1 start.sh[7]: {part.rstrip(chr(10))}\n" for part in parts),
-}
 
 
 @pytest.mark.parametrize("splitter", SPLITTERS.values(), ids=SPLITTERS)
@@ -138,6 +104,12 @@ def test_exactly_the_versions_below_the_minimum_of_the_target_are_named(tmp_path
 )
 def test_a_version_that_kafka_flags_but_keeps_and_a_request_of_nodes_name_no_client(api):
     assert api not in list_rejected_versions("4.0")
+
+
+def test_explain_names_a_client_for_the_same_versions():
+    apis = [(api_key, version) for api_key in range(100) for version in range(20)]
+
+    assert {api for api in apis if find_rejecting_release(*api)} == list_rejected_versions(RELEASES[-1])
 
 
 def test_a_client_cannot_forge_a_row_or_a_field(tmp_path):
@@ -215,6 +187,9 @@ def test_a_file_without_evidence_is_not_checked(tmp_path, content, reason):
     [
         (dump(_BOOT_ID="1", MESSAGE=None), "with --all"),
         (dump(_BOOT_ID="1", MESSAGE="Suppressed 9000 messages from kafka.service"), "rate limit"),
+        ("Mar  4 05:06:07 k1 rsyslogd[7]: imjournal: 481516 messages lost due to rate-limiting\n", "rsyslog"),
+        ("Mar  4 05:06:07 k1 systemd-journald[7]: Forwarding to syslog missed 12 messages.\n", "not forwarded"),
+        ("INFO Discarded 1,200 messages due to full event buffer\n", "Log4j"),
     ],
 )
 def test_a_journal_that_has_lost_messages_is_not_checked(tmp_path, line, reason):
@@ -247,3 +222,66 @@ def test_clients_and_names_beyond_the_limits_are_marked(tmp_path, monkeypatch):
         (1, False),
         (1, False),
     ]
+
+
+def build_mixed_lines():
+    return [build_line(f"app-{number}", (0, version)) for number, version in enumerate([9, 9, 2, 2, 9, 9])]
+
+
+def test_a_log_that_a_terminal_has_wrapped_is_read_whole(tmp_path):
+    for width in range(20, 200):
+        text = "".join(f"{part}\n" for line in build_mixed_lines() for part in split(line.rstrip(), width))
+
+        evidence = read(tmp_path, text)
+
+        assert (list_ids(evidence), evidence.is_complete) == (["app-2", "app-3"], True), width
+
+
+def test_a_log_with_indented_records_is_read_whole(tmp_path):
+    messages = [build_message("new", (0, 9)), build_message(), build_message("new", (0, 9))]
+
+    evidence = read(tmp_path, "".join(f"[2026-03-04 05:06:07,890] {indent(message)}\n" for message in messages))
+
+    assert (evidence.clients, evidence.is_complete) == ((APP,), True)
+
+
+@pytest.mark.parametrize("earlier", ["", build_line(api=(0, 9))[:-1], build_line(api=(0, 9))[:200] + "\n"])
+@pytest.mark.parametrize("lost_bytes", [40, 150])
+def test_a_record_without_its_start_is_not_checked(tmp_path, earlier, lost_bytes):
+    accepted = build_line(api=(0, 9)) * 2
+
+    assert not read(tmp_path, accepted + earlier + build_line()[lost_bytes:] + accepted).is_complete
+
+
+def test_a_record_beyond_the_size_limit_raises_no_doubt(tmp_path):
+    lines = [build_line(api=(3, 9), response="x" * 2 * log_blocks.MAX_RECORD_BYTES), build_line(api=(0, 9))]
+
+    assert read(tmp_path, "".join(lines * 2)).is_complete
+
+
+def test_a_server_log_that_names_fields_of_records_raises_no_doubt(tmp_path):
+    error = "ERROR in RequestContext(clientInformation=ClientInformation(softwareName=app))\n"
+
+    assert read(tmp_path, (build_line(api=(0, 9)) + error) * 3).is_complete
+
+
+@pytest.mark.parametrize("held_bytes", [0, quick_search.MAX_HELD_BYTES])
+def test_skipping_repeated_requests_changes_no_row(tmp_path, monkeypatch, seed, held_bytes):
+    rng = random.Random(seed)
+    monkeypatch.setattr(log_blocks, "BLOCK_BYTES", 50_000)
+    monkeypatch.setattr(quick_search, "MAX_HELD_BYTES", held_bytes)
+
+    def draw_line():
+        name = rng.choice(["a", 'b"']) + str(int(rng.expovariate(0.5)))
+        body = rng.choice([{"groupId": name}, {"topics": [{"topic": name}]}, {"topicNames": [name]}])
+        time = f"2026-03-04 05:{rng.randrange(60):02}:{rng.randrange(60):02}"
+        host = f"10.0.0.{int(rng.expovariate(2))}"
+        return build_line(
+            rng.choice("ab"), (0, rng.randrange(4)), body, time=time, host=host, principal=rng.choice("xy")
+        )
+
+    text = "".join(draw_line() for _ in range(1_000))
+    clients = read(tmp_path, text).clients
+    monkeypatch.setattr(quick_search.QuickSearch, "reduce", lambda _, block: block)
+
+    assert clients == read(tmp_path, text).clients

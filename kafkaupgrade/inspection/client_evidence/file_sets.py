@@ -1,0 +1,129 @@
+"""Judges what each file proves, given the other files that were passed and those that were not."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from kafkaupgrade.facts.client_evidence import EvidenceFile, EvidenceKind, Period, is_later
+from kafkaupgrade.inspection.client_evidence import rotation
+from kafkaupgrade.text.wording import format_names
+
+_MAX_NAMED = 3
+_NO_REQUEST = (
+    "it is no packet capture, and has no logged request; if the logger was at INFO, set DEBUG for a moment to show "
+    "that it writes there"
+)
+_NO_SERVER_LOG = (
+    "it is from Kafka 4, which logs a rejected request only in its server log; pass that broker's server.log* of the "
+    "same time too, from the same directory"
+)
+
+
+@dataclass(slots=True)
+class Reading:
+    """What one file shows by itself."""
+
+    file: EvidenceFile
+    is_text: bool = False
+    has_server_lines: bool = False
+    omits_rejections: bool = False
+    """Whether it has requests of a broker that already rejects old versions."""
+
+    def add_gaps(self, *gaps: str) -> None:
+        """Add reasons why the file may hide a rejected request."""
+        self.file = self.file._replace(gaps=(*self.file.gaps, *gaps))
+
+
+@dataclass(slots=True)
+class _Log:
+    """The passed files into which one log was rotated."""
+
+    directory: Path
+    readings: list[Reading] = field(default_factory=list)
+
+    @property
+    def period(self) -> Period | None:
+        return Period.around(time for reading in self.readings for time in reading.file.period or ())
+
+    @property
+    def has_server_lines(self) -> bool:
+        return any(reading.has_server_lines for reading in self.readings)
+
+    @property
+    def kinds(self) -> set[EvidenceKind]:
+        return {reading.file.kind for reading in self.readings if reading.file.kind is not None}
+
+    def is_near(self, other: _Log) -> bool:
+        """Return whether both logs may be of one broker and one time."""
+        if self.directory != other.directory:
+            return False
+        own, others = self.period, other.period
+        if own is None or others is None:
+            return True
+        return not any(
+            is_later(one.start, two.end, by=rotation.SEPARATION) for one, two in [(own, others), (others, own)]
+        )
+
+
+def judge_files(readings: Sequence[Reading], paths: Collection[Path]) -> tuple[EvidenceFile, ...]:
+    """Return the files with all their gaps. ``paths`` are the regular files that were passed."""
+    logs: dict[Path, _Log] = {}
+    for reading in readings:
+        name = rotation.name_log(reading.file.name)
+        logs.setdefault(name, _Log(name.parent)).readings.append(reading)
+    _pair_with_server_logs(list(logs.values()))
+    real_paths = {path.resolve() for path in paths}
+    for log in logs.values():
+        _note_missing_requests(log)
+        if Path(log.readings[0].file.name) in paths:
+            _note_siblings(log, real_paths)
+    return tuple(reading.file for reading in readings)
+
+
+def _pair_with_server_logs(logs: Sequence[_Log]) -> None:
+    """Give each request log of Kafka 4 its own server log. The first shows the release, and the second the errors."""
+    server_logs = [log for log in logs if log.has_server_lines and EvidenceKind.REQUEST_LOG not in log.kinds]
+    for log in logs:
+        omitting = next((reading for reading in log.readings if reading.omits_rejections), None)
+        if omitting is None or log.has_server_lines:
+            continue
+        partner = next(filter(log.is_near, server_logs), None)
+        if partner is None:
+            omitting.add_gaps(_NO_SERVER_LOG)
+            continue
+        server_logs.remove(partner)
+        for reading in partner.readings:
+            if reading.has_server_lines:
+                reading.file = reading.file._replace(kind=EvidenceKind.SERVER_LOG)
+
+
+def _note_missing_requests(log: _Log) -> None:
+    """Doubt a file without requests, unless a sibling shows that the logger writes there."""
+    has_requests = bool(log.kinds)
+    for reading in log.readings:
+        if reading.file.kind is not None:
+            continue
+        if has_requests and reading.is_text:
+            continue
+        reading.file = reading.file._replace(period=None, gaps=reading.file.gaps or (_NO_REQUEST,))
+
+
+def _note_siblings(log: _Log, passed: Collection[Path]) -> None:
+    first = log.readings[0]
+    period = log.period
+    try:
+        siblings = rotation.list_siblings(Path(first.file.name), passed)
+        is_incomplete = any(rotation.may_belong(sibling, period) for sibling in siblings)
+    except OSError as error:
+        first.add_gaps(f"its directory cannot be searched for rotated files: {error.strerror}")
+        return
+    if not siblings:
+        return
+    names = format_names("rotated file", [sibling.name for sibling in siblings], _MAX_NAMED)
+    advice = f"pass {rotation.format_pattern(siblings)} to read all"
+    if is_incomplete:
+        first.add_gaps(f"you have left out its {names}; {advice}")
+    else:
+        first.file = first.file._replace(omission=f"its {names}, empty or over a day older; {advice}")

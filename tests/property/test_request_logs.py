@@ -1,0 +1,99 @@
+"""However a log is written or damaged, the report names each rejected client in it, or is incomplete."""
+
+import html
+import random
+from collections import Counter
+
+from kafkaupgrade.inspection.client_evidence import log_blocks
+from tests.unit.kafkaupgrade.inspection.client_evidence.layouts import LAYOUTS, SPLITTERS, dump, indent, split
+from tests.unit.kafkaupgrade.inspection.client_evidence.logs import build_error, build_message, read
+
+from .random_messages import ROUNDS
+
+FILES = 500 * ROUNDS
+REJECTED = [(0, 2), (1, 3), (8, 1), (2, 0)]
+ACCEPTED = [(0, 9), (1, 12), (3, 0), (8, 2)]
+KNOWN_LAYOUTS = [layout for layout, _ in LAYOUTS.values()]
+ESCAPES = [
+    html.escape,
+    lambda text: dump(line=text),
+    lambda text: text.replace('"', "'"),
+    lambda text: text.replace('"', "\\u0022"),
+    lambda text: text.replace('":', '" : '),
+    lambda text: text.replace(" ", "\xa0"),
+]
+MIN_PART = 140
+"""What a cut leaves of a record. Nothing could tell a much shorter part from other text."""
+
+
+def draw_damage(rng):
+    """Return a function that changes the text of one entry."""
+    width = rng.randrange(30, 400)
+    prefix = rng.choice(["", "", "kafka-1  | ", "> ", "2026-03-04T05:06:07Z "])
+    line_end = rng.choice(["\n", "\r\n"])
+    splitter = rng.choice(list(SPLITTERS.values()))
+    return rng.choice(
+        [
+            rng.choice(ESCAPES),
+            lambda text: "".join(f"{prefix}{part}{line_end}" for part in split(text.rstrip(), width)),
+            lambda text: "".join(splitter(split(text, width))),
+            str.rstrip,
+        ]
+    )
+
+
+def draw_request(rng, client_id, api, is_damaged):
+    message = build_message(client_id, api, response=[0] * rng.randrange(150))
+    if not is_damaged or rng.random() < 0.7:
+        return message
+    size = rng.randrange(MIN_PART, len(message))
+    return rng.choice([indent(message), message[:size], message[-size:]])
+
+
+def draw_log(rng, is_damaged):
+    """Return a log, and the names of its rejected clients. A broker's error gives only a version."""
+    layout = rng.choice(KNOWN_LAYOUTS)
+    damage = draw_damage(rng)
+    damaged_share = rng.choice([0.2, 1]) if is_damaged else 0
+    entries = []
+    names = set()
+    for number in range(rng.randrange(3, 12)):
+        api = rng.choice(REJECTED if rng.random() < 0.25 else ACCEPTED)
+        if api in REJECTED and rng.random() < 0.2:
+            name, message = api, "\n".join(build_error(api, host=f"10.0.0.{number}"))
+        else:
+            name = rng.choice(["app", 'a"b', "é\\"]) + str(rng.randrange(4))
+            message = draw_request(rng, name, api, rng.random() < damaged_share)
+        if api in REJECTED:
+            names.add(name)
+        entries.append(damage(layout(message)) if rng.random() < damaged_share else layout(message))
+        if rng.random() < 0.2:
+            entries.append(layout("Another logger's line"))
+    return "".join(entries), names
+
+
+def list_names(evidence):
+    return {
+        name
+        for client in evidence.clients
+        for name in ([client.client_id] if client.is_id_known else client.api_versions)
+    }
+
+
+def test_each_rejected_client_is_named_or_the_report_is_incomplete(tmp_path, monkeypatch, seed):
+    outcomes = Counter()
+    for number in range(FILES):
+        rng = random.Random(f"{seed} {number}")
+        is_damaged = rng.random() < 0.8
+        text, names = draw_log(rng, is_damaged)
+        monkeypatch.setattr(log_blocks, "BLOCK_BYTES", rng.choice([700, 3_000, 2**20]))
+
+        evidence = read(tmp_path, text)
+
+        assert evidence.is_complete or is_damaged, (number, text)
+        assert not evidence.is_complete or list_names(evidence) == names, (number, text)
+        outcomes[is_damaged, evidence.is_complete] += 1
+    print(
+        f"{FILES} files; of the damaged ones, {outcomes[True, True]} are complete and {outcomes[True, False]} are not"
+    )
+    assert min(outcomes[True, True], outcomes[True, False]) > FILES / 10
