@@ -24,7 +24,7 @@ OPERATOR = "operator"
 _CONSOLE_BLOCK = re.compile(r"^```console\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 # The page leaves these to the administrator. Every other command has only the permissions of the Role.
 _ADMINISTRATOR_COMMANDS = (
-    "helm ",
+    "python3 helm-upgrade.py ",
     "kubectl get -n kafka statefulset/",
     "kubectl apply ",
     "kubectl create ",
@@ -47,13 +47,13 @@ def list_all_steps():
 class Guide(Session):
     """A directory with the page's files and the chart. Commands and their output also go to stdout."""
 
-    def __init__(self, kubernetes):
+    def __init__(self, kubernetes, chart=CHART):
         super().__init__(SCRATCH / "workstation")
         self._kubernetes = kubernetes
         self._operator_kubeconfig = kubernetes.credentials.write_kubeconfig(OPERATOR)
         self._forwards = None
         self.followed_steps = []
-        shutil.copytree(CHART, self._directory / "chart")
+        self.chart = shutil.copytree(chart, self._directory / "chart")
         for name, text in find_files(PAGE).items():
             (self._directory / name).write_text(text, "utf-8")
 

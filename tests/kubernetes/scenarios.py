@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
 
+from .chart_scenarios import fixed_strategy, split_roles
 from .deployment import running_deployment
 from .guide import list_all_steps
 from .images import BROKEN_TAG, NEW, OLD
@@ -96,7 +97,7 @@ def restart_script(log_directory):
 
         uids = release.read_uids()
         release.use_rolling_updates()
-        _require_failure(guide, f"sh set-image.sh {NEW}", "OnDelete first")
+        _require_failure(guide, f"sh set-image.sh {NEW}", "renders no OnDelete for kafka.")
         _require_failure(guide, "sh upgrade.sh --yes", "needs the update strategy OnDelete")
         guide.follow("Stop automatic restarts")
         _require_failure(guide, "sh upgrade.sh --yes", f"not Kafka {NEW}")
@@ -148,5 +149,5 @@ def _fail_at_first_pod(deployment, uids):
 
 SCENARIOS = {
     scenario.__name__.replace("_", "-"): scenario
-    for scenario in (upgrade, bad_image, missing_image, lost_volume, restart_script)
+    for scenario in (upgrade, bad_image, missing_image, lost_volume, restart_script, split_roles, fixed_strategy)
 }

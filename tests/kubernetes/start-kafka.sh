@@ -1,6 +1,8 @@
 #!/bin/sh
 # The entry point of the test's images. Like those of common charts, it formats an empty volume.
 set -eu
+# Process 1 ignores a signal without a handler, so a pod that is deleted now would run for its whole grace period.
+trap 'exit 143' TERM
 
 ordinal=${POD_NAME##*-}
 properties=/tmp/server.properties

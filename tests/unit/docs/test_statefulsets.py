@@ -24,15 +24,18 @@ kubectl() {
         "get -n kafka statefulset/kafka-broker -o "*.serviceName}) printf kafka-headless ;;
         "get -n kafka statefulset/kafka-broker -o "*.updateStrategy.type}) printf %s "$STRATEGY" ;;
         "get -n kafka statefulset/kafka-broker -o "*.image}) printf %s "$IMAGE" ;;
-        "delete -n kafka pod "*) echo "deleted $5"; return "$DELETE_STATUS" ;;
+        "get -n kafka statefulset/kafka-broker -o "*.terminationGracePeriodSeconds}) printf %s "$GRACE" ;;
+        "delete -n kafka pod "*) echo "deleted $5"; echo "$*" >&2; return "$DELETE_STATUS" ;;
         *) echo "NotFound: $4" >&2; return 1 ;;
     esac
 }
 """
 
 
-def run_script(*, host=HOST, release="4.4.0", strategy="OnDelete", image="kafka:4.4.0", restart=None, delete_status=0):
-    fields = {"STRATEGY": strategy, "IMAGE": image, "DELETE_STATUS": str(delete_status)}
+def run_script(
+    *, host=HOST, release="4.4.0", strategy="OnDelete", image="kafka:4.4.0", restart=None, delete_status=0, grace="30"
+):
+    fields = {"STRATEGY": strategy, "IMAGE": image, "DELETE_STATUS": str(delete_status), "GRACE": grace}
     return subprocess.run(
         ["sh", "-c", KUBECTL + SCRIPT, "restart-pod.sh", host, release],
         input=json.dumps({"nodeId": 110, "properties": {}, "dropVoters": []} | (restart or {})),
@@ -57,6 +60,13 @@ def test_script_deletes_the_pod_that_the_host_names(host):
 @pytest.mark.parametrize("image", ["registry.test:5000/kafka:4.4.0-debian-12-r3", "kafka:4.4.0@sha256:0123"])
 def test_script_accepts_a_suffix_or_a_digest_after_the_release(image):
     assert run_script(image=image).stdout == DELETION
+
+
+@pytest.mark.parametrize(("configured", "allowed_s"), [("", 600), ("0", 600), ("30", 600), ("1800", 1800)])
+def test_script_gives_the_pod_ten_minutes_or_the_charts_longer_period(configured, allowed_s):
+    arguments = run_script(grace=configured).stderr.split()
+
+    assert arguments[-2:] == [f"--grace-period={allowed_s}", f"--timeout={allowed_s + 300}s"]
 
 
 def test_script_accepts_any_image_with_keep():

@@ -16,7 +16,6 @@ spec:
         app.kubernetes.io/instance: {{ .Release.Name }}
     spec:
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: 120
       securityContext: {runAsUser: 1001, runAsGroup: 1001}
       containers:
         - name: kafka

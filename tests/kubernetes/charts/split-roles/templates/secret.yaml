@@ -1,0 +1,6 @@
+apiVersion: v1
+kind: Secret
+metadata:
+  name: kafka
+stringData:
+  password: {{ .Values.password }}

@@ -1,0 +1,6 @@
+image: {tag: "1"}
+password: ""
+controller:
+  updateStrategy: {type: RollingUpdate}
+broker:
+  updateStrategy: {type: RollingUpdate}
