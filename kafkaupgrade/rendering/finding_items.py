@@ -6,7 +6,8 @@ from collections.abc import Iterable, Iterator
 
 from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.checks.findings import Finding, Severity
-from kafkaupgrade.text.document import Item
+from kafkaupgrade.text.acl_caution import add_acl_caution
+from kafkaupgrade.text.document import Item, Section
 from kafkaupgrade.text.wording import capitalize, format_names
 
 
@@ -33,6 +34,11 @@ def list_not_checked(assessment: Assessment) -> list[str]:
     lines = [f"{capitalize(subjects)}: {reason}." for subjects, reason in _group_by_reason(findings)]
     lines += [finding.text for finding in findings if finding.unknown is None]
     return lines
+
+
+def build_not_checked_section(assessment: Assessment) -> Section:
+    gaps = [Item(line) for line in list_not_checked(assessment)]
+    return Section("Not checked", add_acl_caution(gaps))
 
 
 def list_assumptions(assessment: Assessment) -> list[str]:

@@ -12,7 +12,7 @@ from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.facts.outcome import Outcome
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.rendering import ticket
-from kafkaupgrade.rendering.finding_items import build_item, list_assumptions, list_not_checked
+from kafkaupgrade.rendering.finding_items import build_item, build_not_checked_section, list_assumptions
 from kafkaupgrade.rendering.headlines import describe_readiness, describe_verdict
 from kafkaupgrade.rendering.node_table import build_node_rows
 from kafkaupgrade.rendering.step_items import format_steps
@@ -96,7 +96,7 @@ def _build_blocker_sections(assessment: Assessment) -> list[Section]:
         Section("Nodes", rows=node_rows),
         Section("Blockers", [build_item(finding) for finding in assessment.blockers], numbered=True),
         Section("Warnings", [build_item(finding) for finding in assessment.warnings]),
-        Section("Not checked", [Item(line) for line in list_not_checked(assessment)]),
+        build_not_checked_section(assessment),
         Section("Assumed", [Item(line) for line in list_assumptions(assessment)]),
     ]
     if assessment.steps is not None:

@@ -12,7 +12,7 @@ from kafkaupgrade.checks.patches import choose_patch
 from kafkaupgrade.checks.rules.features import kafka_accepts_dry_run, leader_accepts_target
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.planning.steps import Step
-from kafkaupgrade.rendering.finding_items import build_item, list_assumptions, list_not_checked
+from kafkaupgrade.rendering.finding_items import build_item, build_not_checked_section, list_assumptions
 from kafkaupgrade.rendering.node_table import build_node_rows
 from kafkaupgrade.rendering.step_items import format_steps
 from kafkaupgrade.text.document import Item, Section
@@ -42,7 +42,7 @@ def build_sections(assessment: Assessment, *, verbose: bool) -> list[Section]:
     sections = [
         Section("Problems", _build_items(triage.problems), numbered=True),
         Section("To decide", _list_decisions(assessment), numbered=True),
-        Section("Not checked", [Item(line) for line in list_not_checked(assessment)]),
+        build_not_checked_section(assessment),
         Section("Announced outages", _build_items(triage.outages)),
         Section("Warnings", _build_items(triage.warnings)),
         Section("Upgrade notes", _build_items(triage.notes)),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from kafkaupgrade.rollout.state.accounts import list_doubts
 from kafkaupgrade.rollout.state.records import State
 from kafkaupgrade.rollout.verification.coverage import Limit, find_limit
+from kafkaupgrade.text.acl_caution import add_acl_caution
 from kafkaupgrade.text.document import Item
 from kafkaupgrade.text.wording import format_all_nodes
 
@@ -19,7 +20,7 @@ def list_gaps(state: State) -> list[str]:
 def summarize_gaps(state: State) -> list[Item]:
     """Return `list_gaps` for a reader."""
     limits_by_sentence = _classify_gaps(state)
-    items = [Item(sentence) for sentence, limit in limits_by_sentence.items() if limit is None]
+    items = add_acl_caution([Item(sentence) for sentence, limit in limits_by_sentence.items() if limit is None])
     if labels := dict.fromkeys(limit.label for limit in Limit if limit in limits_by_sentence.values()):
         items.append(Item(f"As in every run: {', '.join(labels)}. See {LIMITS_PAGE}"))
     return items

@@ -10,10 +10,12 @@ from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.checks.blocker_report import OBSTACLES_MAX, Blocker, Report
 from kafkaupgrade.checks.findings import Finding, Outage, OutageKind, RuleResult, Severity, report_unknown, rule
 from kafkaupgrade.checks.rules.nodes import nodes_are_running
+from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.planning.steps import Restart, Step
 from kafkaupgrade.rendering import finding_items, headlines, report, step_items
 from kafkaupgrade.rendering.json_report import render_json
 from kafkaupgrade.text import document
+from kafkaupgrade.text.acl_caution import ACL_CAUTION
 from kafkaupgrade.text.advice import Advice
 from tests.unit.kafkaupgrade.clusters import CLUSTER_ID, build_cluster
 from tests.unit.kafkaupgrade.situations import UNREADABLE, build_situation
@@ -89,6 +91,23 @@ def test_hazard_is_a_warning_in_a_prediction():
 
 def test_unchecked_fact_is_listed_with_its_reason():
     assert finding_items.list_not_checked(build_assessment(UNCHECKED)) == ["The state of node 2: permission denied."]
+
+
+@pytest.mark.parametrize("options", [{}, {"stopped_id": 2}])
+@pytest.mark.parametrize(
+    ("reason", "caution_count"),
+    [
+        ("that needs DESCRIBE_CONFIGS permission on the topics", 1),
+        ("reading the metadata log needs the permission CLUSTER_ACTION on the cluster", 1),
+        ("there is no permission to read it", 0),
+        ("listener ALL cannot be reached", 0),
+    ],
+)
+def test_only_a_missing_acl_comes_with_the_caution_about_lockouts(reason, caution_count, options):
+    assessment = build_assessment(report_unknown("the state", Unknown(reason), 2), **options)
+
+    assert " ".join(report.render_text(assessment).split()).count(ACL_CAUTION) == caution_count
+    assert render_json(assessment)["notChecked"] == [f"The state of node 2: {reason}."]
 
 
 def test_fact_is_not_listed_as_assumed_if_another_rule_could_not_check_it():

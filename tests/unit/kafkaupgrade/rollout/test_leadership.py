@@ -12,6 +12,7 @@ from kafkaproto.messages import PartitionChangeRecord, PartitionRecord, RemoveTo
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaupgrade import RunOptions, check_stop, inspect_cluster_async
 from kafkaupgrade.rollout.endings import balance
+from kafkaupgrade.text.acl_caution import ACL_CAUTION
 from tests.property.upgrades.specs import TopicSpec
 from tests.unit.kafkaupgrade.rollout.serving_cluster import (
     FIRST,
@@ -121,6 +122,8 @@ async def test_a_denied_election_stops_nothing(tmp_path):
     assert ending.fields["notVerified"] == [
         "On nodes 1, 2, 3, leadership: an election needs ALTER permission on the cluster."
     ]
+    (gaps,) = [section for section in ending.sections if section.title == "Not verified"]
+    assert gaps.items[-1].text == ACL_CAUTION
 
 
 @virtually

@@ -11,6 +11,7 @@ from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResu
 from kafkaupgrade.rollout.endings.gaps import LIMITS_PAGE
 from kafkaupgrade.rollout.verification import authentication, listener_check
 from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
+from kafkaupgrade.text.acl_caution import ACL_CAUTION
 from tests.unit.kafkaupgrade.clusters import build_cluster, configure, stop, with_topic_configs
 
 PLAINTEXT = {"protocol": "PLAINTEXT"}
@@ -134,7 +135,8 @@ def test_limits_of_every_run_take_the_last_line_and_stay_in_json(cluster, change
 
     ending = cluster.apply()
 
-    *gaps, limits = list_printed_gaps(ending)
+    *gaps, caution, limits = list_printed_gaps(ending)
+    assert caution == ACL_CAUTION
     assert limits == f"As in every run: TLS chains, other credentials. See {LIMITS_PAGE}"
     assert len(ending.fields["notVerified"]) == len(gaps) + 2
     assert 'but only of issuer "CN=a"' in cluster.list_events("restarted")[0].message
