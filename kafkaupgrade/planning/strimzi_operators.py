@@ -48,4 +48,8 @@ def list_operator_details(situation: Situation, release: str) -> list[Detail]:
         "Upgrade the Cluster Operator as Strimzi's upgrade notes say, with spec.kafka.version set to the running "
         "version. If it does not support that version, it reports an error until you change spec.kafka.version."
     )
-    return [*details, Detail(upgrade)]
+    other_clusters = (
+        "A new operator restarts every Kafka cluster that it manages, and may upgrade and finalize it. "
+        "First set spec.kafka.version and spec.kafka.metadataVersion of the other clusters to their present values."
+    )
+    return [*details, Detail(other_clusters), Detail(upgrade)]

@@ -267,7 +267,11 @@ def _describe_imbalance(imbalance: Imbalance | Unknown | None, *, has_restarted:
         return []
     partitions = format_count(imbalance.partition_count, "partition")
     brokers = format_names("broker", imbalance.broker_ids)
-    return [Item(f"They are not balanced. Kafka's own tool moves {partitions} back to {brokers}:", [imbalance.command])]
+    text = (
+        "They are not balanced. Leave them if you keep leaders off a broker on purpose. "
+        f"Otherwise Kafka's own tool moves {partitions} back to {brokers}, all at once:"
+    )
+    return [Item(text, [imbalance.command])]
 
 
 def _offer_rollback(context: RunContext, rollback: Rollback, script: str | None) -> list[Item]:

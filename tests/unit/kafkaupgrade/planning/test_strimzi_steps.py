@@ -31,6 +31,7 @@ def test_level_is_held_until_the_operator_and_the_nodes_are_upgraded_and_verifie
     assert_in_order(
         plan(build_strimzi_cluster(), "4.4"),
         HOLD,
+        "restarts every Kafka cluster that it manages",
         "Upgrade the Cluster Operator",
         "spec.kafka.version in the Kafka resource to the newest 4.4.x",
         'min.insync.replicas: "2"',
