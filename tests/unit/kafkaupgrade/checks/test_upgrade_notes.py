@@ -100,6 +100,7 @@ EXAMPLES = {
     "log4j": Example(PLAIN, CURRENT),
     "old-clients": Example(PLAIN, replace(PLAIN, brokers=CURRENT.brokers)),
     "old-client-log": Example(PLAIN, replace(PLAIN, brokers=CURRENT.brokers)),
+    "request-log-size": Example(PLAIN, replace(PLAIN, brokers=CURRENT.brokers)),
     "future-timestamps": Example(PLAIN, configure_broker("log.message.timestamp.after.max.ms", "1")),
     "config-directory": Example(PLAIN, STRIMZI),
     "tool-options": Example(PLAIN, CURRENT),
@@ -197,7 +198,7 @@ def test_critical_notices_come_first():
 
 
 def test_plain_cluster_gets_few_notices():
-    assert len(apply_rule(release_notes_are_heeded, PLAIN, "4.4")) == 10
+    assert len(apply_rule(release_notes_are_heeded, PLAIN, "4.4")) == 11
 
 
 def test_principal_builder_causes_no_notice_for_4_2():
