@@ -87,7 +87,7 @@ def _describe_coverage(evidence: ClientEvidence) -> str:
 def _build_sections(evidence: ClientEvidence) -> list[Section]:
     client_header = ("CLIENT ID", "PRINCIPAL", "HOSTS", "API VERSIONS", "TOPICS OR GROUPS", "LAST SEEN")
     client_rows = list(map(_build_client_row, evidence.clients))
-    file_rows = [_build_file_row(file) for file in evidence.files if file.kind is not None]
+    file_rows = [_build_file_row(file) for file in evidence.files if file.kind is not None or not file.gaps]
     sections = [
         Section("Clients", rows=[client_header, *client_rows] if client_rows else []),
         Section("Not checked", list(map(Item, _list_not_checked(evidence)))),
@@ -111,6 +111,8 @@ def _build_client_row(client: RejectedClient) -> Sequence[str]:
 
 
 def _build_file_row(file: EvidenceFile) -> Sequence[str]:
+    if file.kind is None:
+        return (file.name, "no requests", "-", "-")
     times = (_UNKNOWN, _UNKNOWN) if file.period is None else map(format_time, file.period)
     return (file.name, str(file.kind), *times)
 

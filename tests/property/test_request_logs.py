@@ -22,6 +22,8 @@ ESCAPES = [
     lambda text: text.replace('":', '" : '),
     lambda text: text.replace(" ", "\xa0"),
 ]
+UNKNOWN_PREFIX = "> "
+"""If a line break falls into a client id, this stays in the reported one."""
 MIN_PART = 140
 """What a cut leaves of a record. Nothing could tell a much shorter part from other text."""
 
@@ -29,7 +31,7 @@ MIN_PART = 140
 def draw_damage(rng):
     """Return a function that changes the text of one entry."""
     width = rng.randrange(30, 400)
-    prefix = rng.choice(["", "", "kafka-1  | ", "> ", "2026-03-04T05:06:07Z "])
+    prefix = rng.choice(["", "", "kafka-1  | ", UNKNOWN_PREFIX, "2026-03-04T05:06:07Z "])
     line_end = rng.choice(["\n", "\r\n"])
     splitter = rng.choice(list(SPLITTERS.values()))
     return rng.choice(
@@ -42,12 +44,12 @@ def draw_damage(rng):
     )
 
 
-def draw_request(rng, client_id, api, is_damaged):
+def draw_request(rng, client_id, api, cut):
     message = build_message(client_id, api, response=[0] * rng.randrange(150))
-    if not is_damaged or rng.random() < 0.7:
+    if cut is None or rng.random() < 0.7:
         return message
     size = rng.randrange(MIN_PART, len(message))
-    return rng.choice([indent(message), message[:size], message[-size:]])
+    return rng.choice([indent(message), cut(message, size), cut(message, size)])
 
 
 def draw_log(rng, is_damaged):
@@ -55,6 +57,8 @@ def draw_log(rng, is_damaged):
     layout = rng.choice(KNOWN_LAYOUTS)
     damage = draw_damage(rng)
     damaged_share = rng.choice([0.2, 1]) if is_damaged else 0
+    # The head of one record and the tail of the next could form a whole one, which leaves no trace.
+    cut = rng.choice([lambda message, size: message[:size], lambda message, size: message[-size:]])
     entries = []
     names = set()
     for number in range(rng.randrange(3, 12)):
@@ -63,7 +67,7 @@ def draw_log(rng, is_damaged):
             name, message = api, "\n".join(build_error(api, host=f"10.0.0.{number}"))
         else:
             name = rng.choice(["app", 'a"b', "é\\"]) + str(rng.randrange(4))
-            message = draw_request(rng, name, api, rng.random() < damaged_share)
+            message = draw_request(rng, name, api, cut if rng.random() < damaged_share else None)
         if api in REJECTED:
             names.add(name)
         entries.append(damage(layout(message)) if rng.random() < damaged_share else layout(message))
@@ -76,7 +80,7 @@ def list_names(evidence):
     return {
         name
         for client in evidence.clients
-        for name in ([client.client_id] if client.is_id_known else client.api_versions)
+        for name in ([client.client_id.replace(UNKNOWN_PREFIX, "")] if client.is_id_known else client.api_versions)
     }
 
 

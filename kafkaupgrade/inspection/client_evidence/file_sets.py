@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
+from datetime import timedelta
 from pathlib import Path
 
 from kafkaupgrade.facts.client_evidence import EvidenceFile, EvidenceKind, Period, is_later
@@ -11,6 +12,15 @@ from kafkaupgrade.inspection.client_evidence import rotation
 from kafkaupgrade.text.wording import format_names
 
 _MAX_NAMED = 3
+_REQUEST_LOG = "kafka-request.log"
+_SERVER_LOG = "server.log"
+"""With Kafka's own names, no other file can stand in for this one."""
+_MAX_SILENCE = timedelta(hours=1)
+"""By default, even an idle broker logs a snapshot of its metadata this often."""
+_ONLY_SERVER_LINES = (
+    "it has no logged request; set DEBUG for a moment to show where the logger writes, and pass a separate server log "
+    "only with the request log of Kafka 4"
+)
 _NO_REQUEST = (
     "it is no packet capture, and has no logged request; if the logger was at INFO, set DEBUG for a moment to show "
     "that it writes there"
@@ -40,7 +50,7 @@ class Reading:
 class _Log:
     """The passed files into which one log was rotated."""
 
-    directory: Path
+    path: Path
     readings: list[Reading] = field(default_factory=list)
 
     @property
@@ -55,24 +65,27 @@ class _Log:
     def kinds(self) -> set[EvidenceKind]:
         return {reading.file.kind for reading in self.readings if reading.file.kind is not None}
 
-    def is_near(self, other: _Log) -> bool:
-        """Return whether both logs may be of one broker and one time."""
-        if self.directory != other.directory:
+    def matches(self, other: _Log) -> bool:
+        """Return whether a server log may be of the same broker and time as this request log."""
+        if self.path.parent != other.path.parent:
+            return False
+        if (
+            other.path.name != _SERVER_LOG
+            and self.path.name == _REQUEST_LOG
+            and (self.path.parent / _SERVER_LOG).exists()
+        ):
             return False
         own, others = self.period, other.period
         if own is None or others is None:
             return True
-        return not any(
-            is_later(one.start, two.end, by=rotation.SEPARATION) for one, two in [(own, others), (others, own)]
-        )
+        return not any(is_later(one.start, two.end, by=_MAX_SILENCE) for one, two in [(own, others), (others, own)])
 
 
 def judge_files(readings: Sequence[Reading], paths: Collection[Path]) -> tuple[EvidenceFile, ...]:
     """Return the files with all their gaps. ``paths`` are the regular files that were passed."""
     logs: dict[Path, _Log] = {}
-    for reading in readings:
-        name = rotation.name_log(reading.file.name)
-        logs.setdefault(name, _Log(name.parent)).readings.append(reading)
+    for reading, name in zip(readings, rotation.name_logs([reading.file.name for reading in readings]), strict=True):
+        logs.setdefault(name, _Log(name)).readings.append(reading)
     _pair_with_server_logs(list(logs.values()))
     real_paths = {path.resolve() for path in paths}
     for log in logs.values():
@@ -89,7 +102,7 @@ def _pair_with_server_logs(logs: Sequence[_Log]) -> None:
         omitting = next((reading for reading in log.readings if reading.omits_rejections), None)
         if omitting is None or log.has_server_lines:
             continue
-        partner = next(filter(log.is_near, server_logs), None)
+        partner = next(filter(log.matches, server_logs), None)
         if partner is None:
             omitting.add_gaps(_NO_SERVER_LOG)
             continue
@@ -107,7 +120,8 @@ def _note_missing_requests(log: _Log) -> None:
             continue
         if has_requests and reading.is_text:
             continue
-        reading.file = reading.file._replace(period=None, gaps=reading.file.gaps or (_NO_REQUEST,))
+        reason = _ONLY_SERVER_LINES if reading.has_server_lines else _NO_REQUEST
+        reading.file = reading.file._replace(period=None, gaps=reading.file.gaps or (reason,))
 
 
 def _note_siblings(log: _Log, passed: Collection[Path]) -> None:
@@ -122,7 +136,7 @@ def _note_siblings(log: _Log, passed: Collection[Path]) -> None:
     if not siblings:
         return
     names = format_names("rotated file", [sibling.name for sibling in siblings], _MAX_NAMED)
-    advice = f"pass {rotation.format_pattern(siblings)} to read all"
+    advice = f"pass {' '.join(dict.fromkeys(siblings.values()))} to read all"
     if is_incomplete:
         first.add_gaps(f"you have left out its {names}; {advice}")
     else:

@@ -8,7 +8,8 @@ _DOCKER_JOINT = re.compile(rb'","stream":"std(?:out|err)"[^\n]{0,500}\n\{"log":"
 """Docker's json-file splits lines at 16 KiB."""
 _PREFIXED_JOINT = re.compile(
     rb"\n(?:\S{1,40} std(?:out|err) [PF] "  # Kubernetes' runtimes split at 16 KiB too,
-    rb'|[^\n{"]{1,200}\[\d+\]: )?'  # and journald at 48 KiB.
+    rb'|[^\n{"]{1,200}\[\d+\]: '  # and journald at 48 KiB.
+    rb"|[\w.-]{1,80}+ +\| |[\d-]{10}T[\d:.]{8,18}Z )?"  # Compose and --timestamps give each line a prefix.
 )
 
 

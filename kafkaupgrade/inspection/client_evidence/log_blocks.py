@@ -16,6 +16,7 @@ MAX_RECORD_BYTES = 4 * 2**20
 """A longer record is read as one that is cut off."""
 MAX_LAYOUT_BYTES = 2_000
 """How far before and after a record its time is searched for."""
+_MAX_TEXT_AFTER_RECORD = 2**16
 _OPENING = re.compile(rb' ?\{(?P<quote>[\\"]+)\w')
 
 
@@ -37,7 +38,10 @@ def _convert_line_ends(block: bytes) -> bytes:
 def _find_block_end(block: bytes) -> int:
     last_start = find_previous_start(block, len(block))
     if last_start >= 0 and len(block) - last_start <= MAX_RECORD_BYTES:
-        return find_layout_start(block, last_start)
+        # A broken start may follow it closely, and could not be joined across two blocks.
+        last_end = block.rfind(RECORD_END, last_start)
+        if last_end < 0 or len(block) - last_end < _MAX_TEXT_AFTER_RECORD:
+            return find_layout_start(block, last_start)
     return find_layout_start(block, len(block))
 
 

@@ -94,7 +94,8 @@ class QuickSearch:
     def reduce(self, block: bytes) -> bytes:
         """Return what remains to be parsed."""
         first_start = block.find(RECORD_START)
-        if first_start < 0:
+        # Binary data has few line breaks, and would pass for the prefix of a record.
+        if first_start < 0 or b"\0" in block:
             return block
         syntax = _find_syntax(find_quote(block, first_start))
         lines = self._drop_accepted(syntax, io.BytesIO(block).readlines())

@@ -18,7 +18,7 @@ from kafkaupgrade.inspection.client_evidence.log_records import RECORD_START, fi
 from kafkaupgrade.inspection.client_evidence.quick_search import QuickSearch
 from kafkaupgrade.inspection.client_evidence.record_fragments import has_fragment, is_mixed
 from kafkaupgrade.inspection.client_evidence.rejections import Rejections
-from kafkaupgrade.inspection.client_evidence.server_lines import SERVER_CLASS, ServerLines
+from kafkaupgrade.inspection.client_evidence.server_lines import BROKER_MARK, ServerLines
 from kafkaupgrade.inspection.client_evidence.sightings import Sighting, Sightings
 from kafkaupgrade.inspection.client_evidence.sources import Source
 
@@ -112,7 +112,7 @@ class _LogReader:
             text = text[end:]
         # A response may have the names of all loggers.
         if not self._is_record_open and not self._has_server_lines:
-            self._has_server_lines = SERVER_CLASS.search(text) is not None
+            self._has_server_lines = BROKER_MARK.search(text) is not None
         return other_text
 
     def _judge_record(self, text: bytes, start: int) -> int:

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 from kafkaupgrade.facts.client_evidence import Period, is_later, sort_times
 
-SEPARATION = timedelta(days=1)
+_SEPARATION = timedelta(days=1)
 """Files that are this far apart belong to different collections. It exceeds any difference of time zones."""
 
 _DATE = re.compile(r"(20\d\d)-?([01]\d)-?([0-3]\d)(?:[-_T]([0-2]\d))?")
@@ -23,28 +23,50 @@ _ROTATION = re.compile(
 )
 
 
-def name_log(name: str | Path) -> Path:
-    """Return the path that a file had before its rotation, which is the same for all its siblings."""
-    path = Path(name)
-    return path.parent.resolve() / _strip_rotation(path.name)
+def name_logs(names: Sequence[str]) -> list[Path]:
+    """Return the path that each file had before its rotation, which is the same for all its siblings."""
+    paths = [path.parent.resolve() / _strip_compression(path.name) for path in map(Path, names)]
+    passed = set(paths)
+    logs = []
+    for path in paths:
+        log = path.parent / _strip_rotation(path.name)
+        # Without a date or the log itself, the number may be that of a broker.
+        logs.append(log if log in passed or _DATE.search(path.name) else path)
+    return logs
+
+
+def _strip_compression(name: str) -> str:
+    return _COMPRESSION.sub("", name)
 
 
 def _strip_rotation(name: str) -> str:
-    return _ROTATION.sub("", _COMPRESSION.sub("", name), count=1)
+    return _ROTATION.sub("", _strip_compression(name), count=1)
 
 
-def list_siblings(path: Path, passed: Collection[Path]) -> list[Path]:
-    """Return the siblings that were not passed, in any compression. Raises ``OSError``."""
-    passed_names = {_COMPRESSION.sub("", str(other)) for other in passed}
+def list_siblings(path: Path, passed: Collection[Path]) -> dict[Path, str]:
+    """Return the siblings that were not passed, each with the shell's pattern for it. Raises ``OSError``."""
+    passed_by_name = {_strip_compression(str(other)): other for other in passed}
     # Kubernetes has links to its logs in another directory.
     places = [path, path.resolve()] if path.is_symlink() else [path]
-    siblings = {
-        sibling.resolve(): sibling
-        for place in reversed(places)
-        for sibling in place.parent.iterdir()
-        if _strip_rotation(sibling.name) == _strip_rotation(place.name) and sibling.is_file()
-    }
-    return sorted(sibling for real, sibling in siblings.items() if _COMPRESSION.sub("", str(real)) not in passed_names)
+    patterns = {}
+    for place in places:
+        log = Path(_strip_rotation(place.name))
+        numbered = re.compile(rf"{re.escape(log.stem)}[._-]\d[\d._-]*{re.escape(log.suffix)}")
+        for sibling in sorted(place.parent.iterdir()):
+            if _strip_rotation(sibling.name) != log.name and not numbered.fullmatch(_strip_compression(sibling.name)):
+                continue
+            if sibling.is_file() and not _is_covered(sibling.resolve(), passed, passed_by_name):
+                stem = log.name if sibling.name.startswith(log.name) else log.stem
+                patterns[sibling] = f"{shlex.quote(str(place.parent / stem))}*"
+    return patterns
+
+
+def _is_covered(path: Path, passed: Collection[Path], passed_by_name: Mapping[str, Path]) -> bool:
+    """Return whether a file was passed, perhaps in another compression. A plain one may have grown since."""
+    twin = passed_by_name.get(_strip_compression(str(path)))
+    if twin is None:
+        return False
+    return path in passed or bool(_COMPRESSION.search(path.name)) or path.stat().st_mtime <= twin.stat().st_mtime
 
 
 def may_belong(sibling: Path, period: Period | None) -> bool:
@@ -59,22 +81,13 @@ def may_belong(sibling: Path, period: Period | None) -> bool:
     # A later time is that of a copy.
     is_copy = named_end is not None and is_later(modified, period.end)
     *_, end = sort_times([named_end, None if is_copy else modified])
-    return not is_later(period.start, end, by=SEPARATION)
+    return not is_later(period.start, end, by=_SEPARATION)
 
 
 def _parse_end(name: str) -> datetime | None:
     """Return the end of the hour or the day in a file's name."""
-    if (rotation := _ROTATION.search(_COMPRESSION.sub("", name))) and (match := _DATE.search(rotation[0])):
+    if (rotation := _ROTATION.search(_strip_compression(name))) and (match := _DATE.search(rotation[0])):
         year, month, day, hour = match.groups()
         with suppress(ValueError):
             return datetime(int(year), int(month), int(day), int(hour or 23), tzinfo=UTC) + timedelta(hours=1)
     return None
-
-
-def format_pattern(siblings: Sequence[Path]) -> str:
-    """Return the shell's patterns for these siblings and their log."""
-    patterns = []
-    for sibling in siblings:
-        stem, *_ = _ROTATION.split(_COMPRESSION.sub("", sibling.name))
-        patterns.append(f"{shlex.quote(str(sibling.parent / stem))}*")
-    return " ".join(dict.fromkeys(patterns))

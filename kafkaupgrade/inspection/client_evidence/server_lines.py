@@ -11,8 +11,9 @@ from collections.abc import Callable, Iterator
 
 from kafkaupgrade.facts.client_evidence import ApiVersion
 from kafkaupgrade.inspection.client_evidence.line_breaks import compile_phrase, join_lines
-from kafkaupgrade.inspection.client_evidence.log_records import CONNECTION_ID, parse_time
+from kafkaupgrade.inspection.client_evidence.log_records import CONNECTION_ID, RECORD_START, parse_time
 from kafkaupgrade.inspection.client_evidence.sightings import Sighting
+from kafkaupgrade.inspection.client_evidence.sources import COMPRESSION_MAGICS
 
 EXCEPTION = b".UnsupportedVersionException"
 
@@ -31,25 +32,30 @@ _VERSION = re.compile(
 )
 """After a lost line break, the digits of the next time would pass for part of the version."""
 _BREAK_IN_VERSION = re.compile(rb"(?<=\d)\n(?=\d{1,2}\n)")
+_BEFORE_REJECTION = re.compile(rb"VersionException: (?=Received r)")
 _REJECTION_END = re.compile(rb"\)\W{1,2}and\W{1,2}unsupported\W{1,2}version")
 _CONNECTION = re.compile(rf"(?:socket ?for|request ?from) ?{CONNECTION_ID}")
 _UNREADABLE = "some of its errors about connections are cut off or lack their exceptions"
 
 _RATE_LIMIT = "has dropped messages beyond its rate limit"
+_JOINED = "a part of it is compressed or has another encoding; pass each file by itself"
 _LOSSES = {
     re.compile(rb"Suppressed \d+ messages from"): f"journald {_RATE_LIMIT}",
-    re.compile(rb"due to rate-limiting"): f"rsyslog {_RATE_LIMIT}",
+    re.compile(rb"messages[^\n]{0,80} due to rate-limiting"): f"rsyslog {_RATE_LIMIT}",
     re.compile(rb"Forwarding to syslog missed \d"): "journald has not forwarded all messages to syslog",
     re.compile(rb"Discarded \d[\d,.]* messages due to"): "Log4j has dropped messages, since its buffer was full",
     re.compile(rb'MESSAGE" ?: ?null'): "journalctl has left out long messages; export them again with --all",
+    **{re.compile(magic): _JOINED for magic in (*COMPRESSION_MAGICS, RECORD_START.decode().encode("utf-16-le"))},
 }
 
-SERVER_CLASS = re.compile(
-    rb"(?:BrokerServer|SocketServer|KafkaRaftServer|KafkaConfig|BrokerLifecycleManager|ReplicaManager|ReplicaFetcher"
-    rb"|UnifiedLog|LocalLog|GroupCoordinator|SnapshotGenerator|MetadataLoader|RaftManager|NodeToControllerChannelManager)"
-    rb"(?![\w.$])"
+BROKER_MARK = re.compile(
+    rb"(?:BrokerServer|BrokerLifecycleManager|ReplicaManager|ReplicaFetcher|GroupCoordinator|TransactionCoordinator"
+    rb"|ConfigAdminManager|Updated the log level)(?![\w.$])"
 )
-"""A class that logs to the same place as those errors. A frame of a stack trace does not count: any log has those."""
+"""What a broker logs to the same place as those errors, even a quiet one when its request log is started.
+
+A frame of a stack trace does not count, since any log has those.
+"""
 
 
 class ServerLines:
@@ -70,12 +76,18 @@ class ServerLines:
         self.gaps.update(reason for pattern, reason in _LOSSES.items() if pattern.search(self._text))
         for match in self._find(_REJECTION, end):
             self._read_rejection(match)
-        if any(map(self._lacks_cause, self._find(_CLOSURE, end))):
-            self.gaps.add(_UNREADABLE)
-        if any(map(self._lacks_beginning, self._find(_REJECTION_END, end))):
+        if self._has_unread_error(end):
             self.gaps.add(_UNREADABLE)
         self._position = min(end, _CONTEXT_BYTES)
         self._text = self._text[end - self._position :]
+
+    def _has_unread_error(self, end: int) -> bool:
+        """Look for several parts of an error, since an unknown prefix of a line may split any one."""
+        return (
+            any(map(self._lacks_cause, self._find(_CLOSURE, end)))
+            or any(not _REJECTION.match(self._text, match.end()) for match in self._find(_BEFORE_REJECTION, end))
+            or any(map(self._lacks_beginning, self._find(_REJECTION_END, end)))
+        )
 
     def _find(self, pattern: re.Pattern[bytes], end: int) -> Iterator[re.Match[bytes]]:
         return (match for match in pattern.finditer(self._text, self._position) if match.start() < end)
@@ -100,7 +112,8 @@ class ServerLines:
         )
 
     def _lacks_beginning(self, end: re.Match[bytes]) -> bool:
-        return not _REJECTION.search(self._text, max(end.start() - _EXCEPTION_BYTES, 0), end.start())
+        *_, own_text = _REJECTION_END.split(self._text[max(end.start() - _EXCEPTION_BYTES, 0) : end.start()])
+        return not _REJECTION.search(own_text)
 
     def _read_rejection(self, rejection: re.Match[bytes]) -> None:
         api_version = _parse_version(self._text[rejection.end() : rejection.end() + _EXCEPTION_BYTES])

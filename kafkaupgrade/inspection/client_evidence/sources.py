@@ -27,11 +27,12 @@ _MAX_NESTING = 4
 """Allows a compressed archive of compressed logs, and ends a file that contains itself."""
 _DECOMPRESSORS: Mapping[bytes, Callable[[IO[bytes]], Any]] = {
     rb"\x1f\x8b\x08": gzip.open,
-    rb"BZh[1-9]": bz2.open,
+    rb"BZh[1-9](?:1AY&SY|\x17rE8P)": bz2.open,
     rb"\xfd7zXZ": lzma.open,
 }
 _PROGRAMS = {rb"\x28\xb5\x2f\xfd": "zstd", rb"\x04\x22\x4d\x18": "lz4"}
 """The compressions that Python cannot read as a stream."""
+COMPRESSION_MAGICS = (*_DECOMPRESSORS, *_PROGRAMS)
 _TAR = rb"(?s).{257}ustar"
 _ZIP = rb"PK(\x03\x04|\x05\x06)"
 _DAMAGE_ERRORS = (OSError, EOFError, zlib.error, lzma.LZMAError, tarfile.TarError, zipfile.BadZipFile)

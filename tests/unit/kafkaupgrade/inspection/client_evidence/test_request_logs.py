@@ -1,5 +1,6 @@
 """A request log gives the same rows in each layout and wrapping, and never hides that it could not be read."""
 
+import gzip
 import random
 from dataclasses import replace
 
@@ -285,3 +286,16 @@ def test_skipping_repeated_requests_changes_no_row(tmp_path, monkeypatch, seed, 
     monkeypatch.setattr(quick_search.QuickSearch, "reduce", lambda _, block: block)
 
     assert clients == read(tmp_path, text).clients
+
+
+@pytest.mark.parametrize(
+    "part", [gzip.compress(build_line().encode(), mtime=0), build_line().encode("utf-16")], ids=["gzip", "UTF-16"]
+)
+def test_a_part_in_another_format_is_not_checked(tmp_path, part):
+    accepted = build_line(api=(0, 9)).encode() * 3
+
+    assert "pass each file by itself" in read(tmp_path, accepted + part + accepted).files[0].gaps[0]
+
+
+def test_another_programs_rate_limit_raises_no_doubt(tmp_path):
+    assert read(tmp_path, build_line(api=(0, 9)) + "proxy[7]: refused due to rate-limiting\n").is_complete

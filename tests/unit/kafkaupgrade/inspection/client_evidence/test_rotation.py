@@ -24,6 +24,9 @@ ACCEPTED = build_line("new", (0, 9))
         (LOG, f"{LOG}-20260304.gz"),
         (LOG, "kafka-request-2026-03-04-1.log.gz"),
         (f"{LOG}.2026-03-04-05", LOG),
+        (LOG, "kafka-request-1.log.gz"),
+        (LOG, "kafka-request-03-04-2026-1.log.gz"),
+        ("kafka-0", "kafka-0.1"),
         ("0.log", "0.log.20260304-020304"),
         ("messages", "messages-20260304"),
         ("it's [a] $log.log", "it's [a] $log.log.1"),
@@ -97,4 +100,19 @@ def test_the_siblings_of_a_links_target_count(tmp_path):
     ],
 )
 def test_a_text_without_requests_is_complete_if_a_sibling_has_some(tmp_path, name, content, is_complete):
-    assert read_files(tmp_path, {name: content, LOG: ACCEPTED}).is_complete == is_complete
+    evidence = read_files(tmp_path, {name: content, LOG: ACCEPTED})
+
+    assert evidence.is_complete == is_complete
+    assert name in render_text(evidence)
+
+
+@pytest.mark.parametrize("pattern", ["broker.{}.log", LOG + "-10.0.0.{}"])
+def test_the_log_of_another_broker_does_not_complete_an_empty_one(tmp_path, pattern):
+    assert not read_files(tmp_path, {pattern.format(1): ACCEPTED, pattern.format(2): ""}).is_complete
+
+
+def test_a_log_that_has_grown_since_its_compressed_copy_is_a_sibling(tmp_path):
+    read_files(tmp_path, {f"{LOG}.gz": ACCEPTED, LOG: ACCEPTED + build_line()})
+    os.utime(tmp_path / f"{LOG}.gz", (0, 0))
+
+    assert not read_client_evidence(tmp_path / f"{LOG}.gz", "4.4").is_complete

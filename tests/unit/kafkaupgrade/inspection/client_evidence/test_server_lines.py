@@ -103,7 +103,10 @@ def test_a_client_cannot_forge_an_error(tmp_path):
         ({"output": OTHER + SERVER_LINE}, True),
         ({"requests.log": OTHER, "server.log": SERVER_LINE}, True),
         ({"requests.log": OTHER, "server.log": "", "server.log.1": SERVER_LINE}, True),
-        ({"requests.log": OTHER, "server.log": SERVER_LINE.replace("03-04", "02-04")}, False),
+        ({"requests.log": OTHER, "server.log": SERVER_LINE.replace("05:00", "03:00")}, False),
+        ({"requests.log": OTHER, "server.log": SERVER_LINE.replace("BrokerServer", "SocketServer")}, False),
+        ({"broker.1.log": OTHER + SERVER_LINE, "broker.2.log": OTHER}, False),
+        ({"output": OTHER + "WARN Updated the log level\n"}, True),
         ({"1/requests.log": OTHER, "2/server.log": SERVER_LINE}, False),
         ({"requests-1.log": OTHER, "requests-2.log": OTHER, "server-1.log": SERVER_LINE}, False),
         (
@@ -115,3 +118,9 @@ def test_a_client_cannot_forge_an_error(tmp_path):
 )
 def test_the_request_log_of_an_upgraded_broker_needs_its_server_log(tmp_path, files, is_complete):
     assert read_files(tmp_path, files).is_complete == is_complete
+
+
+def test_no_other_log_stands_in_for_a_server_log_that_was_left_out(tmp_path):
+    (tmp_path / "server.log").write_text(build_error_lines())
+
+    assert not read_files(tmp_path, {"kafka-request.log": OTHER, "other.log": SERVER_LINE}).is_complete
