@@ -90,12 +90,14 @@ def derive_effective_configs(
     return effective
 
 
-def iter_channels(members: list[Member]) -> Iterator[tuple[Channel, list[Member], list[Member]]]:
+def iter_channels(
+    members: list[Member], *, with_lone_broker: bool = False
+) -> Iterator[tuple[Channel, list[Member], list[Member]]]:
     """Yield each channel that is in use, with the nodes that connect and the nodes that accept the connections."""
     yield Channel.CONTROLLER, members, [member for member in members if member.is_voter]
     brokers = [member for member in members if member.broker is not None]
-    # A single broker replicates with no other, and so works whatever this listener allows.
-    if len(brokers) > 1:
+    # A single broker replicates with no other, but its coordinators connect to it, as for transactions.
+    if len(brokers) > 1 or with_lone_broker:
         yield Channel.INTER_BROKER, brokers, brokers
 
 

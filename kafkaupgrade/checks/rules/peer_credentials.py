@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from functools import cache, partial
 from typing import NamedTuple
 
+from kafkaproto.constants import SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC
 from kafkaupgrade.checks.findings import Finding, Severity, rule
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.peer_connections import (
@@ -30,6 +31,9 @@ from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.text import remedies
 from kafkaupgrade.text.advice import Advice
 from kafkaupgrade.text.wording import format_names
+
+_COORDINATOR_TOPICS = (TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC)
+"""A single broker has used its inter-broker listener only if one of these exists."""
 
 
 class _Defect(NamedTuple):
@@ -48,7 +52,7 @@ def nodes_can_authenticate(situation: Situation) -> Iterator[Finding]:
     if isinstance(log, Unknown):
         # A plan reports the unread log itself, and a gate must work without the permission to read it.
         return
-    for channel, clients, servers in iter_channels(list(situation.members.values())):
+    for channel, clients, servers in iter_channels(list(situation.members.values()), with_lone_broker=True):
         if situation.is_gate and not any(_is_stopped_while_up(situation, client) for client in clients):
             # The stop makes no node open a connection on this channel.
             continue
@@ -81,10 +85,12 @@ def _check_channel(
         is_lasting = next_defect is not None and node_id not in situation.stopped_ids
         (lasting if is_lasting else until_restart)[defect].append(node_id)
 
+    is_lone = channel is Channel.INTER_BROKER and len(servers) == 1
+    is_needed = not is_lone or any(topic in facts.topic_names for topic in _COORDINATOR_TOPICS)
     for defect, node_ids in lasting.items():
-        yield _report(situation, defect, node_ids + until_restart.pop(defect, []), blocks=True)
+        yield _report(situation, defect, node_ids + until_restart.pop(defect, []), blocks=is_needed, is_lone=is_lone)
     for defect, node_ids in until_restart.items():
-        yield _report(situation, defect, node_ids, blocks=False)
+        yield _report(situation, defect, node_ids, blocks=False, is_lone=is_lone)
 
 
 def _switches_mechanism(running: PeerConnection | Unknown, written: PeerConnection | Unknown) -> bool:
@@ -111,7 +117,7 @@ def _find_defect(users: ScramUsers, servers: list[Member], connection: PeerConne
     return None
 
 
-def _report(situation: Situation, defect: _Defect, node_ids: list[int], *, blocks: bool) -> Finding:
+def _report(situation: Situation, defect: _Defect, node_ids: list[int], *, blocks: bool, is_lone: bool) -> Finding:
     sorted_ids = tuple(sorted(node_ids))
     if defect.user is None:
         cause = f"no user has a {defect.mechanism} credential"
@@ -120,6 +126,8 @@ def _report(situation: Situation, defect: _Defect, node_ids: list[int], *, block
     else:
         cause = f"user {defect.user} has no {defect.mechanism} credential"
     text = f"New connections of {format_names('node', sorted_ids)} to listener {defect.listener} fail, since {cause}."
+    if is_lone:
+        text += " A single broker connects to itself for transactions and share groups."
 
     remedy = "before any node stops, set this command's variables to the credential that the nodes run with"
     if defect.user is not None:

@@ -80,8 +80,18 @@ def test_nodes_that_use_no_stored_credential_need_none(settings):
     assert apply_rule(nodes_can_authenticate, build_scram_cluster(settings=settings)) == ()
 
 
-def test_single_broker_needs_no_credential():
-    assert apply_rule(nodes_can_authenticate, build_scram_cluster(brokers=[1])) == ()
+@pytest.mark.parametrize("topics", [(), ("__transaction_state",), ("__share_group_state",)])
+def test_missing_credential_of_a_single_broker_blocks_only_if_it_connects_to_itself(topics):
+    facts = replace(build_scram_cluster(brokers=[1]), topic_names=topics)
+
+    (finding,) = apply_rule(nodes_can_authenticate, facts)
+    assert "connects to itself" in finding.text
+    assert finding.is_violation == bool(topics)
+    assert check_stop(facts, 1).exit_code == PASSED
+
+
+def test_single_broker_with_its_credential_has_no_finding():
+    assert apply_rule(nodes_can_authenticate, build_scram_cluster(build_credential("replica"), brokers=[1])) == ()
 
 
 def test_unread_log_leaves_the_stop_complete():
