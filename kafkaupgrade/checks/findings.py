@@ -19,7 +19,7 @@ from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown, UnknownFactError, collect_until_unknown
 from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import format_names
+from kafkaupgrade.text.wording import capitalize, format_names
 
 STATIC_CONFIGS = "the static configs"
 """The subject of a finding about a node whose static configs are unknown as a whole."""
@@ -153,6 +153,17 @@ def warn_of_unknown(subject: str, reasons: Mapping[int, Unknown]) -> Iterator[Fi
     for reason, node_ids in ids_by_reason.items():
         text = f"Could not read {subject} of {format_names('node', node_ids)}: {reason}."
         yield Finding(Severity.WARNING, text, node_ids=tuple(node_ids))
+
+
+def merge_by_node(findings: Iterable[tuple[int, Finding]]) -> Iterator[Finding]:
+    """Merge the equal findings of several nodes, and begin each sentence with those nodes."""
+    ids_by_finding: dict[Finding, list[int]] = {}
+    for node_id, finding in dict.fromkeys(findings):
+        ids_by_finding.setdefault(finding, []).append(node_id)
+    for finding, node_ids in ids_by_finding.items():
+        nodes = capitalize(format_names("node", node_ids))
+        text = finding.text if finding.unknown is not None else f"{nodes}: {finding.text}"
+        yield replace(finding, text=text, node_ids=tuple(node_ids))
 
 
 def report_needed_fact(error: UnknownFactError) -> Finding:

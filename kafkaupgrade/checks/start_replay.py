@@ -32,7 +32,8 @@ from kafkaproto.constants import LISTENER_PREFIX, ConfigResourceType
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.protocol.releases import is_since
 from kafkaproto.schema.config_facts import listener_suffix
-from kafkaupgrade.checks.reconfiguration import Reconfiguration, Rejection, find_rejections
+from kafkaupgrade.checks.reconfiguration import Reconfiguration, Rejection, find_rejections, is_compared_with_file
+from kafkaupgrade.checks.start_doubts import Doubt, depends_on_local_files, find_reporter_doubts, find_store_doubts
 from kafkaupgrade.checks.static_validation import hide_unknowns, is_whole_file
 from kafkaupgrade.facts.cluster import Properties
 from kafkaupgrade.facts.dynamic_configs import DynamicConfigs
@@ -73,6 +74,8 @@ class StartResult(NamedTuple):
     """The edit of its file that prevents the loss. It is empty if only the operator can choose one."""
     is_saved_by_snapshot: bool = False
     """Whether the broker keeps them nevertheless, as long as it has its metadata directory."""
+    doubts: tuple[Doubt, ...] = ()
+    """What may go wrong besides, depending on files that only the node has."""
 
     @property
     def loses_configs(self) -> bool:
@@ -88,17 +91,27 @@ def simulate_start(member: Member, file: Properties, release: str, configs: Dyna
     stored = StoredConfigs.of(configs, member.node_id)
     if not stored.names:
         return StartResult()
+    has_new_binaries = release != member.release
     release = choose_known_release(release)
     stored = select_applied(stored, release)
     start = build_start(member, file, release, stored)
+    doubts = tuple(find_store_doubts(start, stored.own))
+    if has_new_binaries:
+        doubts += tuple(find_reporter_doubts(start))
     if contradictions := tuple(_find_contradictions(start)):
-        return StartResult(contradictions)
+        return StartResult(contradictions, doubts=doubts)
     rejections = _apply_in_any_order(start, stored)
     if not rejections:
-        return StartResult(tuple(_find_replaced_stores(member, file, stored)))
-    if _has_values_in_snapshot(member, release, configs) and not _apply_after_snapshot(start):
-        return StartResult(rejections, _choose_fix(start, stored, rejections), is_saved_by_snapshot=True)
-    return StartResult(rejections, _choose_fix(start, stored, rejections))
+        doubted_names = {name for doubt in doubts for name in doubt.configs}
+        replaced = (store for store in _find_replaced_stores(member, file, stored) if store.config not in doubted_names)
+        return StartResult(tuple(replaced), doubts=doubts)
+    is_saved = _has_values_in_snapshot(member, release, configs) and not _apply_after_snapshot(start)
+    return StartResult(rejections, _choose_fix(start, stored, rejections), is_saved_by_snapshot=is_saved, doubts=doubts)
+
+
+def may_be_rejected(name: str) -> bool:
+    """Return whether a start can reject a dynamic value of this config although the node's file was never edited."""
+    return is_compared_with_file(name) or depends_on_local_files(name)
 
 
 def choose_known_release(release: str | Unknown) -> str:

@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Self
 
 from kafkaproto.config.builtin import definitions
+from kafkaproto.config.node_listeners import split_list
 from kafkaproto.config.node_rules import find_contradictions
 from kafkaproto.config.node_rules.node_config import NodeConfig
 from kafkaproto.constants import ConfigResourceType
@@ -21,6 +22,8 @@ from kafkaproto.kraft.log_reading.record_copy import RecordCopy
 from kafkaproto.kraft.log_reading.replay import Progress
 from kafkaproto.secrets import HIDDEN
 from kafkaproto.tools.runner import ToolError
+from kafkaupgrade.checks.start_doubts import REPORTERS
+from kafkaupgrade.checks.start_replay import StoredConfigs
 from kafkaupgrade.checks.static_validation import hide_unknowns, is_whole_file
 from kafkaupgrade.facts.cluster import ClusterFacts, Properties
 from kafkaupgrade.facts.dynamic_configs import DynamicConfigs
@@ -71,7 +74,7 @@ class BinaryValidation:
         try:
             for node_id, config in facts.static_configs.items():
                 if not isinstance(config.next, Unknown):
-                    node_objections[node_id] = self._validate_node(config.next)
+                    node_objections[node_id] = self._validate_node(_add_dynamic_reporters(facts, node_id, config.next))
             if not isinstance(facts.dynamic_configs, Unknown):
                 topic_objections = self._validate_topics(facts.dynamic_configs)
             if not isinstance(facts.log, Unknown):
@@ -177,6 +180,19 @@ class BinaryValidation:
             progress.bytes += len(value)
             if progress.records % _RECORDS_PER_PROGRESS_REPORT == 0:
                 self.inputs.on_replay_progress(progress)
+
+
+def _add_dynamic_reporters(facts: ClusterFacts, node_id: int, file: Properties) -> Properties:
+    """Return the file with the reporters that a start loads after it, so that the jars are searched for them too."""
+    in_file = file.get(REPORTERS, "")
+    if isinstance(facts.dynamic_configs, Unknown) or isinstance(in_file, Unknown):
+        return file
+    cluster_wide, own = StoredConfigs.of(facts.dynamic_configs, node_id)
+    dynamic_names = split_list({**cluster_wide, **own}.get(REPORTERS, ""))
+    added_names = [name for name in dict.fromkeys(dynamic_names) if name not in split_list(in_file)]
+    if not added_names:
+        return file
+    return {**file, REPORTERS: ",".join(filter(None, [in_file.strip(), *added_names]))}
 
 
 def _convert_rejection(rejection: Rejection) -> Objection:

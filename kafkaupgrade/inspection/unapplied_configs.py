@@ -13,8 +13,7 @@ from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError
 from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.constants import LISTENER_PREFIX
-from kafkaupgrade.checks.reconfiguration import is_compared_with_file
-from kafkaupgrade.checks.start_replay import StoredConfigs, choose_known_release, select_applied
+from kafkaupgrade.checks.start_replay import StoredConfigs, choose_known_release, may_be_rejected, select_applied
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.goal import Goal
 from kafkaupgrade.facts.roles import Broker
@@ -47,7 +46,7 @@ async def add_unapplied_configs(facts: ClusterFacts, discovery: Discovery) -> Cl
             broker = member.broker
             assert broker is not None
             stored = StoredConfigs.of(configs, broker.node_id)
-            may_be_dropped = broker.address is not None and any(map(is_compared_with_file, stored.names))
+            may_be_dropped = broker.address is not None and any(map(may_be_rejected, stored.names))
             if may_be_dropped and (values := _select_comparable(stored, member.release)):
                 nursery.start_soon(ask, broker, values)
     return facts.with_brokers(*brokers)

@@ -8,17 +8,14 @@ The docstring of a rule is output: reports quote it as the reason for the rule.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
 
-from kafkaupgrade.checks.findings import STATIC_CONFIGS, Finding, Severity, report_unknown, rule
-from kafkaupgrade.checks.reconfiguration import is_compared_with_file
-from kafkaupgrade.checks.start_replay import StartResult, StoredConfigs, simulate_start
+from kafkaupgrade.checks.findings import STATIC_CONFIGS, Finding, Severity, merge_by_node, report_unknown, rule
+from kafkaupgrade.checks.start_replay import StartResult, StoredConfigs, may_be_rejected, simulate_start
 from kafkaupgrade.facts.dynamic_configs import DynamicConfigs
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown, UnknownFactError, require
 from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import capitalize, format_names
 
 _CHOOSE = Advice.of("make the file and the dynamic configs agree, and pass an edited file with --server-properties")
 
@@ -30,21 +27,15 @@ def dynamic_configs_survive_start(situation: Situation) -> Iterator[Finding]:
     if isinstance(configs, Unknown):
         # topic_configs_are_accepted reports that.
         return
-    ids_by_finding: dict[Finding, list[int]] = {}
-    for member in situation.starting_members:
-        if situation.stopped_ids and member.node_id not in situation.stopped_ids:
-            continue
-        if finding := _judge_start(situation, member, configs):
-            ids_by_finding.setdefault(finding, []).append(member.node_id)
-
-    for finding, node_ids in ids_by_finding.items():
-        nodes = capitalize(format_names("node", node_ids))
-        text = finding.text if finding.unknown is not None else f"{nodes}: {finding.text}"
-        yield replace(finding, text=text, node_ids=tuple(node_ids))
+    stopped_ids = situation.stopped_ids
+    members = [member for member in situation.starting_members if not stopped_ids or member.node_id in stopped_ids]
+    yield from merge_by_node(
+        (member.node_id, finding) for member in members for finding in _judge_start(situation, member, configs)
+    )
 
 
-def _judge_start(situation: Situation, member: Member, configs: DynamicConfigs) -> Finding | None:
-    """Return the finding about one node, without naming the node."""
+def _judge_start(situation: Situation, member: Member, configs: DynamicConfigs) -> Iterator[Finding]:
+    """Yield the findings about one node, without naming the node."""
     has_restart = is_restarted(situation, member)
     try:
         file = require(STATIC_CONFIGS, member.config.next)
@@ -52,19 +43,23 @@ def _judge_start(situation: Situation, member: Member, configs: DynamicConfigs) 
         result = simulate_start(situation.started or member, file, release, configs)
     except UnknownFactError as error:
         # Any other value is rejected only after an edit of the file, and other rules report the unknown file.
-        is_at_risk = any(map(is_compared_with_file, StoredConfigs.of(configs, member.node_id).names))
-        if not is_at_risk or not has_restart:
-            return None
-        # Only a broker deletes records without its configs.
-        return report_unknown(error.subject, error.unknown, hazard_depends=member.broker is not None)
+        is_at_risk = any(map(may_be_rejected, StoredConfigs.of(configs, member.node_id).names))
+        if is_at_risk and has_restart:
+            # Only a broker deletes records without its configs.
+            yield report_unknown(error.subject, error.unknown, hazard_depends=member.broker is not None)
+        return
+
+    for doubt in result.doubts:
+        yield Finding(Severity.WARNING, doubt.text, Advice.of(doubt.advice), is_choice=doubt.is_choice and has_restart)
     if not result.rejections:
-        return None
+        return
 
     text = _describe_loss(result)
     advice = _advise(situation, member, result.fix)
-    if not result.loses_configs or not has_restart:
-        return Finding(Severity.WARNING, text, advice)
-    return Finding(Severity.HAZARD, text, advice, needs_operator=not result.fix)
+    if result.loses_configs and has_restart:
+        yield Finding(Severity.HAZARD, text, advice, needs_operator=not result.fix)
+    else:
+        yield Finding(Severity.WARNING, text, advice)
 
 
 def is_restarted(situation: Situation, member: Member) -> bool:

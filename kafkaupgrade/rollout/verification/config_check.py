@@ -254,6 +254,7 @@ def _explain_dropped_configs(context: RunContext, facts: ClusterFacts, node_id: 
             result = simulate_start(member, file, release, require("the dynamic configs", facts.dynamic_configs))
 
     causes = [f"Kafka drops all dynamic configs if {rejection.problem}." for rejection in result.rejections]
+    causes += [f"Node {node_id}: {doubt.text}" for doubt in result.doubts]
     if not result.fix:
         return causes, (
             "A node drops all its dynamic configs if one does not fit its file or its snapshot, or if it cannot load a "

@@ -184,3 +184,58 @@ def test_unknown_file_is_not_checked_only_if_a_stored_value_depends_on_it():
     assert list_severities(judge(hide_configs(build(own={IO: "16"}), 4))) == [Severity.NOT_CHECKED]
     assert list_severities(judge(build(file={IO: UNOBSERVABLE}, own={IO: "16"}))) == [Severity.NOT_CHECKED]
     assert judge(hide_configs(build(own={"log.retention.ms": "-1"}), 4)) == ()
+
+
+TLS_FILE = {PROTOCOLS: "CLIENT:SSL,CONTROLLER:SSL", "ssl.keystore.location": "/old", "ssl.keystore.password": "old"}
+STORE_PASSWORD = "listener.name.client.ssl.keystore.password"
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        KEYSTORE,
+        STORE_PASSWORD,
+        "listener.name.client.ssl.truststore.location",
+        "listener.name.client.ssl.keystore.key",
+        "listener.name.controller.ssl.truststore.certificates",
+    ],
+)
+def test_dynamic_store_between_nodes_needs_a_decision_until_the_file_has_it(name):
+    facts = build(file=TLS_FILE, own={name: "s3cret"})
+    assessment = plan(facts, None, restart_all=True)
+
+    (decision,) = assessment.triage.decisions
+    assert name in decision.text
+    assert "s3cret" not in render_text(assessment)
+    assert plan(facts, None).is_ready
+    assert check_stop(facts, 4).exit_code == PASSED
+    assert judge(edit_file(facts, 4, {name: "s3cret"})) == ()
+
+
+@pytest.mark.parametrize(
+    "own",
+    [
+        pytest.param({KEYSTORE: "/old", STORE_PASSWORD: "old"}, id="reloaded in place"),
+        pytest.param({"listener.name.external.ssl.keystore.location": "/new"}, id="listener for clients"),
+    ],
+)
+def test_dynamic_store_that_a_start_accepts_raises_no_finding(own):
+    assert judge(build(file=TLS_FILE | {"ssl.keystore.password": UNOBSERVABLE}, own=own)) == ()
+
+
+def test_planned_edit_of_threads_does_not_hide_a_dynamic_store():
+    assessment = plan(build(file=TLS_FILE, own={KEYSTORE: "/new", IO: "3"}), None, restart_all=True)
+
+    assert list_edits(assessment) == {4: {IO: "3"}}
+    assert [KEYSTORE in finding.text for finding in assessment.triage.decisions] == [True]
+
+
+def test_reporter_that_is_only_dynamic_is_a_warning_for_new_binaries():
+    reporters = {"metric.reporters": "org.apache.kafka.common.metrics.JmxReporter,com.example.Reporter"}
+    facts = build(own=reporters)
+
+    (finding,) = apply_rule(dynamic_configs_survive_start, facts, "4.4")
+    assert "names com.example.Reporter." in finding.text
+    assert (finding.severity, finding.is_choice) == (Severity.WARNING, False)
+    assert judge(facts) == ()
+    assert apply_rule(dynamic_configs_survive_start, edit_file(facts, 4, reporters), "4.4") == ()
