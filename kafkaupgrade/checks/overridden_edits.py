@@ -17,7 +17,7 @@ from kafkaproto.protocol.releases import is_since
 from kafkaproto.schema.config_facts import listener_suffix
 from kafkaproto.secrets import HIDDEN, shown
 from kafkaupgrade.checks.start_replay import SNAPSHOT_CONFIGS, StoredConfigs, choose_known_release, select_applied
-from kafkaupgrade.checks.static_validation import is_whole_file
+from kafkaupgrade.checks.static_validation import complete_next_file
 from kafkaupgrade.facts.cluster import Properties
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
@@ -117,11 +117,9 @@ def list_store_configs(name: str) -> list[str]:
 
 def find_overridden_edits(member: Member, stored: StoredConfigs) -> Iterator[OverriddenEdit]:
     """Yield each value in which a node's next file differs both from its last one and from these overrides."""
-    running, file = member.config.current, member.config.next
+    running, file = member.config.current, complete_next_file(member)
     if not stored.names or isinstance(running, Unknown) or isinstance(file, Unknown):
         return
-    if not is_whole_file(file):
-        file = {**running, **file}
     for name in sorted(stored.names):
         old, new = read_file_value(running, name), read_file_value(file, name)
         if new.text == HIDDEN or normalize(name, old.text) == normalize(name, new.text):

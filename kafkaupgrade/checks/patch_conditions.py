@@ -21,14 +21,14 @@ PATCH_TOPIC_CONFIGS = (TIERED_TOPIC, RETENTION_BYTES)
 """The topic configs that an inspection through brokers must request, so that a warning can name topics."""
 
 QUOTA_CALLBACK = "client.quota.callback.class"
-_TIERED_BROKER = "remote.log.storage.system.enable"
+TIERED_BROKER = "remote.log.storage.system.enable"
 _MIGRATION_POLICY = "group.consumer.migration.policy"
 _EXCERPT = Unknown("the file is an excerpt", inherent=True)
 
 
 def may_use_tiered_storage(situation: Situation) -> bool:
     """Return whether a broker may have tiered storage enabled."""
-    return _may_have_setting(situation, _TIERED_BROKER, lambda value: value == "true")
+    return _may_have_setting(situation, TIERED_BROKER, lambda value: value == "true")
 
 
 def may_use_quota_callback(situation: Situation) -> bool:

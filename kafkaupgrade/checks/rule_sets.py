@@ -27,6 +27,7 @@ from kafkaupgrade.checks.rules import (
     patch_fixes,
     peer_credentials,
     peer_permissions,
+    plugins,
     quorum,
     release_notes,
     replicas,
@@ -34,6 +35,7 @@ from kafkaupgrade.checks.rules import (
     startup,
     stored_configs,
     unsettled_configs,
+    used_features,
     voter_lists,
 )
 from kafkaupgrade.facts.cluster import ClusterFacts
@@ -114,6 +116,8 @@ INVARIANTS = (
 """The rules that must hold now and after each command."""
 
 _STATE_RULES = (
+    plugins.configured_classes_can_load,
+    used_features.used_features_stay_enabled,
     peer_permissions.files_keep_nodes_authorized,
     peer_credentials.nodes_can_authenticate,
     unsettled_configs.thread_counts_have_settled,
@@ -135,6 +139,7 @@ _STATE_RULES = (
     partitions.min_isr_can_be_met,
     config_agreement.shared_configs_agree,
     completeness.releases_are_known,
+    features.finalization_is_complete,
 )
 _UPGRADE_RULES = (
     features.leader_accepts_target,

@@ -185,3 +185,11 @@ def is_whole_file(properties: Properties) -> bool:
         return False
     needs_listeners = has_controller_role(properties) is True
     return LISTENERS in properties or not needs_listeners
+
+
+def complete_next_file(member: Member) -> Properties | Unknown:
+    """Return the configs that a node starts with. What an excerpt of its file omits is taken to stay as it is."""
+    running, file = member.config.current, member.config.next
+    if isinstance(running, Unknown) or isinstance(file, Unknown) or is_whole_file(file):
+        return file
+    return {**running, **file}

@@ -37,6 +37,7 @@ Properties = Mapping[str, str | Unknown]
 """The configs that a node's server.properties sets."""
 
 _NOT_READ = Unknown("pass --server-properties", inherent=True)
+_NOT_LISTED = Unknown("no running broker was asked for them", inherent=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,6 +92,9 @@ class LogFacts:
     cluster_acls: tuple[Acl, ...] = field(default=(), repr=False)
     """The ACLs that cover the cluster resource. No other ACL applies to the requests that nodes replicate with."""
     scram_users: ScramUsers = field(default_factory=ScramUsers, repr=False)
+    acl_count: int = 0
+    token_count: int = 0
+    """The number of delegation tokens."""
 
 
 class StoredIdentity(NamedTuple):
@@ -168,6 +172,8 @@ class ClusterFacts:
     """The verdicts of the target's own binaries, or ``None`` if those were not run."""
     future_timestamps: FutureTimestamps | None = None
     """The topics with records from the future, or ``None`` if the brokers were not asked."""
+    group_types: Mapping[str, str] | Unknown = field(default=_NOT_LISTED, repr=False)
+    """The type of each group that is not classic. Brokers are asked only if a restart may turn off such a type."""
     restarted_ids: frozenset[int] = frozenset()
     """The nodes that have registered again since the previous inspection, while the cluster had to be stable."""
     gaps: tuple[Gap, ...] = ()

@@ -74,6 +74,8 @@ def build_facts(
             migration_state=image.features.migration_state,
             cluster_acls=tuple(_iter_cluster_acls(image)),
             scram_users=ScramUsers(image.credentials.clone()),
+            acl_count=len(image.acls),
+            token_count=len(image.tokens),
         ),
     )
 

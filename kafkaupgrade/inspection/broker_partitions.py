@@ -38,6 +38,7 @@ from kafkaproto.messages.metadata_request import MetadataRequestTopic
 from kafkaproto.messages.metadata_response import MetadataResponsePartition
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.secrets import HIDDEN
+from kafkaupgrade.checks.feature_switches import CLEANUP_POLICY
 from kafkaupgrade.checks.notes.table import CONFIG_PROVIDERS, list_topic_configs
 from kafkaupgrade.checks.patch_conditions import PATCH_TOPIC_CONFIGS
 from kafkaupgrade.facts.cluster import ClusterFacts, Gap
@@ -69,6 +70,7 @@ _TOPIC_CONFIGS = sorted(
         *_SUCCESSOR_CONFIGS,
         *list_topic_configs(),
         *PATCH_TOPIC_CONFIGS,
+        CLEANUP_POLICY,
     }
 )
 """The topic configs that the planner's rules read. No others are requested."""

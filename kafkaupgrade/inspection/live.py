@@ -27,6 +27,7 @@ from kafkaupgrade.inspection import liveness
 from kafkaupgrade.inspection.binary_validation import BinaryValidation
 from kafkaupgrade.inspection.command_options import choose_registered_addresses
 from kafkaupgrade.inspection.coordinators import add_coordinators
+from kafkaupgrade.inspection.group_types import add_group_types
 from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.inspection.inspection_state import InspectionState
 from kafkaupgrade.inspection.listeners import add_listener_attempts
@@ -161,6 +162,7 @@ class ClusterInspector:
         if self._inputs.for_gate:
             return facts
         facts = await add_unapplied_configs(facts, self._get_broker_discovery(facts))
+        facts = await add_group_types(facts, self._get_broker_discovery(facts), self._inputs.release_version)
         if needs_timestamps(facts, self._inputs.release_version):
             if self._timestamps is None:
                 self._timestamps = await TimestampSurvey(facts, self._get_broker_discovery(facts)).run()

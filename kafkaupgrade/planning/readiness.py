@@ -18,6 +18,7 @@ from kafkaupgrade.checks.rules import (
     clients,
     configs,
     features,
+    plugins,
     quorum,
     release_notes,
     replicas,
@@ -39,7 +40,12 @@ _PLANNED_RULES = (
     binaries.binaries_accept_their_inputs,
 )
 """The rules whose violations the steps resolve. A violation of any other rule is a problem."""
-_DAMAGE_RULES = (quorum.quorum_has_leader, replicas.log_directories_are_online, startup.log_can_be_replayed)
+_DAMAGE_RULES = (
+    quorum.quorum_has_leader,
+    replicas.log_directories_are_online,
+    startup.log_can_be_replayed,
+    plugins.configured_classes_can_load,
+)
 """The rules whose violations need a repair rather than a decision."""
 _HEALTH_RULES = tuple(rule for rule in DEFECT_RULES if rule not in _DAMAGE_RULES)
 """The rules that report a defect as a mere warning. The cluster does not pass ``health`` with one."""

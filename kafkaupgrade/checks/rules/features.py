@@ -12,6 +12,8 @@ from dataclasses import replace
 from itertools import chain
 
 from kafkaproto.kraft.controller_rules.features import Cause, Rejection
+from kafkaproto.protocol.releases import KRAFT_VERSION, known_metadata_versions
+from kafkaproto.tools.kafka.feature_levels import upgrade_levels
 from kafkaupgrade.checks.blocker_findings import advise_on_nodes, report_blockers
 from kafkaupgrade.checks.blocker_report import Blocker, Report
 from kafkaupgrade.checks.blockers import advise_unregistering
@@ -186,3 +188,25 @@ def _is_retired_by_plan(situation: Situation, controller_id: int) -> bool:
         return True
     # Until it is removed, no dry run can show that the nodes of an unknown release need no restart.
     return not any(isinstance(member.release, Unknown) and not member.is_down for member in situation.outdated)
+
+
+@rule(source="KIP-1022; measured on 4.0.2")
+def finalization_is_complete(situation: Situation) -> Iterator[Finding]:
+    """Raising only metadata.version leaves the other features of that release off."""
+    # A plan with a target raises the features itself, and a plain restart does not concern them.
+    if situation.goal.updates or situation.goal.restart_all or isinstance(situation.facts.levels, Unknown):
+        return
+    version = known_metadata_versions().get(situation.level)
+    if version is None or not version.production:
+        return
+    # A static quorum is a choice, which no plan changes unasked.
+    defaults = {name: level for name, level in upgrade_levels(version.version).items() if name != KRAFT_VERSION}
+    lower_levels = [
+        f"{name} is {situation.get_level(name)} instead of {level}"
+        for name, level in sorted(defaults.items())
+        if situation.get_level(name) < level
+    ]
+    if lower_levels:
+        text = f"Features are below the defaults of {version.version}: {', '.join(lower_levels)}."
+        command = remedies.run_gate("plan", ["--release-version", version.version], situation.connection)
+        yield Finding(Severity.WARNING, text, Advice.of("unless that is intended, follow this plan", command))

@@ -14,9 +14,11 @@ import pytest
 
 from kafkaproto.kraft.controller_rules.configs.rules import rules_of
 from kafkaproto.kraft.metadata.features import MIGRATION
+from kafkaupgrade import check_cluster
 from kafkaupgrade.checks import finalization
 from kafkaupgrade.checks.findings import Severity
 from kafkaupgrade.checks.rules import features
+from kafkaupgrade.checks.rules.features import finalization_is_complete
 from kafkaupgrade.facts.cluster import DryRun
 from kafkaupgrade.facts.goal import Goal
 from kafkaupgrade.facts.members import find_release_ranges
@@ -185,3 +187,16 @@ def test_only_a_leader_before_4_0_rejects_an_update_during_a_migration():
 def test_prediction_judges_the_levels_that_a_plan_leaves_out():
     situation = build_situation(build_cluster(dynamic=False), TARGET, predicts_kafka=True)
     assert finalization.list_judged_updates(situation) == situation.goal.updates
+
+
+def test_check_names_the_features_that_a_finalization_has_left_behind():
+    facts = build_cluster("4.0", dynamic=False)
+    assert apply_rule(finalization_is_complete, facts) == ()
+
+    facts = replace(facts, levels={"metadata.version": facts.levels["metadata.version"]})
+    assessment = check_cluster(facts)
+    (warning,) = assessment.warnings
+    assert "group.version is 0 instead of 1, transaction.version is 0 instead of 2." in warning.text
+    assert warning.advice.commands[0].endswith("--release-version 4.0-IV3")
+    assert (assessment.is_ready, assessment.exit_code) == (True, 0)
+    assert apply_rule(finalization_is_complete, facts, "4.0") == ()
