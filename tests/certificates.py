@@ -13,6 +13,13 @@ from cryptography.hazmat.primitives.serialization import BestAvailableEncryption
 PASSWORD = "store-password-51c7"
 
 
+class RenewingAuthority(trustme.CA):
+    """Keeps the subject, without which a broker accepts no other key store."""
+
+    def issue_cert(self, *names, **options):
+        return super().issue_cert(*names, organization_unit_name="brokers", **options)
+
+
 @dataclass(frozen=True)
 class Certificates:
     """A certificate authority that writes its stores to a directory."""

@@ -6,10 +6,9 @@ import ssl
 from functools import partial
 from pathlib import Path
 
-import trustme
 from cryptography.hazmat.primitives.serialization import Encoding, pkcs12
 
-from tests.certificates import Certificates
+from tests.certificates import Certificates, RenewingAuthority
 from tests.releases import NEWEST_RELEASE
 
 from .node import BROKER, COMBINED, MIN_ISR
@@ -21,16 +20,9 @@ _KEY_STORE = "ssl.keystore.location"
 _EXTERNAL = "listener.name.external."
 
 
-class _RenewingAuthority(trustme.CA):
-    """Keeps the subject, without which a broker accepts no other key store."""
-
-    def issue_cert(self, *names, **options):
-        return super().issue_cert(*names, organization_unit_name="brokers", **options)
-
-
 def check_effective_values(cluster):
     """The same directory under another name stops nothing, and an empty override stops the run at the first node."""
-    for node in _define_with_tls(cluster, NEWEST_RELEASE, _RenewingAuthority()):
+    for node in _define_with_tls(cluster, NEWEST_RELEASE, RenewingAuthority()):
         node.settings["log.dir"] = node.settings.pop("log.dirs")
     cluster.start_all()
     cluster.topics.create("orders")
@@ -53,7 +45,7 @@ def check_effective_values(cluster):
 
 def check_overridden_edits(cluster, release):
     """After a roll in two runs, the printed commands put a new certificate, retention and minimum into effect."""
-    authority = _RenewingAuthority()
+    authority = RenewingAuthority()
     nodes = _define_with_tls(cluster, release, authority)
     cluster.start_all()
     cluster.topics.create("orders", {MIN_ISR: "1"})

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import time
 
 from kafkaproto.kraft.binaries.distribution import parse_version
@@ -53,6 +54,19 @@ def _drop_voters(voter_list, dropped_ids):
     return ",".join(kept)
 
 
+class _ToolsWithPlugins(KafkaTools):
+    """A release with further directories on its class path."""
+
+    def __init__(self, version, plugins):
+        super().__init__(version)
+        self._plugins = plugins
+
+    def command(self, *arguments, **options):
+        classpath = self.distribution.classpath
+        extended = os.pathsep.join([classpath, *map(str, self._plugins)])
+        return [extended if part == classpath else part for part in super().command(*arguments, **options)]
+
+
 class Node(RealNode):
     """A real Kafka node whose server.properties are ``settings``.
 
@@ -75,6 +89,7 @@ class Node(RealNode):
         self.metadata_directory = self.data_folder / "__cluster_metadata-0"
         self.storage_options = []
         self.jvm_options = []
+        self.plugins = []
         listeners = {BROKER: f"CLIENT://{self.broker_address}", CONTROLLER: f"{listener}://{self.endpoint}"}
         self.settings = {
             **_SMALL_NODE_SETTINGS,
@@ -112,7 +127,7 @@ class Node(RealNode):
         hosts = self.folder / "hosts"
         hosts.write_text(self._network.format_hosts_file(self.node_id))
         self.version = _select_patch(self.release)
-        self.tools = KafkaTools(self.version)
+        self.tools = _ToolsWithPlugins(self.version, self.plugins)
         self.tools.jvm_options = [f"-Djdk.net.hosts.file={hosts}", *self.jvm_options]
         # A broker in ZooKeeper mode has no roles, and needs no formatting.
         if not self.data_folder.exists() and "process.roles" in self.settings:

@@ -19,6 +19,8 @@ from .client_cases import CLIENT_CHECKS
 from .cluster import Cluster
 from .effective_cases import EFFECTIVE_CHECKS
 from .fallback import FALLBACK_CHECKS
+from .feature_cases import FEATURE_CHECKS
+from .file_cases import FILE_CHECKS
 from .gates import GATE_CHECKS
 from .listener_cases import LISTENER_CHECKS
 from .peer_cases import PEER_CHECKS
@@ -49,6 +51,8 @@ def list_checks(seed, random_count):
         | SERVICE_CHECKS
         | LISTENER_CHECKS
         | START_CHECKS
+        | FILE_CHECKS
+        | FEATURE_CHECKS
         | PEER_CHECKS
         | EFFECTIVE_CHECKS
         | PLACEMENT_CHECKS
