@@ -236,14 +236,19 @@ def read_gone_ids(options: argparse.Namespace) -> frozenset[int]:
 @contextmanager
 def exit_on_error(program: str) -> Iterator[None]:
     """Turn invalid input and an unreadable cluster into one line on stderr and the exit code 2."""
+    try:
+        yield
+    except _list_user_errors() as error:
+        print_message(program, str(error))
+        raise SystemExit(USAGE) from None
+
+
+def _list_user_errors() -> tuple[type[Exception], ...]:
+    """Import the client only after an error, since a command that reads files starts twice as fast without it."""
     from kafkaproto.client import ClientError
     from kafkaupgrade.facts.goal import GoalError
 
-    try:
-        yield
-    except (ClientError, GoalError, ToolError) as error:
-        print_message(program, str(error))
-        raise SystemExit(USAGE) from None
+    return ClientError, GoalError, ToolError
 
 
 def build_goal(options: argparse.Namespace, *, predicts_kafka: bool = False) -> Goal:

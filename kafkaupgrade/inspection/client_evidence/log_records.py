@@ -68,17 +68,21 @@ def extract_json(record: bytes) -> bytes | None:
     return text[:end].encode(errors="replace")
 
 
+def find_time(record: bytes, prefix: bytes) -> datetime | None:
+    """Return the time that a layout has written before or after a record."""
+    if time := parse_time(prefix):
+        return time
+    end = find_end(record) or len(record)
+    trailer, _, _ = record[end : end + _MAX_TRAILER_BYTES].partition(b"\n")
+    return parse_time(trailer)
+
+
 def parse_record(record: bytes, prefix: bytes) -> Sighting | None:
     """Parse the text from one `RECORD_START` to the next, or return ``None`` if it has no whole request header.
 
     ``prefix`` is what the layout has written before it.
     """
-    end = find_end(record) or len(record)
-    time = parse_time(prefix)
-    if time is None:
-        trailer, _, _ = record[end : end + _MAX_TRAILER_BYTES].partition(b"\n")
-        time = parse_time(trailer)
-    text = _unwrap(record[:end])
+    text = _unwrap(record[: find_end(record)])
     header, header_end = _parse_value(text, _HEADER.search(text))
     if not isinstance(header, dict):
         return None
@@ -102,7 +106,7 @@ def parse_record(record: bytes, prefix: bytes) -> Sighting | None:
         client_id=str(header.get("clientId") or ""),
         principal=principal if isinstance(principal, str) else None,
         host=host,
-        time=time,
+        time=find_time(record, prefix),
         body=body,
         connection_id=connection_id,
     )

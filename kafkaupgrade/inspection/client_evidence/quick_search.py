@@ -31,9 +31,10 @@ _OBJECT_BYTES = 300
 
 _MAX_OPENINGS = 10_000
 _AFTER_CONNECTION = b"totalTimeMs"
-_ID_END_BYTES = 24
-_ID_END_SINCE_4_0 = re.compile(rb'-\d++-\d++[\\"]')
-_LONGEST_OPENING = b"requestHeader': {'requestApiKey': 100, 'requestApiVersion': 10,"
+_ID_END_SINCE_4_0 = re.compile(rb'-\d++-\d++[\\"]++, ?[\\"]++' + _AFTER_CONNECTION)
+_SAMPLE_STEP = 31
+"""Every line of a file's first block shows its broker's release, and one in this many after that."""
+_LONGEST_OPENING = b"': {'requestApiKey': 100, 'requestApiVersion': 10,"
 
 
 class _Syntax:
@@ -98,33 +99,35 @@ class QuickSearch:
         if first_start < 0 or b"\0" in block:
             return block
         syntax = _find_syntax(find_quote(block, first_start))
-        lines = self._drop_accepted(syntax, io.BytesIO(block).readlines())
+        lines = self._drop_accepted(syntax, block)
         rest = self._drop_repeated(syntax, lines)
         has_dropped_error = block.rfind(EXCEPTION) >= 0 and block.count(EXCEPTION) != rest.count(EXCEPTION)
         return block if has_dropped_error else rest
 
-    def _drop_accepted(self, syntax: _Syntax, lines: list[bytes]) -> list[bytes]:
-        """Drop the lines with accepted requests, unless one has parts of two records, as after a lost line break."""
+    def _drop_accepted(self, syntax: _Syntax, block: bytes) -> list[bytes]:
+        """Return the lines without the accepted requests, if those have as many starts and ends as headers."""
+        lines = io.BytesIO(block).readlines()
+        # From 4.0 on, an accepted request names the client of an error.
+        if any(map(_ID_END_SINCE_4_0.search, lines[::_SAMPLE_STEP])):
+            return lines
         openings = self._accepted_openings
-        opening_size = syntax.opening_size
+        opening = slice(syntax.opening_size)
         kept_lines = []
-        heads, id_ends, tails = [], [], []
+        heads = []
         for line in lines:
-            # Each search comes from the far end, so no further record can lie between the two positions.
-            header = line.rfind(RECORD_HEADER)
-            if line[header : header + opening_size] in openings and (figures := line.find(_AFTER_CONNECTION)) > header:
-                heads.append(line[:header])
-                id_ends.append(line[figures - _ID_END_BYTES : figures])
-                tails.append(line[figures:])
+            head, _, record = line.rpartition(RECORD_HEADER)
+            if record[opening] in openings:
+                heads.append(head)
             else:
                 kept_lines.append(line)
+        if not heads:
+            return lines
 
         head_text = b"".join(heads)
-        counts = {head_text.count(RECORD_START), b"".join(tails).count(RECORD_END)}
-        is_one_record_each = counts == {len(heads)} and RECORD_HEADER not in head_text and RECORD_END not in head_text
-        # From 4.0 on, an accepted request names the client of an error.
-        is_before_4_0 = _ID_END_SINCE_4_0.search(b"".join(id_ends)) is None
-        return kept_lines if is_one_record_each and is_before_4_0 else lines
+        end_count = block.count(RECORD_END) - b"".join(kept_lines).count(RECORD_END)
+        do_counts_agree = head_text.count(RECORD_START) == end_count == len(heads)
+        has_earlier_record = RECORD_HEADER in head_text or RECORD_END in head_text
+        return kept_lines if do_counts_agree and not has_earlier_record else lines
 
     def _drop_repeated(self, syntax: _Syntax, lines: list[bytes]) -> bytes:
         """Drop the lines that repeat a series, unless one has parts of two records."""
@@ -174,7 +177,7 @@ class QuickSearch:
 
     def _learn_opening(self, header: re.Match[bytes], syntax: _Syntax) -> None:
         is_accepted = (int(header["key"]), int(header["version"])) not in self._rejected_versions
-        start = header.string.index(RECORD_HEADER)
+        start = header.string.index(RECORD_HEADER) + len(RECORD_HEADER)
         end = start + syntax.opening_size
         if is_accepted and header.end("opening") <= end and len(self._accepted_openings) < _MAX_OPENINGS:
             self._accepted_openings.add(header.string[start:end])

@@ -14,7 +14,13 @@ from kafkaupgrade.inspection.client_evidence.log_blocks import (
     find_previous_start,
     iter_blocks,
 )
-from kafkaupgrade.inspection.client_evidence.log_records import RECORD_START, find_end, parse_record, parse_time
+from kafkaupgrade.inspection.client_evidence.log_records import (
+    RECORD_START,
+    find_end,
+    find_time,
+    parse_record,
+    parse_time,
+)
 from kafkaupgrade.inspection.client_evidence.quick_search import QuickSearch
 from kafkaupgrade.inspection.client_evidence.record_fragments import has_fragment, is_mixed
 from kafkaupgrade.inspection.client_evidence.rejections import Rejections
@@ -34,6 +40,11 @@ def read_request_log(source: Source, sightings: Sightings, rejections: Rejection
     for block in iter_blocks(source):
         reader.read_block(block)
     return reader.finish(source.name)
+
+
+def _cut_record(text: bytes, start: int) -> tuple[bytes, bytes]:
+    """Return the text from this start to the next, and what the layout has written before it."""
+    return text[start : find_next_start(text, start)], text[find_layout_start(text, start) : start]
 
 
 class _LogReader:
@@ -59,8 +70,8 @@ class _LogReader:
         last_start = find_previous_start(block, len(block))
         if last_start >= 0:
             # The quick search may remove the records that give the period.
-            self._judge_record(block, block.find(RECORD_START))
-            self._judge_record(block, last_start)
+            for start in (block.find(RECORD_START), last_start):
+                self._extend_period(find_time(*_cut_record(block, start)))
         else:
             self._is_text &= not any(byte in block for byte in _BINARY_BYTES)
             times = map(parse_time, (block[:MAX_LAYOUT_BYTES], *block[-MAX_LAYOUT_BYTES:].splitlines()))
@@ -88,6 +99,8 @@ class _LogReader:
             self._judge_record(line, line.find(RECORD_START))
 
     def _parse(self, text: bytes) -> None:
+        if not text:
+            return
         start = find_next_start(text, -1)
         # A record that is longer than a block goes on here.
         self._is_readable &= not has_fragment(text[:start], is_record_open=self._is_record_open)
@@ -117,8 +130,9 @@ class _LogReader:
 
     def _judge_record(self, text: bytes, start: int) -> int:
         """Judge the record that starts here, and return the start of the next."""
-        limit = find_next_start(text, start)
-        sighting = parse_record(text[start:limit], prefix=text[find_layout_start(text, start) : start])
+        record, prefix = _cut_record(text, start)
+        limit = start + len(record)
+        sighting = parse_record(record, prefix)
         if sighting is None:
             self._is_readable = False
             return limit
