@@ -12,7 +12,7 @@ from kafkaupgrade.checks.overridden_edits import ELECTION_CONFIGS, normalize
 from kafkaupgrade.checks.peer_authorization import ALLOW_EVERYONE, SUPER_USERS, AuthorizerSettings
 from kafkaupgrade.checks.shared_configs import Readers, SharedConfig
 from kafkaupgrade.checks.start_replay import StoredConfigs
-from kafkaupgrade.checks.static_validation import is_whole_file
+from kafkaupgrade.checks.static_validation import complete_next_file
 from kafkaupgrade.facts.cluster import Properties
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
@@ -84,23 +84,15 @@ def compare_nodes(situation: Situation, config: SharedConfig, *, after_roll: boo
         overrides = _read_overrides(situation, member, config.name)
         value = running_value = _read_value(config.name, member.config.current, overrides, is_reader=is_reader)
         if after_roll and member.config.next is not member.config.current:
-            value = _read_value(config.name, read_next_configs(member), overrides, is_reader=is_reader)
+            value = _read_value(config.name, complete_next_file(member), overrides, is_reader=is_reader)
         if value is None:
             continue
         is_edited = value != running_value
         if isinstance(running_value, Unknown):
-            is_edited &= config.name not in _list_names(read_next_configs(member))
+            is_edited &= config.name not in _list_names(complete_next_file(member))
         setting = Setting(value, member.broker is not None, member.is_voter, is_edited)
         node_ids.setdefault(setting, []).append(member.node_id)
     return Comparison(config, node_ids)
-
-
-def read_next_configs(member: Member) -> Properties | Unknown:
-    """Return the configs that a node starts with next. An excerpt of a file leaves the others as they are."""
-    running, file = member.config.current, member.config.next
-    if isinstance(running, Unknown) or isinstance(file, Unknown) or is_whole_file(file):
-        return file
-    return {**running, **file}
 
 
 def _list_names(properties: Properties | Unknown) -> list[str]:
@@ -111,8 +103,7 @@ def _read_overrides(situation: Situation, member: Member, name: str) -> Properti
     configs = situation.facts.dynamic_configs
     if name not in ELECTION_CONFIGS or isinstance(configs, Unknown):
         return {}
-    stored = StoredConfigs.of(configs, member.node_id)
-    return {**stored.cluster_wide, **stored.own}
+    return StoredConfigs.of(configs, member.node_id).effective
 
 
 def _read_value(name: str, properties: Properties | Unknown, overrides: Properties, *, is_reader: bool) -> Value | None:

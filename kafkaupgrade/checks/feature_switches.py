@@ -129,8 +129,8 @@ def build_process(situation: Situation, member: Member, file: Properties, releas
     configs = situation.facts.dynamic_configs
     if isinstance(configs, Unknown):
         return Process(situation, file, known_release)
-    cluster_wide, own = select_applied(StoredConfigs.of(configs, member.node_id), known_release)
-    return Process(situation, {**file, **cluster_wide, **own}, known_release)
+    stored = select_applied(StoredConfigs.of(configs, member.node_id), known_release)
+    return Process(situation, {**file, **stored.effective}, known_release)
 
 
 def find_cause(situation: Situation, member: Member, switch: Switch, *, only_if_on: bool = True) -> str | None:

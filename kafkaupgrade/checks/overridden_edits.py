@@ -53,7 +53,7 @@ class OverriddenEdit(NamedTuple):
     @property
     def dynamic_text(self) -> str:
         """The value in effect."""
-        return {**self.stored.cluster_wide, **self.stored.own}[self.name]
+        return self.stored.effective[self.name]
 
     @property
     def is_overridden(self) -> bool:

@@ -14,6 +14,7 @@ from typing import NamedTuple
 from kafkaproto.constants import AclOperation, AclPermission
 from kafkaproto.kraft.controller_rules.authorizer import EVERYBODY, Requester, StandardAuthorizer
 from kafkaproto.kraft.metadata.acls import CLUSTER, WILDCARD, Acl, Acls
+from kafkaupgrade.checks.builtin_plugins import STANDARD_AUTHORIZER
 from kafkaupgrade.facts.cluster import LogFacts, Properties
 from kafkaupgrade.facts.node_settings import read_setting
 from kafkaupgrade.facts.unknown import Unknown
@@ -21,7 +22,6 @@ from kafkaupgrade.facts.unknown import Unknown
 AUTHORIZER = "authorizer.class.name"
 SUPER_USERS = "super.users"
 ALLOW_EVERYONE = "allow.everyone.if.no.acl.found"
-_STANDARD_AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 
 class Access(Enum):
@@ -54,7 +54,7 @@ class AuthorizerSettings(NamedTuple):
     @property
     def is_custom(self) -> bool:
         """Whether the node is known to have an authorizer other than Kafka's own."""
-        return isinstance(self.class_name, str) and self.class_name not in ("", _STANDARD_AUTHORIZER)
+        return isinstance(self.class_name, str) and self.class_name not in ("", STANDARD_AUTHORIZER)
 
 
 def iter_restrictions(running: Properties, written: Properties) -> Iterator[str]:

@@ -10,6 +10,7 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from kafkaproto.constants import MIN_INSYNC_REPLICAS
+from kafkaupgrade.checks.patch_conditions import TIERED_BROKER
 from kafkaupgrade.checks.peer_authorization import ALLOW_EVERYONE, AUTHORIZER, SUPER_USERS
 
 
@@ -102,7 +103,7 @@ SHARED_CONFIGS = (
         "The controller signs delegation tokens, and they work only at brokers with the same key.",
     ),
     SharedConfig(
-        "remote.log.storage.system.enable",
+        TIERED_BROKER,
         Readers.ALL,
         Cost.AVAILABILITY,
         "A controller without it rejects the configs of tiered topics, and a broker without it cannot serve them.",

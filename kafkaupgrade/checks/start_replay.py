@@ -61,6 +61,11 @@ class StoredConfigs(NamedTuple):
         return cls(configs.get(ALL_BROKERS, {}), own)
 
     @property
+    def effective(self) -> dict[str, str]:
+        """The values by name, with the node's own before the cluster-wide ones."""
+        return {**self.cluster_wide, **self.own}
+
+    @property
     def names(self) -> set[str]:
         """The names of all these configs."""
         return {*self.cluster_wide, *self.own}

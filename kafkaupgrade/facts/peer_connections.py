@@ -16,7 +16,7 @@ from enum import StrEnum
 from kafkaproto.config import node_listeners
 from kafkaproto.config.precedence import CLIENT_AUTH, SERVER_HANDLER, choose_inter_broker_source
 from kafkaproto.config.values import ConfigError
-from kafkaproto.constants import ANONYMOUS, ConfigResourceType, SecurityProtocol
+from kafkaproto.constants import ANONYMOUS, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC, ConfigResourceType, SecurityProtocol
 from kafkaproto.constants import PRINCIPAL_MAPPING_RULES as CERTIFICATE_RULES
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.protocol.scram import MECHANISMS as SCRAM_MECHANISMS
@@ -90,15 +90,19 @@ def derive_effective_configs(
     return effective
 
 
-def iter_channels(
-    members: list[Member], *, with_lone_broker: bool = False
-) -> Iterator[tuple[Channel, list[Member], list[Member]]]:
-    """Yield each channel that is in use, with the nodes that connect and the nodes that accept the connections."""
+def iter_channels(members: list[Member]) -> Iterator[tuple[Channel, list[Member], list[Member]]]:
+    """Yield each channel, with the nodes that connect and the nodes that accept the connections."""
     yield Channel.CONTROLLER, members, [member for member in members if member.is_voter]
     brokers = [member for member in members if member.broker is not None]
-    # A single broker replicates with no other, but its coordinators connect to it, as for transactions.
-    if len(brokers) > 1 or with_lone_broker:
+    if brokers:
         yield Channel.INTER_BROKER, brokers, brokers
+
+
+def is_in_use(facts: ClusterFacts, channel: Channel, servers: list[Member]) -> bool:
+    """Return whether nodes connect on a channel. A single broker does so only for transactions and share groups."""
+    if channel is Channel.CONTROLLER or len(servers) > 1:
+        return True
+    return any(topic in facts.topic_names for topic in (TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC))
 
 
 def read_connection(properties: Properties | Unknown, channel: Channel) -> PeerConnection | Unknown:

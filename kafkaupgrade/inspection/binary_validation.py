@@ -187,8 +187,8 @@ def _add_dynamic_reporters(facts: ClusterFacts, node_id: int, file: Properties) 
     in_file = file.get(REPORTERS, "")
     if isinstance(facts.dynamic_configs, Unknown) or isinstance(in_file, Unknown):
         return file
-    cluster_wide, own = StoredConfigs.of(facts.dynamic_configs, node_id)
-    dynamic_names = split_list({**cluster_wide, **own}.get(REPORTERS, ""))
+    stored = StoredConfigs.of(facts.dynamic_configs, node_id)
+    dynamic_names = split_list(stored.effective.get(REPORTERS, ""))
     added_names = [name for name in dict.fromkeys(dynamic_names) if name not in split_list(in_file)]
     if not added_names:
         return file

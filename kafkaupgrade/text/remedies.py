@@ -75,7 +75,7 @@ def list_arguments(command: str) -> list[str]:
 
 
 def run_gate(subcommand: str, options: Sequence[str], at: Connection) -> str:
-    """Return the command of the gate ``ok-to-stop`` or ``health``."""
+    """Return the command of the gate ``ok-to-stop`` or ``health``, or of a plan."""
     return shlex.join(["kafka-upgrade", subcommand, *at.planner_options, *options])
 
 

@@ -8,11 +8,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kafkaproto.secrets import is_open
-from kafkaupgrade.checks.config_differences import Comparison, Value, compare_nodes, list_readers, read_next_configs
+from kafkaupgrade.checks.config_differences import Comparison, Value, compare_nodes, list_readers
 from kafkaupgrade.checks.findings import STATIC_CONFIGS, Finding, Severity, rule
 from kafkaupgrade.checks.overridden_edits import ELECTION_CONFIGS
 from kafkaupgrade.checks.peer_authorization import ALLOW_EVERYONE, AUTHORIZER, SUPER_USERS
 from kafkaupgrade.checks.shared_configs import SHARED_CONFIGS, Readers
+from kafkaupgrade.checks.static_validation import complete_next_file
 from kafkaupgrade.facts.peer_connections import find_principal, iter_channels, read_connection
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
@@ -131,9 +132,9 @@ def _name_principals(situation: Situation, comparison: Comparison) -> str:
     lacking_ids = {node_id for setting, ids in comparison.node_ids.items() if setting.value == "" for node_id in ids}
     principals: set[str | Unknown] = set()
     for channel, clients, servers in iter_channels(list(situation.members.values())):
-        connections = {read_connection(read_next_configs(client), channel) for client in clients}
+        connections = {read_connection(complete_next_file(client), channel) for client in clients}
         for server in servers:
-            configs = read_next_configs(server)
+            configs = complete_next_file(server)
             if server.node_id not in lacking_ids or isinstance(configs, Unknown):
                 continue
             for connection in connections:

@@ -14,13 +14,13 @@ from collections.abc import Iterator
 from functools import cache, partial
 from typing import NamedTuple
 
-from kafkaproto.constants import SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC
 from kafkaupgrade.checks.findings import Finding, Severity, rule
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.peer_connections import (
     Channel,
     PeerConnection,
     derive_effective_configs,
+    is_in_use,
     iter_channels,
     read_connection,
     uses_stored_credentials,
@@ -31,9 +31,6 @@ from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.text import remedies
 from kafkaupgrade.text.advice import Advice
 from kafkaupgrade.text.wording import format_names
-
-_COORDINATOR_TOPICS = (TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC)
-"""A single broker has used its inter-broker listener only if one of these exists."""
 
 
 class _Defect(NamedTuple):
@@ -52,7 +49,7 @@ def nodes_can_authenticate(situation: Situation) -> Iterator[Finding]:
     if isinstance(log, Unknown):
         # A plan reports the unread log itself, and a gate must work without the permission to read it.
         return
-    for channel, clients, servers in iter_channels(list(situation.members.values()), with_lone_broker=True):
+    for channel, clients, servers in iter_channels(list(situation.members.values())):
         if situation.is_gate and not any(_is_stopped_while_up(situation, client) for client in clients):
             # The stop makes no node open a connection on this channel.
             continue
@@ -86,7 +83,7 @@ def _check_channel(
         (lasting if is_lasting else until_restart)[defect].append(node_id)
 
     is_lone = channel is Channel.INTER_BROKER and len(servers) == 1
-    is_needed = not is_lone or any(topic in facts.topic_names for topic in _COORDINATOR_TOPICS)
+    is_needed = is_in_use(facts, channel, servers)
     for defect, node_ids in lasting.items():
         yield _report(situation, defect, node_ids + until_restart.pop(defect, []), blocks=is_needed, is_lone=is_lone)
     for defect, node_ids in until_restart.items():
@@ -132,6 +129,8 @@ def _report(situation: Situation, defect: _Defect, node_ids: list[int], *, block
     remedy = "before any node stops, set this command's variables to the credential that the nodes run with"
     if defect.user is not None:
         remedy = f"correct the file if it is outdated; otherwise, {remedy}"
+    if defect.has_other_password:
+        remedy += ". That locks out any client that uses the stored password"
     command = remedies.set_scram_credential(defect.user, defect.mechanism, situation.connection)
     severity = Severity.HAZARD if blocks else Severity.WARNING
     advice = Advice.of(remedy, command)

@@ -14,6 +14,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
+from kafkaupgrade.checks.builtin_plugins import PLUGINS
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule
 from kafkaupgrade.checks.peer_authorization import (
     SUPER_USERS,
@@ -22,6 +23,7 @@ from kafkaupgrade.checks.peer_authorization import (
     ClusterAcls,
     iter_restrictions,
 )
+from kafkaupgrade.checks.rules.plugins import has_zookeeper
 from kafkaupgrade.facts.cluster import Properties
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.peer_connections import (
@@ -29,6 +31,7 @@ from kafkaupgrade.facts.peer_connections import (
     PeerConnection,
     derive_effective_configs,
     find_principal,
+    is_in_use,
     iter_channels,
     read_connection,
     read_mapping,
@@ -90,6 +93,8 @@ def files_keep_nodes_authorized(situation: Situation) -> Iterator[Finding]:
     acls = ClusterAcls(situation.facts.log)
     server_ids: dict[_Verdict, set[int]] = defaultdict(set)
     for channel, clients, servers in iter_channels(members):
+        if not is_in_use(situation.facts, channel, servers):
+            continue
         # Nearly all nodes connect in the same way, so each server is compared with few connections.
         connections = dict.fromkeys(_read_next_connection(situation, client, channel) for client in clients)
         has_other_voters = channel is Channel.CONTROLLER and len(servers) > 1
@@ -112,6 +117,10 @@ def _may_change_authorizer(member: Member) -> bool:
     """Return whether the node's file has an authorizer, and is not known to equal what the node runs with."""
     config = member.config
     if isinstance(config.next, Unknown) or AuthorizerSettings.read(config.next).class_name == "":
+        return False
+    settings = AuthorizerSettings.read(config.next)
+    if settings.is_custom and settings.class_name in PLUGINS and not has_zookeeper(config.next):
+        # configured_classes_can_load reports that the node will not start.
         return False
     return config.is_from_file or config.next != config.current
 

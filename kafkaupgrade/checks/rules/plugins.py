@@ -45,7 +45,7 @@ def _judge_node(situation: Situation, member: Member) -> Iterator[Finding]:
     if isinstance(file, Unknown) or isinstance(release, Unknown):
         # static_configs_are_accepted reports that.
         return
-    if _has_zookeeper(file) and file.get(PROCESS_ROLES, "") == "":
+    if has_zookeeper(file) and file.get(PROCESS_ROLES, "") == "":
         # A broker in ZooKeeper mode must keep its authorizer until it is migrated, which the plan asks for first.
         return
 
@@ -80,11 +80,11 @@ def _read_dynamic_configs(situation: Situation, member: Member, release: str) ->
     if isinstance(configs, Unknown):
         # topic_configs_are_accepted reports that.
         return {}
-    cluster_wide, own = select_applied(StoredConfigs.of(configs, member.node_id), release)
-    return {**cluster_wide, **own}
+    return select_applied(StoredConfigs.of(configs, member.node_id), release).effective
 
 
-def _has_zookeeper(file: Properties) -> bool:
+def has_zookeeper(file: Properties) -> bool:
+    """Return whether the configs have an address of ZooKeeper."""
     return any(file.get(name, "") != "" for name in _ZOOKEEPER_ADDRESSES)
 
 
@@ -93,7 +93,7 @@ def _runs_with(member: Member, reference: ClassReference) -> bool:
     running, file = member.config.current, complete_next_file(member)
     if member.config.is_from_file or isinstance(running, Unknown) or isinstance(file, Unknown):
         return False
-    loses_zookeeper = _has_zookeeper(running) and not _has_zookeeper(file)
+    loses_zookeeper = has_zookeeper(running) and not has_zookeeper(file)
     text = read_setting(running, reference.config)
     return isinstance(text, str) and reference.class_name in text and not loses_zookeeper
 
@@ -105,7 +105,7 @@ def _find_problem(class_name: str, file: Properties, release: str) -> str | None
         return None
     if not plugin.exists_in(release):
         return f"Kafka {release} lacks"
-    return "needs ZooKeeper" if plugin.needs_zookeeper and not _has_zookeeper(file) else None
+    return "needs ZooKeeper" if plugin.needs_zookeeper and not has_zookeeper(file) else None
 
 
 def _find_namesake(class_name: str, release: str) -> str | None:

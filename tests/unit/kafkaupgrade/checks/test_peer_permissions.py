@@ -163,8 +163,17 @@ def test_dynamic_jaas_config_makes_the_user_of_the_file_unknown():
     assert list_severities(judge(replace(facts, dynamic_configs=DynamicConfigs(configs)))) == NOT_CHECKED
 
 
-def test_single_broker_needs_no_permission_at_its_own_listener():
-    assert judge(build_secured_cluster(SASL, STANDARD | {"super.users": "User:quorum"}, node_ids=[1])) == ()
+def test_single_broker_needs_permission_at_its_own_listener_only_for_transactions():
+    facts = build_secured_cluster(SASL, STANDARD | {"super.users": "User:quorum"}, node_ids=[1])
+
+    assert judge(facts) == ()
+    assert judge(replace(facts, topic_names=("__transaction_state",)))[0].is_violation
+
+
+def test_authorizer_for_zookeeper_is_not_called_custom():
+    assert (
+        judge(build_secured_cluster(SASL, {"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer"})) == ()
+    )
 
 
 def test_file_of_a_node_that_did_not_describe_its_configs_is_judged():
