@@ -12,9 +12,6 @@ from kafkaupgrade.inspection.client_evidence import rotation
 from kafkaupgrade.text.wording import format_names
 
 _MAX_NAMED = 3
-_REQUEST_LOG = "kafka-request.log"
-_SERVER_LOG = "server.log"
-"""With Kafka's own names, no other file can stand in for this one."""
 _MAX_SILENCE = timedelta(hours=1)
 """By default, even an idle broker logs a snapshot of its metadata this often."""
 _ONLY_SERVER_LINES = (
@@ -26,8 +23,8 @@ _NO_REQUEST = (
     "that it writes there"
 )
 _NO_SERVER_LOG = (
-    "it is from Kafka 4, which logs a rejected request only in its server log; pass that broker's server.log* of the "
-    "same time too, from the same directory"
+    "it is from Kafka 4, which logs a rejected request only in its server log; pass that broker's server.log* "
+    "from the same directory, or its whole output, with the line about the changed log level"
 )
 
 
@@ -69,16 +66,16 @@ class _Log:
         """Return whether a server log may be of the same broker and time as this request log."""
         if self.path.parent != other.path.parent:
             return False
-        if (
-            other.path.name != _SERVER_LOG
-            and self.path.name == _REQUEST_LOG
-            and (self.path.parent / _SERVER_LOG).exists()
-        ):
+        # With Kafka's own names, no other file can stand in for the server log.
+        is_substitute = self.path.name == rotation.REQUEST_LOG and other.path.name != rotation.SERVER_LOG
+        if is_substitute and any(self.path.parent.glob(f"{rotation.SERVER_LOG}*")):
             return False
-        own, others = self.period, other.period
-        if own is None or others is None:
+        requests, lines = self.period, other.period
+        if requests is None or lines is None:
             return True
-        return not any(is_later(one.start, two.end, by=_MAX_SILENCE) for one, two in [(own, others), (others, own)])
+        starts_late = is_later(lines.start, requests.end, by=_MAX_SILENCE)
+        ends_early = is_later(requests.end, lines.end, by=_MAX_SILENCE)
+        return not starts_late and not ends_early
 
 
 def judge_files(readings: Sequence[Reading], paths: Collection[Path]) -> tuple[EvidenceFile, ...]:

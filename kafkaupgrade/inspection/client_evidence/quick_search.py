@@ -31,9 +31,8 @@ _OBJECT_BYTES = 300
 
 _MAX_OPENINGS = 10_000
 _AFTER_CONNECTION = b"totalTimeMs"
-_ID_END_SINCE_4_0 = re.compile(rb'-\d++-\d++[\\"]++, ?[\\"]++' + _AFTER_CONNECTION)
-_SAMPLE_STEP = 31
-"""Every line of a file's first block shows its broker's release, and one in this many after that."""
+_ID_END = slice(-24, None)
+_ID_END_SINCE_4_0 = re.compile(rb'-\d++-\d++[\\"]')
 _LONGEST_OPENING = b"': {'requestApiKey': 100, 'requestApiVersion': 10,"
 
 
@@ -107,27 +106,29 @@ class QuickSearch:
     def _drop_accepted(self, syntax: _Syntax, block: bytes) -> list[bytes]:
         """Return the lines without the accepted requests, if those have as many starts and ends as headers."""
         lines = io.BytesIO(block).readlines()
-        # From 4.0 on, an accepted request names the client of an error.
-        if any(map(_ID_END_SINCE_4_0.search, lines[::_SAMPLE_STEP])):
-            return lines
         openings = self._accepted_openings
+        if not openings:
+            return lines
         opening = slice(syntax.opening_size)
         kept_lines = []
-        heads = []
+        heads, id_ends, tails = [], [], []
         for line in lines:
+            # Each search comes from the far end, so no further record can lie between the head and the tail.
             head, _, record = line.rpartition(RECORD_HEADER)
-            if record[opening] in openings:
+            messages, _, tail = record.partition(_AFTER_CONNECTION)
+            if tail and messages[opening] in openings:
                 heads.append(head)
+                id_ends.append(messages[_ID_END])
+                tails.append(tail)
             else:
                 kept_lines.append(line)
-        if not heads:
-            return lines
 
         head_text = b"".join(heads)
-        end_count = block.count(RECORD_END) - b"".join(kept_lines).count(RECORD_END)
-        do_counts_agree = head_text.count(RECORD_START) == end_count == len(heads)
+        do_counts_agree = head_text.count(RECORD_START) == b"".join(tails).count(RECORD_END) == len(heads)
         has_earlier_record = RECORD_HEADER in head_text or RECORD_END in head_text
-        return kept_lines if do_counts_agree and not has_earlier_record else lines
+        # From 4.0 on, an accepted request names the client of an error.
+        is_before_4_0 = _ID_END_SINCE_4_0.search(b"".join(id_ends)) is None
+        return kept_lines if do_counts_agree and is_before_4_0 and not has_earlier_record else lines
 
     def _drop_repeated(self, syntax: _Syntax, lines: list[bytes]) -> bytes:
         """Drop the lines that repeat a series, unless one has parts of two records."""

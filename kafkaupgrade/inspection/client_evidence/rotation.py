@@ -11,6 +11,9 @@ from pathlib import Path
 
 from kafkaupgrade.facts.client_evidence import Period, is_later, sort_times
 
+REQUEST_LOG = "kafka-request.log"
+SERVER_LOG = "server.log"
+
 _SEPARATION = timedelta(days=1)
 """Files that are this far apart belong to different collections. It exceeds any difference of time zones."""
 
@@ -27,12 +30,30 @@ def name_logs(names: Sequence[str]) -> list[Path]:
     """Return the path that each file had before its rotation, which is the same for all its siblings."""
     paths = [path.parent.resolve() / _strip_compression(path.name) for path in map(Path, names)]
     passed = set(paths)
-    logs = []
-    for path in paths:
-        log = path.parent / _strip_rotation(path.name)
-        # Without a date or the log itself, the number may be that of a broker.
-        logs.append(log if log in passed or _DATE.search(path.name) else path)
-    return logs
+    return [_name_log(path, passed) for path in paths]
+
+
+def _name_log(path: Path, passed: Collection[Path]) -> Path:
+    """Take a number for a rotation only where it cannot be that of a broker, since siblings complete each other."""
+    own_log = _find_own_log(path)
+    if own_log is not None and own_log in passed:
+        return own_log
+    log = path.parent / _strip_rotation(path.name)
+    rotation = _ROTATION.search(path.name)
+    is_dated = rotation is not None and _DATE.search(rotation[0]) is not None
+    is_counted = path.stem == log.name and (bool(log.suffix) or log in passed)
+    return log if is_dated or is_counted else path
+
+
+def _find_own_log(path: Path) -> Path | None:
+    """Return the log with one of Kafka's own names, if this file has that name with a number in it."""
+    names = (name for name in (REQUEST_LOG, SERVER_LOG) if _has_number_within(path.name, Path(name)))
+    return next((path.parent / name for name in names), None)
+
+
+def _has_number_within(name: str, log: Path) -> bool:
+    pattern = rf"{re.escape(log.stem)}[._-]\d[\d._-]*{re.escape(log.suffix)}"
+    return re.fullmatch(pattern, _strip_compression(name)) is not None
 
 
 def _strip_compression(name: str) -> str:
@@ -50,13 +71,14 @@ def list_siblings(path: Path, passed: Collection[Path]) -> dict[Path, str]:
     places = [path, path.resolve()] if path.is_symlink() else [path]
     patterns = {}
     for place in places:
-        log = Path(_strip_rotation(place.name))
-        numbered = re.compile(rf"{re.escape(log.stem)}[._-]\d[\d._-]*{re.escape(log.suffix)}")
+        log = _find_own_log(place)
+        if log is None or not log.exists():
+            log = Path(_strip_rotation(place.name))
         for sibling in sorted(place.parent.iterdir()):
-            if _strip_rotation(sibling.name) != log.name and not numbered.fullmatch(_strip_compression(sibling.name)):
+            if _strip_rotation(sibling.name) != log.name and not _has_number_within(sibling.name, log):
                 continue
             if sibling.is_file() and not _is_covered(sibling.resolve(), passed, passed_by_name):
-                stem = log.name if sibling.name.startswith(log.name) else log.stem
+                stem = log.name if all(file.name.startswith(log.name) for file in (place, sibling)) else log.stem
                 patterns[sibling] = f"{shlex.quote(str(place.parent / stem))}*"
     return patterns
 

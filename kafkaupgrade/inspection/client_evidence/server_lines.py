@@ -50,10 +50,11 @@ _LOSSES = {
 
 BROKER_MARK = re.compile(
     rb"(?:BrokerServer|BrokerLifecycleManager|ReplicaManager|ReplicaFetcher|GroupCoordinator|TransactionCoordinator"
-    rb"|ConfigAdminManager|Updated the log level)(?![\w.$])"
+    rb"|ConfigAdminManager)(?![\w.$])"
 )
-"""What a broker logs to the same place as those errors, even a quiet one when its request log is started.
+"""What a broker logs to the same place as those errors, and no controller.
 
+Even a quiet broker has ``ConfigAdminManager``, which logs the start of the request log.
 A frame of a stack trace does not count, since any log has those.
 """
 

@@ -32,9 +32,9 @@ _DECOMPRESSORS: Mapping[bytes, Callable[[IO[bytes]], Any]] = {
 }
 _PROGRAMS = {rb"\x28\xb5\x2f\xfd": "zstd", rb"\x04\x22\x4d\x18": "lz4"}
 """The compressions that Python cannot read as a stream."""
-COMPRESSION_MAGICS = (*_DECOMPRESSORS, *_PROGRAMS)
 _TAR = rb"(?s).{257}ustar"
 _ZIP = rb"PK(\x03\x04|\x05\x06)"
+COMPRESSION_MAGICS = (*_DECOMPRESSORS, *_PROGRAMS, _ZIP)
 _DAMAGE_ERRORS = (OSError, EOFError, zlib.error, lzma.LZMAError, tarfile.TarError, zipfile.BadZipFile)
 _DAMAGED = "it is damaged or truncated, so its end was not read"
 

@@ -251,7 +251,13 @@ def test_a_log_with_indented_records_is_read_whole(tmp_path):
 def test_a_record_without_its_start_is_not_checked(tmp_path, earlier, lost_bytes):
     accepted = build_line(api=(0, 9)) * 2
 
-    assert not read(tmp_path, accepted + earlier + build_line()[lost_bytes:] + accepted).is_complete
+    # The quick search learns the accepted versions from the first block.
+    first_block = accepted * (log_blocks.BLOCK_BYTES // len(accepted) + 2)
+    cut_line = accepted[:200] + "\n"
+
+    assert not read(
+        tmp_path, first_block + cut_line + accepted + earlier + build_line()[lost_bytes:] + accepted
+    ).is_complete
 
 
 def test_a_record_beyond_the_size_limit_raises_no_doubt(tmp_path):
@@ -299,3 +305,9 @@ def test_a_part_in_another_format_is_not_checked(tmp_path, part):
 
 def test_another_programs_rate_limit_raises_no_doubt(tmp_path):
     assert read(tmp_path, build_line(api=(0, 9)) + "proxy[7]: refused due to rate-limiting\n").is_complete
+
+
+def test_the_period_includes_the_requests_that_the_quick_search_drops(tmp_path):
+    lines = build_line(api=(0, 9)) * 2_000 + build_line(api=(0, 9), time="2026-03-09 00:00:00")
+
+    assert read(tmp_path, lines).period.end.day == 9

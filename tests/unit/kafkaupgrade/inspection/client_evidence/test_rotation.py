@@ -26,6 +26,7 @@ ACCEPTED = build_line("new", (0, 9))
         (f"{LOG}.2026-03-04-05", LOG),
         (LOG, "kafka-request-1.log.gz"),
         (LOG, "kafka-request-03-04-2026-1.log.gz"),
+        ("kafka-request-1.log", LOG),
         ("kafka-0", "kafka-0.1"),
         ("0.log", "0.log.20260304-020304"),
         ("messages", "messages-20260304"),
@@ -106,7 +107,9 @@ def test_a_text_without_requests_is_complete_if_a_sibling_has_some(tmp_path, nam
     assert name in render_text(evidence)
 
 
-@pytest.mark.parametrize("pattern", ["broker.{}.log", LOG + "-10.0.0.{}"])
+@pytest.mark.parametrize(
+    "pattern", ["broker.{}.log", "2026-03-04-broker.{}.log", "kafka-request-{}.log", LOG + "-10.0.0.{}"]
+)
 def test_the_log_of_another_broker_does_not_complete_an_empty_one(tmp_path, pattern):
     assert not read_files(tmp_path, {pattern.format(1): ACCEPTED, pattern.format(2): ""}).is_complete
 
@@ -116,3 +119,11 @@ def test_a_log_that_has_grown_since_its_compressed_copy_is_a_sibling(tmp_path):
     os.utime(tmp_path / f"{LOG}.gz", (0, 0))
 
     assert not read_client_evidence(tmp_path / f"{LOG}.gz", "4.4").is_complete
+
+
+@pytest.mark.parametrize(
+    ("name", "empty_name", "is_complete"),
+    [(f"{LOG}.1", f"{LOG}.2", True), ("kafka-request-1.log", LOG, True), ("kafka.log", "kafka.2.log", False)],
+)
+def test_only_a_certain_sibling_completes_an_empty_file(tmp_path, name, empty_name, is_complete):
+    assert read_files(tmp_path, {name: ACCEPTED, empty_name: ""}).is_complete == is_complete

@@ -98,7 +98,7 @@ def test_a_client_cannot_forge_an_error(tmp_path):
     ("files", "is_complete"),
     [
         ({"requests.log": OTHER}, False),
-        ({"requests.log": build_line(api=(0, 9)) * 3 + OTHER + build_line(api=(0, 9)) * 3}, False),
+        ({"requests.log": build_line(api=(0, 9)) * 2_000 + OTHER + build_line(api=(0, 9)) * 3}, False),
         ({"requests.log": OTHER.replace('"response":""', '"response":"kafka.server.BrokerServer"')}, False),
         ({"output": OTHER + SERVER_LINE}, True),
         ({"requests.log": OTHER, "server.log": SERVER_LINE}, True),
@@ -106,7 +106,8 @@ def test_a_client_cannot_forge_an_error(tmp_path):
         ({"requests.log": OTHER, "server.log": SERVER_LINE.replace("05:00", "03:00")}, False),
         ({"requests.log": OTHER, "server.log": SERVER_LINE.replace("BrokerServer", "SocketServer")}, False),
         ({"broker.1.log": OTHER + SERVER_LINE, "broker.2.log": OTHER}, False),
-        ({"output": OTHER + "WARN Updated the log level\n"}, True),
+        ({"output": OTHER + "WARN A new level (kafka.server.ConfigAdminManager)\n"}, True),
+        ({"requests.log": OTHER + OTHER.replace("03-04", "03-06"), "server.log": SERVER_LINE}, False),
         ({"1/requests.log": OTHER, "2/server.log": SERVER_LINE}, False),
         ({"requests-1.log": OTHER, "requests-2.log": OTHER, "server-1.log": SERVER_LINE}, False),
         (
@@ -121,6 +122,6 @@ def test_the_request_log_of_an_upgraded_broker_needs_its_server_log(tmp_path, fi
 
 
 def test_no_other_log_stands_in_for_a_server_log_that_was_left_out(tmp_path):
-    (tmp_path / "server.log").write_text(build_error_lines())
+    (tmp_path / "server.log.1").write_text(build_error_lines())
 
     assert not read_files(tmp_path, {"kafka-request.log": OTHER, "other.log": SERVER_LINE}).is_complete
