@@ -7,20 +7,24 @@ from itertools import permutations
 from typing import NamedTuple
 
 from kafkaproto.config.builtin import get_broker_default
-from kafkaproto.constants import LISTENER_PREFIX
+from kafkaupgrade.checks.feature_switches import TOKEN_KEYS
 from kafkaupgrade.checks.overridden_edits import ELECTION_CONFIGS, normalize
 from kafkaupgrade.checks.peer_authorization import ALLOW_EVERYONE, SUPER_USERS, AuthorizerSettings
 from kafkaupgrade.checks.shared_configs import Readers, SharedConfig
 from kafkaupgrade.checks.start_replay import StoredConfigs
-from kafkaupgrade.checks.static_validation import complete_next_file
+from kafkaupgrade.checks.static_validation import complete_next_file, is_whole_file
 from kafkaupgrade.facts.cluster import Properties
 from kafkaupgrade.facts.members import Member
+from kafkaupgrade.facts.node_settings import read_setting
+from kafkaupgrade.facts.peer_connections import PRINCIPAL_BUILDER
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 
 Value = str | frozenset[str] | Unknown
 """A value in one spelling, or the super users. It is unknown if the config is set, but hidden."""
 
+_AUTO_CREATE = "auto.create.topics.enable"
+_DEFERS_TO_CONTROLLER = "4.3"
 _OVERRIDDEN = Unknown("a listener overrides it", inherent=True)
 
 
@@ -66,37 +70,43 @@ class Comparison(NamedTuple):
         return one.value != other.value
 
 
-def list_readers(situation: Situation, config: SharedConfig) -> list[Member]:
-    """Return the nodes that apply a config."""
-    brokers = () if config.readers is Readers.CONTROLLERS else situation.broker_members
-    voters = () if config.readers is Readers.BROKERS else situation.voting_members
-    return list({member.node_id: member for member in (*voters, *brokers)}.values())
+def applies_config(member: Member, config: SharedConfig, properties: Properties | Unknown) -> bool:
+    """Return whether a node with these configs applies its value, even if that is only the default."""
+    if member.is_voter and config.readers is not Readers.BROKERS:
+        return True
+    if member.broker is None or config.readers is Readers.CONTROLLERS:
+        return False
+    if config.readers is not Readers.TOPIC_CREATORS:
+        return True
+    creates_topics = str(read_setting(properties, _AUTO_CREATE)).strip().lower() != "false"
+    return creates_topics and member.predates(_DEFERS_TO_CONTROLLER)
 
 
 def compare_nodes(situation: Situation, config: SharedConfig, *, after_roll: bool) -> Comparison:
     """Compare the nodes whose static configs are known."""
-    reader_ids = {member.node_id for member in list_readers(situation, config)}
     node_ids: dict[Setting, list[int]] = {}
     for member in situation.members.values():
-        is_reader = member.node_id in reader_ids
-        if not is_reader and member.broker is None:
-            continue
         overrides = _read_overrides(situation, member, config.name)
-        value = running_value = _read_value(config.name, member.config.current, overrides, is_reader=is_reader)
-        if after_roll and member.config.next is not member.config.current:
-            value = _read_value(config.name, complete_next_file(member), overrides, is_reader=is_reader)
+        properties = complete_next_file(member) if after_roll else member.config.current
+        value = _read_value(member, config, properties, overrides)
         if value is None:
             continue
-        is_edited = value != running_value
-        if isinstance(running_value, Unknown):
-            is_edited &= config.name not in _list_names(complete_next_file(member))
+        is_edited = False
+        if properties is not member.config.current:
+            running_value = _read_value(member, config, member.config.current, overrides)
+            # Only the removal of a hidden value is certain to be an edit.
+            may_be_same = isinstance(running_value, Unknown) and _read_text(properties, config.name) is not None
+            is_edited = value != running_value and not may_be_same
         setting = Setting(value, member.broker is not None, member.is_voter, is_edited)
         node_ids.setdefault(setting, []).append(member.node_id)
     return Comparison(config, node_ids)
 
 
-def _list_names(properties: Properties | Unknown) -> list[str]:
-    return [] if isinstance(properties, Unknown) else list(properties)
+def _read_text(properties: Properties | Unknown, name: str) -> str | Unknown | None:
+    if isinstance(properties, Unknown):
+        return properties
+    names = TOKEN_KEYS if name in TOKEN_KEYS else (name,)
+    return next((properties[other] for other in names if other in properties), None)
 
 
 def _read_overrides(situation: Situation, member: Member, name: str) -> Properties:
@@ -106,17 +116,27 @@ def _read_overrides(situation: Situation, member: Member, name: str) -> Properti
     return StoredConfigs.of(configs, member.node_id).effective
 
 
-def _read_value(name: str, properties: Properties | Unknown, overrides: Properties, *, is_reader: bool) -> Value | None:
+def _read_value(
+    member: Member, config: SharedConfig, properties: Properties | Unknown, overrides: Properties
+) -> Value | None:
     """Return a node's value, or ``None`` if it has none to compare."""
     if isinstance(properties, Unknown):
         return None
-    text = overrides.get(name, properties.get(name))
-    if text is None and not is_reader:
+    name = config.name
+    text = overrides.get(name, _read_text(properties, name))
+    if not applies_config(member, config, properties) and (text is None or member.broker is None):
+        return None
+    if text is None and member.config.is_from_file and not is_whole_file(properties):
+        # static_configs_are_accepted reports the excerpt.
         return None
     if name in (SUPER_USERS, ALLOW_EVERYONE):
         return _read_authorizer_value(name, properties)
-    if any(other.startswith(LISTENER_PREFIX) and other.endswith(name) for other in properties):
+    if name == PRINCIPAL_BUILDER and any(key.endswith(name) and other != text for key, other in properties.items()):
         return _OVERRIDDEN
+    return _normalize_text(name, text)
+
+
+def _normalize_text(name: str, text: str | Unknown | None) -> Value:
     if isinstance(text, Unknown):
         return text
     text = (get_broker_default(name) or "") if text is None else text.strip()

@@ -30,7 +30,7 @@ _STREAMS_VERSION = "streams.version"
 _NEW_COORDINATOR = "group.coordinator.new.enable"
 _CLEANER_ENABLE = "log.cleaner.enable"
 _CLEANER_THREADS = "log.cleaner.threads"
-_TOKEN_KEYS = ("delegation.token.secret.key", "delegation.token.master.key")
+TOKEN_KEYS = ("delegation.token.secret.key", "delegation.token.master.key")
 
 
 class Process(NamedTuple):
@@ -72,7 +72,7 @@ def check_log_cleaner(process: Process) -> str | None:
 
 def check_delegation_tokens(process: Process) -> str | None:
     """Return what turns off delegation tokens. ``config_hazards`` reports a key that still has its former name."""
-    return None if any(map(process.sets, _TOKEN_KEYS)) else _TOKEN_KEYS[0]
+    return None if any(map(process.sets, TOKEN_KEYS)) else TOKEN_KEYS[0]
 
 
 def check_authorizer(process: Process) -> str | None:

@@ -10,8 +10,10 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from kafkaproto.constants import MIN_INSYNC_REPLICAS
+from kafkaupgrade.checks.feature_switches import TOKEN_KEYS
 from kafkaupgrade.checks.patch_conditions import TIERED_BROKER
 from kafkaupgrade.checks.peer_authorization import ALLOW_EVERYONE, AUTHORIZER, SUPER_USERS
+from kafkaupgrade.facts.peer_connections import PRINCIPAL_BUILDER
 
 
 class Readers(StrEnum):
@@ -21,6 +23,8 @@ class Readers(StrEnum):
     BROKERS = "all brokers"
     CONTROLLERS = "all controllers"
     """A broker is compared too if it sets the config, since its operator then expects that value."""
+    TOPIC_CREATORS = "all controllers, and brokers that create topics"
+    """Before 4.3, a broker gives an automatically created topic its own value, even its default."""
 
 
 class Cost(StrEnum):
@@ -39,6 +43,8 @@ class SharedConfig(NamedTuple):
     cost: Cost | None
     effect: str
 
+
+_TOPIC_DEFAULT = "An admin client's new topic gets the controller's default, and an automatic one the broker's."
 
 SHARED_CONFIGS = (
     SharedConfig(
@@ -74,9 +80,9 @@ SHARED_CONFIGS = (
     ),
     SharedConfig(
         "default.replication.factor",
-        Readers.CONTROLLERS,
+        Readers.TOPIC_CREATORS,
         Cost.DATA,
-        "If an admin client names no replication factor, a new topic gets that of the active controller.",
+        _TOPIC_DEFAULT,
     ),
     SharedConfig(
         "unclean.leader.election.enable",
@@ -91,13 +97,13 @@ SHARED_CONFIGS = (
         "Unless a topic sets it, the number of copies behind acks=all depends on which broker leads.",
     ),
     SharedConfig(
-        "principal.builder.class",
+        PRINCIPAL_BUILDER,
         Readers.ALL,
         Cost.AVAILABILITY,
         "A forwarded admin request fails unless the controller's class can read the broker's principal.",
     ),
     SharedConfig(
-        "delegation.token.secret.key",
+        TOKEN_KEYS[0],
         Readers.ALL,
         Cost.AVAILABILITY,
         "The controller signs delegation tokens, and they work only at brokers with the same key.",
@@ -122,9 +128,9 @@ SHARED_CONFIGS = (
     ),
     SharedConfig(
         "num.partitions",
-        Readers.CONTROLLERS,
+        Readers.TOPIC_CREATORS,
         None,
-        "If an admin client names no number of partitions, a new topic gets that of the active controller.",
+        _TOPIC_DEFAULT,
     ),
     SharedConfig(
         "auto.leader.rebalance.enable",

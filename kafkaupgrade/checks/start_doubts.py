@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from pathlib import PurePosixPath
 from typing import NamedTuple
 
 from kafkaproto.config.builtin import only_at_listeners
@@ -59,6 +60,8 @@ def find_store_doubts(start: Reconfiguration, own: Mapping[str, str]) -> Iterato
 
     # A running node hides each password, and an unchanged one is usually set along with the location.
     known_names = [name for name in changed_names if isinstance(_read_store_config(file, name), str)]
+    # Only the node can resolve a placeholder.
+    known_names = [name for name in known_names if "${" not in stores[name]]
     replaced_stores = set(map(_identify_store, replaced_names))
     names = [
         name for name in known_names if name.endswith(".password") and _identify_store(name) not in replaced_stores
@@ -72,8 +75,12 @@ def _read_store_config(file: Properties, name: str) -> str | Unknown | None:
 
 
 def _is_same(file_text: str | Unknown | None, dynamic_text: str) -> bool:
-    """Compare two values without their whitespace, in which two copies of a PEM text may differ."""
-    return isinstance(file_text, str) and "".join(file_text.split()) == "".join(dynamic_text.split())
+    """Compare two paths, or two values without the whitespace in which two copies of a PEM text may differ."""
+    if not isinstance(file_text, str):
+        return False
+    if file_text.startswith("/") and PurePosixPath(file_text.strip()) == PurePosixPath(dynamic_text.strip()):
+        return True
+    return "".join(file_text.split()) == "".join(dynamic_text.split())
 
 
 def _identify_store(name: str) -> tuple[str, bool]:

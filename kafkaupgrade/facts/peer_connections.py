@@ -34,10 +34,10 @@ _PASSWORD_MECHANISMS = ("PLAIN", *SCRAM_MECHANISMS)
 _CLIENT_PLUGINS = ("sasl.client.callback.handler.class", "sasl.login.callback.handler.class", "sasl.login.class")
 """Each of these classes may replace the user name and the password of the JAAS config."""
 _KERBEROS_RULES = "sasl.kerberos.principal.to.local.rules"
-_PRINCIPAL_BUILDER = "principal.builder.class"
+PRINCIPAL_BUILDER = "principal.builder.class"
 _DEFAULT_PRINCIPAL_BUILDER = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"
 _MAPPING_DEFAULTS = {
-    _PRINCIPAL_BUILDER: _DEFAULT_PRINCIPAL_BUILDER,
+    PRINCIPAL_BUILDER: _DEFAULT_PRINCIPAL_BUILDER,
     CLIENT_AUTH: "none",
     CERTIFICATE_RULES: "DEFAULT",
     _KERBEROS_RULES: "DEFAULT",
@@ -185,7 +185,7 @@ def uses_stored_credentials(server: Properties | Unknown, connection: PeerConnec
 
 def read_mapping(server: Properties, connection: PeerConnection) -> dict[str, str | Unknown]:
     """Return the settings by which a node with these configs derives the principal of the connection."""
-    names = [_PRINCIPAL_BUILDER]
+    names = [PRINCIPAL_BUILDER]
     if connection.protocol == SecurityProtocol.SSL.name:
         names += [CLIENT_AUTH, CERTIFICATE_RULES]
     elif connection.mechanism == _KERBEROS:
@@ -196,8 +196,8 @@ def read_mapping(server: Properties, connection: PeerConnection) -> dict[str, st
 def find_principal(server: Properties, connection: PeerConnection) -> str | Unknown:
     """Return the principal that a node with these configs gives the connection."""
     mapping = read_mapping(server, connection)
-    if mapping[_PRINCIPAL_BUILDER] != _DEFAULT_PRINCIPAL_BUILDER:
-        return Unknown(f"a custom {_PRINCIPAL_BUILDER} derives the principal")
+    if mapping[PRINCIPAL_BUILDER] != _DEFAULT_PRINCIPAL_BUILDER:
+        return Unknown(f"a custom {PRINCIPAL_BUILDER} derives the principal")
     if connection.protocol == _PLAINTEXT:
         return ANONYMOUS
     if connection.protocol == SecurityProtocol.SSL.name:

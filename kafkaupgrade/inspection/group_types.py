@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 
 import trio
@@ -10,6 +11,7 @@ from kafkaproto.client.address_book import BROKER
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError, error_name
 from kafkaproto.messages import ListGroupsRequest, ListGroupsResponse
+from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaupgrade.checks.feature_switches import GROUP_SWITCHES, may_disable_groups
 from kafkaupgrade.facts.cluster import ClusterFacts
@@ -55,17 +57,28 @@ async def _list_groups(broker: Broker, discovery: Discovery) -> dict[str, str] |
         # Without that permission, ListGroups omits groups and returns no error.
         return Unknown("that needs DESCRIBE permission on the cluster")
 
-    last_attempt = trio.current_time() + _LOAD_WAIT_S
-    while True:
-        deadline = discovery.pool.make_node_deadline()
-        connection = await discovery.connect(broker.address, deadline)
-        response = await connection.request(ListGroupsRequest(), ListGroupsResponse, deadline)
-        if response.error_code != ErrorCode.COORDINATOR_LOAD_IN_PROGRESS or trio.current_time() >= last_attempt:
-            break
-        await trio.sleep(_RETRY_S)
+    response = await _request_groups(broker.address, discovery)
     if response.error_code:
         return Unknown(f"ListGroups returned {error_name(response.error_code)}")
     types = {group.group_id: group.group_type.lower() for group in response.groups}
     if "" in types.values():
         return Unknown(f"the release of broker {broker.node_id} does not list their types")
     return {group: group_type for group, group_type in types.items() if group_type in GROUP_SWITCHES}
+
+
+async def _request_groups(address: Address, discovery: Discovery) -> ListGroupsResponse:
+    """Retry while coordinators load or the request fails. Raises ``ClientError``."""
+
+    async def request() -> ListGroupsResponse:
+        deadline = discovery.pool.make_node_deadline()
+        connection = await discovery.connect(address, deadline)
+        return await connection.request(ListGroupsRequest(), ListGroupsResponse, deadline)
+
+    last_attempt = trio.current_time() + _LOAD_WAIT_S
+    while trio.current_time() < last_attempt:
+        with suppress(ClientError):
+            response = await request()
+            if response.error_code != ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:
+                return response
+        await trio.sleep(_RETRY_S)
+    return await request()

@@ -6,9 +6,11 @@ The docstring of a rule is output: reports quote it as the reason for the rule.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import count
 
+from kafkaproto.constants import ANONYMOUS
 from kafkaproto.secrets import is_open
-from kafkaupgrade.checks.config_differences import Comparison, Value, compare_nodes, list_readers
+from kafkaupgrade.checks.config_differences import Comparison, Value, applies_config, compare_nodes
 from kafkaupgrade.checks.findings import STATIC_CONFIGS, Finding, Severity, rule
 from kafkaupgrade.checks.overridden_edits import ELECTION_CONFIGS
 from kafkaupgrade.checks.peer_authorization import ALLOW_EVERYONE, AUTHORIZER, SUPER_USERS
@@ -19,8 +21,6 @@ from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.text.advice import Advice
 from kafkaupgrade.text.wording import format_names
-
-_RESTART = Advice.of("restart the nodes with their next files, which resolve that")
 
 
 @rule(source="KIP-590; Kafka's source of 3.9.1 and 4.3.1")
@@ -39,7 +39,8 @@ def shared_configs_agree(situation: Situation) -> Iterator[Finding]:
         elif final.differs:
             yield _report_difference(situation, final, _advise(situation, final), is_running=running.differs)
         elif running.differs:
-            yield _report_difference(situation, running, _RESTART, is_running=True)
+            advice = Advice.of(f"the next files give {_format_values(situation, final)}; check that this is intended")
+            yield _report_difference(situation, running, advice, is_running=True)
         else:
             yield from _report_uncompared_edit(situation, final)
     if minor_names:
@@ -66,14 +67,25 @@ def _report_uncompared_edit(situation: Situation, final: Comparison) -> Iterator
     if not any(setting.is_edited for setting in final.node_ids):
         return
     config = final.config
-    node_ids = [member.node_id for member in list_readers(situation, config) if isinstance(member.config.next, Unknown)]
-    for setting, own_ids in final.node_ids.items():
-        if isinstance(setting.value, Unknown):
-            node_ids += own_ids
-    if node_ids:
-        nodes = format_names("node", sorted(node_ids))
-        text = f"The next files change {config.name}, whose value on {nodes} is unknown. {config.effect}"
-        yield Finding(Severity.WARNING, text, Advice.of("verify that they agree"), node_ids=tuple(sorted(node_ids)))
+    hidden_ids = {
+        node_id for setting, ids in final.node_ids.items() if isinstance(setting.value, Unknown) for node_id in ids
+    }
+    members = [
+        member
+        for member in situation.members.values()
+        if member.node_id in hidden_ids
+        or (isinstance(member.config.next, Unknown) and applies_config(member, config, member.config.next))
+    ]
+    if not members:
+        return
+    node_ids = tuple(member.node_id for member in members)
+    text = f"The next files affect {config.name}, whose value on {format_names('node', node_ids)} is unknown."
+    # A placeholder in a passed file stays unknown whatever the operator does.
+    lacks_file = any(
+        member.config.next is member.config.current and not member.config.is_from_file for member in members
+    )
+    advice = Advice.of("pass their files too, or verify that they agree" if lacks_file else "verify that they agree")
+    yield Finding(Severity.WARNING, f"{text} {config.effect}", advice, node_ids=node_ids, is_choice=lacks_file)
 
 
 def _report_difference(situation: Situation, comparison: Comparison, advice: Advice, *, is_running: bool) -> Finding:
@@ -94,13 +106,14 @@ def _format_values(situation: Situation, comparison: Comparison) -> str:
         ids_by_value.setdefault(setting.value, []).extend(node_ids)
     name = comparison.config.name
     phrases = []
-    for number, (value, node_ids) in enumerate(ids_by_value.items(), start=1):
+    numbers = count(1)
+    for value, node_ids in ids_by_value.items():
         if isinstance(value, Unknown):
             label = "a hidden value"
         elif not value:
             label = "none"
         else:
-            label = str(value) if is_open(name) or name == ALLOW_EVERYONE else f"secret {number}"
+            label = str(value) if is_open(name) or name == ALLOW_EVERYONE else f"secret {next(numbers)}"
         phrases.append(f"{label} on {_format_nodes(situation, sorted(node_ids))}")
     return "; ".join(phrases)
 
@@ -114,14 +127,16 @@ def _format_nodes(situation: Situation, node_ids: list[int]) -> str:
 
 def _advise(situation: Situation, comparison: Comparison) -> Advice:
     config = comparison.config
-    text = f"give {config.readers} the intended value"
-    if config.readers is Readers.CONTROLLERS:
-        text += ", and no broker another"
-    if config.name == AUTHORIZER:
+    text = f"set the intended value on all {'brokers' if config.readers is Readers.BROKERS else 'nodes'}"
+    if config.name == AUTHORIZER and not all(setting.value for setting in comparison.node_ids):
+        principals = _name_principals(situation, comparison)
         text = (
-            f"where you add an authorizer, first put {_name_principals(situation, comparison)} into {SUPER_USERS}, or "
-            f"it locks out the nodes. Copy the other nodes' {SUPER_USERS} and {ALLOW_EVERYONE} too. Then {text}"
+            f"where you add an authorizer, first put {principals} into {SUPER_USERS}, or it locks out the nodes. "
+            f"Copy the other nodes' {SUPER_USERS} and {ALLOW_EVERYONE} too. Then {text}. "
+            "Other clients then need ACLs there, unless that setting allows everyone"
         )
+        if ANONYMOUS in principals:
+            text += f". {ANONYMOUS} also stands for each unauthenticated client, so prefer to authenticate the nodes"
     if comparison.is_created:
         text += ". Pass each file that you edit"
     return Advice.of(text)

@@ -23,7 +23,6 @@ from kafkaupgrade.checks.peer_authorization import (
     ClusterAcls,
     iter_restrictions,
 )
-from kafkaupgrade.checks.rules.plugins import has_zookeeper
 from kafkaupgrade.facts.cluster import Properties
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.peer_connections import (
@@ -119,8 +118,8 @@ def _may_change_authorizer(member: Member) -> bool:
     if isinstance(config.next, Unknown) or AuthorizerSettings.read(config.next).class_name == "":
         return False
     settings = AuthorizerSettings.read(config.next)
-    if settings.is_custom and settings.class_name in PLUGINS and not has_zookeeper(config.next):
-        # configured_classes_can_load reports that the node will not start.
+    if settings.is_custom and settings.class_name in PLUGINS:
+        # configured_classes_can_load judges the authorizers for ZooKeeper.
         return False
     return config.is_from_file or config.next != config.current
 

@@ -45,7 +45,7 @@ def _judge_node(situation: Situation, member: Member) -> Iterator[Finding]:
     if isinstance(file, Unknown) or isinstance(release, Unknown):
         # static_configs_are_accepted reports that.
         return
-    if has_zookeeper(file) and file.get(PROCESS_ROLES, "") == "":
+    if _has_zookeeper(file) and file.get(PROCESS_ROLES, "") == "":
         # A broker in ZooKeeper mode must keep its authorizer until it is migrated, which the plan asks for first.
         return
 
@@ -57,7 +57,9 @@ def _judge_node(situation: Situation, member: Member) -> Iterator[Finding]:
         if runs_with_it and release == member.release:
             continue
         subject = f"{reference.config} names {reference.class_name}"
-        if problem := _find_problem(reference.class_name, file, release):
+        # A template from before a migration has the address of a ZooKeeper that is gone.
+        keeps_zookeeper = _has_zookeeper(file) and (runs_with_it or member.config.is_from_file)
+        if problem := _find_problem(reference.class_name, release, keeps_zookeeper=keeps_zookeeper):
             text = f"{subject}, which {problem}. The node will not start."
             yield Finding(severity, text, _advise(reference, release, "in the file"), needs_operator=True)
         elif not runs_with_it and (namesake := _find_namesake(reference.class_name, release)):
@@ -67,7 +69,7 @@ def _judge_node(situation: Situation, member: Member) -> Iterator[Finding]:
 
     dynamic = _read_dynamic_configs(situation, member, known_release)
     for reference in iter_references({**file, **dynamic}, known_release, is_broker=is_broker):
-        if reference.config in dynamic and (problem := _find_problem(reference.class_name, file, release)):
+        if reference.config in dynamic and (problem := _find_problem(reference.class_name, release)):
             text = (
                 f"the dynamic {reference.config} names {reference.class_name}, which {problem}. "
                 "A start can then fail, or drop dynamic configs."
@@ -83,7 +85,7 @@ def _read_dynamic_configs(situation: Situation, member: Member, release: str) ->
     return select_applied(StoredConfigs.of(configs, member.node_id), release).effective
 
 
-def has_zookeeper(file: Properties) -> bool:
+def _has_zookeeper(file: Properties) -> bool:
     """Return whether the configs have an address of ZooKeeper."""
     return any(file.get(name, "") != "" for name in _ZOOKEEPER_ADDRESSES)
 
@@ -93,19 +95,19 @@ def _runs_with(member: Member, reference: ClassReference) -> bool:
     running, file = member.config.current, complete_next_file(member)
     if member.config.is_from_file or isinstance(running, Unknown) or isinstance(file, Unknown):
         return False
-    loses_zookeeper = has_zookeeper(running) and not has_zookeeper(file)
+    loses_zookeeper = _has_zookeeper(running) and not _has_zookeeper(file)
     text = read_setting(running, reference.config)
     return isinstance(text, str) and reference.class_name in text and not loses_zookeeper
 
 
-def _find_problem(class_name: str, file: Properties, release: str) -> str | None:
+def _find_problem(class_name: str, release: str, *, keeps_zookeeper: bool = False) -> str | None:
     plugin = PLUGINS.get(class_name)
     # The plan itself replaces a class that was only moved.
     if plugin is None or class_name in REMOVED_CLASSES:
         return None
     if not plugin.exists_in(release):
         return f"Kafka {release} lacks"
-    return "needs ZooKeeper" if plugin.needs_zookeeper and not has_zookeeper(file) else None
+    return "needs ZooKeeper" if plugin.needs_zookeeper and not keeps_zookeeper else None
 
 
 def _find_namesake(class_name: str, release: str) -> str | None:

@@ -8,6 +8,7 @@ The docstring of a rule is output: reports quote it as the reason for the rule.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
@@ -37,6 +38,7 @@ class _Feature(NamedTuple):
     """How to stop using the feature."""
     is_blocking: bool = False
     on_controllers: bool = False
+    always_matters: bool = False
 
 
 def _name_all(noun: str, names: list[str]) -> str:
@@ -110,6 +112,8 @@ _FEATURES = (
         lambda situation: _count(situation.log.acl_count, "ACL"),
         effect="Such a node allows every request.",
         retirement="make sure that only trusted clients can connect",
+        # Without ACLs it denies all but super users, and a custom one may keep its rules elsewhere.
+        always_matters=True,
         on_controllers=True,
     ),
     *(
@@ -134,26 +138,40 @@ _PREVIEW_CONFIGS: Mapping[str, str] = {
 def used_features_stay_enabled(situation: Situation) -> Iterator[Finding]:
     """A file or a new release can turn off a feature that topics, groups or clients still use."""
     for feature in _FEATURES:
-        ids_by_cause: dict[str, list[int]] = {}
+        ids_by_cause: dict[tuple[str, bool], list[int]] = {}
         for member in situation.members.values() if feature.on_controllers else situation.broker_members:
+            # Without the running configs, only its users show that the feature is on.
+            is_inferred = _has_only_file(member) and _is_used(situation, feature) is True
             try:
-                cause = _find_cause(situation, member, feature)
+                cause = switches.find_cause(situation, member, feature.switch, only_if_on=not is_inferred)
             except UnknownFactError as error:
-                yield report_unknown(error.subject, error.unknown, member.node_id)
+                if _is_used(situation, feature) is not False:
+                    yield report_unknown(error.subject, error.unknown, member.node_id)
                 continue
             if cause is not None:
-                ids_by_cause.setdefault(cause, []).append(member.node_id)
-        for cause, node_ids in ids_by_cause.items():
-            yield from _report(situation, feature, cause, tuple(node_ids))
+                ids_by_cause.setdefault((cause, is_inferred), []).append(member.node_id)
+        for (cause, is_inferred), node_ids in ids_by_cause.items():
+            for finding in _report(situation, feature, cause, tuple(node_ids)):
+                yield _soften(finding) if is_inferred and finding.is_choice else finding
 
 
-def _find_cause(situation: Situation, member: Member, feature: _Feature) -> str | None:
-    """Return what turns the feature off. For a blocking one, a file is judged even without the running configs."""
+def _has_only_file(member: Member) -> bool:
     file = member.config.next
-    has_only_file = member.config.is_from_file and not isinstance(file, Unknown) and is_whole_file(file)
-    knows_topics = not isinstance(situation.facts.dynamic_configs, Unknown)
-    judges_file = feature.is_blocking and has_only_file and knows_topics and bool(feature.name_users(situation))
-    return switches.find_cause(situation, member, feature.switch, only_if_on=not judges_file)
+    return member.config.is_from_file and not isinstance(file, Unknown) and is_whole_file(file)
+
+
+def _is_used(situation: Situation, feature: _Feature) -> bool | Unknown:
+    try:
+        return bool(feature.name_users(situation))
+    except UnknownFactError as error:
+        return error.unknown
+
+
+def _soften(finding: Finding) -> Finding:
+    """Ask for no decision, which would arise anew whenever a node is down during a roll."""
+    return replace(
+        finding, text=f"{finding.text} It may be off already, since the running configs are unknown.", is_choice=False
+    )
 
 
 def _report(situation: Situation, feature: _Feature, cause: str, node_ids: tuple[int, ...]) -> Iterator[Finding]:
@@ -177,6 +195,8 @@ def _report(situation: Situation, feature: _Feature, cause: str, node_ids: tuple
         yield Finding(Severity.HAZARD, text, advice, node_ids, needs_operator=True)
     elif users:
         yield Finding(Severity.WARNING, text, advice, node_ids, is_choice=True)
+    elif feature.always_matters:
+        yield Finding(Severity.WARNING, f"{change} {feature.effect}", advice, node_ids, is_choice=True)
     elif cause in _PREVIEW_CONFIGS:
         # Unlike an edit, this was nobody's intent.
         yield Finding(Severity.WARNING, f"{change} No group uses it now.", node_ids=node_ids)

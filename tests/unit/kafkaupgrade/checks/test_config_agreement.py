@@ -51,6 +51,7 @@ def test_controllers_without_the_authorizer_are_named_with_the_effect_and_a_safe
     assert "none on controllers 1, 2, 3" in finding.text
     assert "lets any user delete topics" in finding.text
     assert "first put the nodes' principals (User:ANONYMOUS) into super.users" in finding.advice.text
+    assert "each unauthenticated client" in finding.advice.text
     assert check_cluster(facts, Goal()).outcome == "passed"
     assert find_readiness(facts) == "ready"
 
@@ -72,7 +73,7 @@ def test_only_a_difference_that_outlasts_the_roll_makes_the_plan_ask():
 
     assert find_readiness(edit(BROKERS, NO_DELETION)) == "needs a decision"
     assert find_readiness(half_rolled) == "ready"
-    assert "which resolve that" in list_warnings(half_rolled)[0].advice.text
+    assert "the next files give false on nodes 1, 2, 3, 4, 5" in list_warnings(half_rolled)[0].advice.text
 
 
 def test_a_line_that_a_controllers_file_has_lost_needs_a_decision():
@@ -87,6 +88,7 @@ def test_a_line_that_a_controllers_file_has_lost_needs_a_decision():
     [
         CLUSTER,
         run_with(CONTROLLERS, NO_DELETION),
+        run_with(CONTROLLERS, {"delegation.token.master.key": "a"}, run_with(BROKERS, {SECRET: "a"})),
         run_with(BROKERS, {"min.insync.replicas": "2", "num.partitions": "01", "delete.topic.enable": " TRUE "}),
         run_with(BROKERS, {AUTHORIZER: "", SUPER_USERS: "User:a", ALLOW_EVERYONE: "true"}),
         run_with(
@@ -109,6 +111,7 @@ def test_an_excerpt_of_a_file_removes_nothing():
     excerpt = StaticConfig(facts.static_configs[1].current, {"node.id": "1"})
 
     assert list_warnings(facts.with_static_configs({1: excerpt})) == []
+    assert list_warnings(facts.with_static_configs({1: StaticConfig(excerpt.next, excerpt.next, True)})) == []
 
 
 def test_differences_without_a_cost_share_one_line():
@@ -134,3 +137,16 @@ def test_an_unknown_value_is_an_assumption_until_a_file_changes_its_counterpart(
 
     assert {finding.severity for finding in findings} == {Severity.ASSUMPTION}
     assert "whose value on nodes 1, 2, 3 is unknown" in warning.text
+    assert warning.is_choice
+
+
+@pytest.mark.parametrize(
+    ("release", "creates_topics", "count"), [("4.2", "true", 1), ("4.2", "false", 0), ("4.3", "true", 0)]
+)
+def test_a_brokers_default_counts_while_it_gives_that_to_automatic_topics(release, creates_topics, count):
+    values = {"default.replication.factor": "3", "auto.create.topics.enable": creates_topics}
+    facts = run_with(ALL, values, build_cluster(release, brokers=BROKERS))
+
+    warnings = list_warnings(edit(BROKERS, {"default.replication.factor": None}, facts))
+
+    assert [warning.is_choice for warning in warnings] == [True] * count

@@ -97,3 +97,7 @@ def test_login_module_in_another_package_of_kafka_needs_a_decision():
     assert finding.is_choice
     assert "scram.ScramLoginModule" in finding.advice.text
     assert "s3cret" not in repr(finding)
+
+
+def test_address_of_zookeeper_in_an_old_template_excuses_no_new_authorizer():
+    assert judge(build({AUTHORIZER: ACL_AUTHORIZER, "zookeeper.connect": "zk:2181"}))[0].is_violation

@@ -239,3 +239,7 @@ def test_reporter_that_is_only_dynamic_is_a_warning_for_new_binaries():
     assert (finding.severity, finding.is_choice) == (Severity.WARNING, False)
     assert judge(facts) == ()
     assert apply_rule(dynamic_configs_survive_start, edit_file(facts, 4, reporters), "4.4") == ()
+
+
+def test_store_that_was_reloaded_with_another_spelling_or_a_placeholder_raises_no_finding():
+    assert judge(build(file=TLS_FILE, own={KEYSTORE: "/./old", STORE_PASSWORD: "${file:/secrets:store}"})) == ()

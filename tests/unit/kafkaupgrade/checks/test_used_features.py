@@ -46,7 +46,6 @@ def judge(facts, target=None):
         ("4.1", {"group.share.enable": "true"}, {"group.share.enable": None}, "group jobs"),
         ("4.2", {}, {PROTOCOLS: "classic,consumer"}, "group counts"),
         ("4.2", {TOKEN_KEY: UNREADABLE}, {TOKEN_KEY: None}, "1 token"),
-        ("4.2", {AUTHORIZER: "a.B"}, {AUTHORIZER: ""}, "2 ACLs"),
     ],
 )
 def test_edit_that_turns_a_feature_off_is_reported_only_while_it_is_in_use(release, running, edits, users):
@@ -97,9 +96,24 @@ def test_topic_is_compacted_by_a_cluster_wide_default():
 
 
 def test_file_of_a_stopped_broker_needs_tiered_storage_too():
-    (finding,) = judge(take_configs_from_file(use_all(build("3.9", {})), 4))
+    finding, *others = judge(take_configs_from_file(use_all(build("4.2", {})), 4))
 
     assert finding.is_violation
+    assert [("may be off already" in other.text, other.is_choice) for other in others] == [(True, False)] * 2
+
+
+def test_removal_of_an_authorizer_needs_a_decision_even_without_acls():
+    facts = build("4.2", {AUTHORIZER: "a.B"}, {AUTHORIZER: ""})
+
+    assert [finding.is_choice for finding in judge(facts)] == [True]
+    assert "2 ACLs" in judge(use_all(facts))[0].text
+
+
+def test_hidden_switch_is_not_checked_only_if_the_feature_is_in_use():
+    facts = build("3.9", {TIERED: UNREADABLE})
+
+    assert judge(facts, "4.4") == ()
+    assert judge(use_all(facts), "4.4")[0].unknown == UNREADABLE
 
 
 def test_excerpt_of_a_file_turns_nothing_off():

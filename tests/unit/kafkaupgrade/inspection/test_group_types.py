@@ -6,6 +6,7 @@ import pytest
 import trio
 from trio.testing import MockClock
 
+from kafkaproto.client import ClientError
 from kafkaproto.messages import ListGroupsResponse
 from kafkaproto.messages.list_groups_response import ListedGroup
 from kafkaproto.protocol.addresses import Address
@@ -31,7 +32,7 @@ def list_types(responses, target="4.1", **broker_fields):
 
 
 def test_listing_waits_for_a_coordinator_that_loads():
-    assert list_types([LOADING, build_response(a="Consumer", b="classic")]) == {"a": "consumer"}
+    assert list_types([LOADING, ClientError("reset"), build_response(a="Consumer", b="classic")]) == {"a": "consumer"}
 
 
 @pytest.mark.parametrize(
