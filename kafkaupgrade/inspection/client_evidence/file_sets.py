@@ -24,7 +24,7 @@ _NO_REQUEST = (
 )
 _NO_SERVER_LOG = (
     "it is from Kafka 4, which logs a rejected request only in its server log; pass that broker's server.log* "
-    "from the same directory, or its whole output, with the line about the changed log level"
+    "of that whole period from the same directory, or its whole output, with the line about the changed log level"
 )
 
 
@@ -73,7 +73,7 @@ class _Log:
         requests, lines = self.period, other.period
         if requests is None or lines is None:
             return True
-        starts_late = is_later(lines.start, requests.end, by=_MAX_SILENCE)
+        starts_late = is_later(lines.start, requests.start, by=_MAX_SILENCE)
         ends_early = is_later(requests.end, lines.end, by=_MAX_SILENCE)
         return not starts_late and not ends_early
 
@@ -105,7 +105,7 @@ def _pair_with_server_logs(logs: Sequence[_Log]) -> None:
             continue
         server_logs.remove(partner)
         for reading in partner.readings:
-            if reading.has_server_lines:
+            if reading.has_server_lines or (reading.is_text and reading.file.period is not None):
                 reading.file = reading.file._replace(kind=EvidenceKind.SERVER_LOG)
 
 
@@ -115,10 +115,10 @@ def _note_missing_requests(log: _Log) -> None:
     for reading in log.readings:
         if reading.file.kind is not None:
             continue
-        if has_requests and reading.is_text:
+        reading.file = reading.file._replace(period=None)
+        if reading.file.gaps or (has_requests and reading.is_text):
             continue
-        reason = _ONLY_SERVER_LINES if reading.has_server_lines else _NO_REQUEST
-        reading.file = reading.file._replace(period=None, gaps=reading.file.gaps or (reason,))
+        reading.add_gaps(_ONLY_SERVER_LINES if reading.has_server_lines else _NO_REQUEST)
 
 
 def _note_siblings(log: _Log, passed: Collection[Path]) -> None:

@@ -8,7 +8,6 @@ from kafkaupgrade.facts.client_evidence import EvidenceFile, EvidenceKind, Perio
 from kafkaupgrade.inspection.client_evidence.file_sets import Reading
 from kafkaupgrade.inspection.client_evidence.line_breaks import compile_phrase
 from kafkaupgrade.inspection.client_evidence.log_blocks import (
-    MAX_LAYOUT_BYTES,
     find_layout_start,
     find_next_start,
     find_previous_start,
@@ -29,6 +28,7 @@ from kafkaupgrade.inspection.client_evidence.sightings import Sighting, Sighting
 from kafkaupgrade.inspection.client_evidence.sources import Source
 
 _UNREADABLE = "some of its requests are cut off in or before their headers, or have another format"
+_MAX_STACK_TRACE_BYTES = 2**15
 _BROKEN_START = compile_phrase(RECORD_START)
 _BINARY_BYTES = (b"\x00", b"\x01", b"\x02")
 """Any compressed or encrypted file soon has one of these."""
@@ -74,7 +74,8 @@ class _LogReader:
                 self._extend_period(find_time(*_cut_record(block, start)))
         else:
             self._is_text &= not any(byte in block for byte in _BINARY_BYTES)
-            times = map(parse_time, (block[:MAX_LAYOUT_BYTES], *block[-MAX_LAYOUT_BYTES:].splitlines()))
+            last_times = map(parse_time, reversed(block[-_MAX_STACK_TRACE_BYTES:].splitlines()))
+            times = (parse_time(block[:_MAX_STACK_TRACE_BYTES]), next(filter(None, last_times), None))
             self._period_of_lines = Period.around([*(self._period_of_lines or ()), *times])
         if self._search.is_full:
             self._judge_held_lines()
@@ -85,7 +86,7 @@ class _LogReader:
         self._server_lines.read(b"", is_last=True)
         gaps = self._server_lines.gaps | (set() if self._is_readable else {_UNREADABLE})
         period = self._period
-        if self._has_server_lines and self._kind is not EvidenceKind.REQUEST_LOG:
+        if self._kind is not EvidenceKind.REQUEST_LOG:
             period = Period.around([*(period or ()), *(self._period_of_lines or ())])
         return Reading(
             EvidenceFile(name, self._kind, period, tuple(sorted(gaps))),

@@ -35,9 +35,6 @@ def name_logs(names: Sequence[str]) -> list[Path]:
 
 def _name_log(path: Path, passed: Collection[Path]) -> Path:
     """Take a number for a rotation only where it cannot be that of a broker, since siblings complete each other."""
-    own_log = _find_own_log(path)
-    if own_log is not None and own_log in passed:
-        return own_log
     log = path.parent / _strip_rotation(path.name)
     rotation = _ROTATION.search(path.name)
     is_dated = rotation is not None and _DATE.search(rotation[0]) is not None

@@ -123,7 +123,7 @@ def test_a_log_that_has_grown_since_its_compressed_copy_is_a_sibling(tmp_path):
 
 @pytest.mark.parametrize(
     ("name", "empty_name", "is_complete"),
-    [(f"{LOG}.1", f"{LOG}.2", True), ("kafka-request-1.log", LOG, True), ("kafka.log", "kafka.2.log", False)],
+    [(f"{LOG}.1", f"{LOG}.2", True), ("kafka-request-1.log", LOG, False), ("kafka.log", "kafka.2.log", False)],
 )
 def test_only_a_certain_sibling_completes_an_empty_file(tmp_path, name, empty_name, is_complete):
     assert read_files(tmp_path, {name: ACCEPTED, empty_name: ""}).is_complete == is_complete

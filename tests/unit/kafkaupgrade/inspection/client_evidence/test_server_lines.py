@@ -125,3 +125,11 @@ def test_no_other_log_stands_in_for_a_server_log_that_was_left_out(tmp_path):
     (tmp_path / "server.log.1").write_text(build_error_lines())
 
     assert not read_files(tmp_path, {"kafka-request.log": OTHER, "other.log": SERVER_LINE}).is_complete
+
+
+def test_a_server_log_covers_the_period_only_with_all_its_files(tmp_path):
+    requests = {"requests.log": OTHER + OTHER.replace("03-04", "03-06")}
+    quiet_end = "[2026-03-06 05:00:00,000] INFO A snapshot\n" + "\tat a.B.c(B.java)\n" * 200
+
+    assert not read_files(tmp_path, requests | {"server.log": SERVER_LINE.replace("03-04", "03-06")}).is_complete
+    assert read_files(tmp_path, requests | {"server.log.1": SERVER_LINE, "server.log": quiet_end}).is_complete
