@@ -7,6 +7,7 @@ from itertools import permutations
 from typing import NamedTuple
 
 from kafkaproto.config.builtin import get_broker_default
+from kafkaproto.protocol.releases import is_since
 from kafkaupgrade.checks.feature_switches import TOKEN_KEYS
 from kafkaupgrade.checks.overridden_edits import ELECTION_CONFIGS, normalize
 from kafkaupgrade.checks.peer_authorization import ALLOW_EVERYONE, SUPER_USERS, AuthorizerSettings
@@ -70,36 +71,44 @@ class Comparison(NamedTuple):
         return one.value != other.value
 
 
-def applies_config(member: Member, config: SharedConfig, properties: Properties | Unknown) -> bool:
-    """Return whether a node with these configs applies its value, even if that is only the default."""
+def applies_config(situation: Situation, member: Member, config: SharedConfig, *, after_roll: bool) -> bool:
+    """Return whether a node applies its value, even if that is only the default."""
     if member.is_voter and config.readers is not Readers.BROKERS:
         return True
     if member.broker is None or config.readers is Readers.CONTROLLERS:
         return False
     if config.readers is not Readers.TOPIC_CREATORS:
         return True
-    creates_topics = str(read_setting(properties, _AUTO_CREATE)).strip().lower() != "false"
-    return creates_topics and member.predates(_DEFERS_TO_CONTROLLER)
+    release = situation.get_next_release(member) if after_roll else member.release
+    if isinstance(release, str) and is_since(release, _DEFERS_TO_CONTROLLER):
+        return False
+    creates_topics = read_setting(_select_configs(member, after_roll=after_roll), _AUTO_CREATE)
+    return isinstance(creates_topics, Unknown) or creates_topics.strip().lower() != "false"
+
+
+def _select_configs(member: Member, *, after_roll: bool) -> Properties | Unknown:
+    return complete_next_file(member) if after_roll else member.config.current
 
 
 def compare_nodes(situation: Situation, config: SharedConfig, *, after_roll: bool) -> Comparison:
     """Compare the nodes whose static configs are known."""
     node_ids: dict[Setting, list[int]] = {}
     for member in situation.members.values():
-        overrides = _read_overrides(situation, member, config.name)
-        properties = complete_next_file(member) if after_roll else member.config.current
-        value = _read_value(member, config, properties, overrides)
+        value = _read_value(situation, member, config, after_roll=after_roll)
         if value is None:
             continue
-        is_edited = False
-        if properties is not member.config.current:
-            running_value = _read_value(member, config, member.config.current, overrides)
-            # Only the removal of a hidden value is certain to be an edit.
-            may_be_same = isinstance(running_value, Unknown) and _read_text(properties, config.name) is not None
-            is_edited = value != running_value and not may_be_same
+        is_edited = after_roll and _is_edited(situation, member, config, value)
         setting = Setting(value, member.broker is not None, member.is_voter, is_edited)
         node_ids.setdefault(setting, []).append(member.node_id)
     return Comparison(config, node_ids)
+
+
+def _is_edited(situation: Situation, member: Member, config: SharedConfig, next_value: Value) -> bool:
+    running_value = _read_value(situation, member, config, after_roll=False)
+    if next_value == running_value:
+        return False
+    # Of a hidden value, only the removal is certain to be an edit.
+    return not isinstance(running_value, Unknown) or _read_text(complete_next_file(member), config.name) is None
 
 
 def _read_text(properties: Properties | Unknown, name: str) -> str | Unknown | None:
@@ -116,15 +125,15 @@ def _read_overrides(situation: Situation, member: Member, name: str) -> Properti
     return StoredConfigs.of(configs, member.node_id).effective
 
 
-def _read_value(
-    member: Member, config: SharedConfig, properties: Properties | Unknown, overrides: Properties
-) -> Value | None:
+def _read_value(situation: Situation, member: Member, config: SharedConfig, *, after_roll: bool) -> Value | None:
     """Return a node's value, or ``None`` if it has none to compare."""
+    properties = _select_configs(member, after_roll=after_roll)
     if isinstance(properties, Unknown):
         return None
     name = config.name
-    text = overrides.get(name, _read_text(properties, name))
-    if not applies_config(member, config, properties) and (text is None or member.broker is None):
+    text = _read_overrides(situation, member, name).get(name, _read_text(properties, name))
+    is_set_on_broker = text is not None and member.broker is not None
+    if not is_set_on_broker and not applies_config(situation, member, config, after_roll=after_roll):
         return None
     if text is None and member.config.is_from_file and not is_whole_file(properties):
         # static_configs_are_accepted reports the excerpt.

@@ -44,7 +44,7 @@ class SharedConfig(NamedTuple):
     effect: str
 
 
-_TOPIC_DEFAULT = "An admin client's new topic gets the controller's default, and an automatic one the broker's."
+_TOPIC_DEFAULT = "An admin client's new topic gets the controller's value. An automatic one may get the broker's."
 
 SHARED_CONFIGS = (
     SharedConfig(

@@ -56,7 +56,7 @@ def find_store_doubts(start: Reconfiguration, own: Mapping[str, str]) -> Iterato
     for channel in Channel if start.is_broker else [Channel.CONTROLLER]:
         prefix = _find_tls_prefix(file, channel)
         if prefix is not None and (names := [name for name in replaced_names if name.startswith(prefix)]):
-            yield _build_store_doubt(file, names, _STORE_EFFECTS[channel])
+            yield _build_store_doubt(file, stores, names, _STORE_EFFECTS[channel])
 
     # A running node hides each password, and an unchanged one is usually set along with the location.
     known_names = [name for name in changed_names if isinstance(_read_store_config(file, name), str)]
@@ -67,7 +67,7 @@ def find_store_doubts(start: Reconfiguration, own: Mapping[str, str]) -> Iterato
         name for name in known_names if name.endswith(".password") and _identify_store(name) not in replaced_stores
     ]
     if names:
-        yield _build_store_doubt(file, names, "The store is the same, so a start may be unable to open it.")
+        yield _build_store_doubt(file, stores, names, "The store is the same, so a start may be unable to open it.")
 
 
 def _read_store_config(file: Properties, name: str) -> str | Unknown | None:
@@ -97,9 +97,9 @@ def _find_tls_prefix(file: Properties, channel: Channel) -> str | None:
     return build_config_prefix(connection.listener) if connection.protocol.endswith("SSL") else None
 
 
-def _build_store_doubt(file: Properties, names: list[str], effect: str) -> Doubt:
+def _build_store_doubt(file: Properties, stores: Mapping[str, str], names: list[str], effect: str) -> Doubt:
     """Name the configs without their values, which may be secret, and which differ between nodes."""
-    is_hidden = any(isinstance(_read_store_config(file, name), Unknown) for name in names)
+    is_hidden = any(isinstance(_read_store_config(file, name), Unknown) or "${" in stores[name] for name in names)
     verb = "may differ" if is_hidden else "differs"
     text = f"the file {verb} from the dynamic {' and '.join(names)}. {effect}"
     return Doubt(tuple(names), text, _COPY_STORES, is_choice=True)

@@ -16,6 +16,7 @@ from kafkaupgrade.checks.overridden_edits import ELECTION_CONFIGS
 from kafkaupgrade.checks.peer_authorization import ALLOW_EVERYONE, AUTHORIZER, SUPER_USERS
 from kafkaupgrade.checks.shared_configs import SHARED_CONFIGS, Readers
 from kafkaupgrade.checks.static_validation import complete_next_file
+from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.peer_connections import find_principal, iter_channels, read_connection
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
@@ -36,15 +37,16 @@ def shared_configs_agree(situation: Situation) -> Iterator[Finding]:
         if config.cost is None:
             if running.differs or final.differs:
                 minor_names.append(config.name)
-        elif final.differs:
+            continue
+        if final.differs:
             yield _report_difference(situation, final, _advise(situation, final), is_running=running.differs)
         elif running.differs:
-            advice = Advice.of(f"the next files give {_format_values(situation, final)}; check that this is intended")
+            advice = Advice.of(f"the restarts leave {_format_values(situation, final)}; check that this is intended")
             yield _report_difference(situation, running, advice, is_running=True)
-        else:
+        if not final.is_created:
             yield from _report_uncompared_edit(situation, final)
     if minor_names:
-        yield Finding(Severity.WARNING, f"Nodes differ in {', '.join(minor_names)}; the controller uses its own.")
+        yield Finding(Severity.WARNING, f"Nodes differ in {', '.join(minor_names)}. Set each alike on all nodes.")
 
     for member in situation.members.values():
         if isinstance(member.config.next, Unknown):
@@ -74,18 +76,21 @@ def _report_uncompared_edit(situation: Situation, final: Comparison) -> Iterator
         member
         for member in situation.members.values()
         if member.node_id in hidden_ids
-        or (isinstance(member.config.next, Unknown) and applies_config(member, config, member.config.next))
+        or (isinstance(member.config.next, Unknown) and applies_config(situation, member, config, after_roll=True))
     ]
     if not members:
         return
     node_ids = tuple(member.node_id for member in members)
     text = f"The next files affect {config.name}, whose value on {format_names('node', node_ids)} is unknown."
-    # A placeholder in a passed file stays unknown whatever the operator does.
-    lacks_file = any(
-        member.config.next is member.config.current and not member.config.is_from_file for member in members
-    )
+    lacks_file = any(map(_runs_without_file, members))
     advice = Advice.of("pass their files too, or verify that they agree" if lacks_file else "verify that they agree")
     yield Finding(Severity.WARNING, f"{text} {config.effect}", advice, node_ids=node_ids, is_choice=lacks_file)
+
+
+def _runs_without_file(member: Member) -> bool:
+    """Only such a node needs a decision. No file resolves a placeholder, and any node may be down during a roll."""
+    config = member.config
+    return config.next is config.current and not config.is_from_file and not member.has_down_role
 
 
 def _report_difference(situation: Situation, comparison: Comparison, advice: Advice, *, is_running: bool) -> Finding:

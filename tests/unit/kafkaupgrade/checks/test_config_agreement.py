@@ -12,7 +12,7 @@ from kafkaupgrade.checks.rules.config_agreement import shared_configs_agree
 from kafkaupgrade.checks.shared_configs import SHARED_CONFIGS
 from kafkaupgrade.facts.cluster import StaticConfig
 from kafkaupgrade.facts.dynamic_configs import DynamicConfigs
-from tests.unit.kafkaupgrade.clusters import build_cluster, configure, edit_file
+from tests.unit.kafkaupgrade.clusters import build_cluster, configure, edit_file, stop
 from tests.unit.kafkaupgrade.situations import UNOBSERVABLE, apply_rule, hide_configs
 
 CLUSTER = build_cluster("4.1", brokers=(4, 5))
@@ -73,7 +73,7 @@ def test_only_a_difference_that_outlasts_the_roll_makes_the_plan_ask():
 
     assert find_readiness(edit(BROKERS, NO_DELETION)) == "needs a decision"
     assert find_readiness(half_rolled) == "ready"
-    assert "the next files give false on nodes 1, 2, 3, 4, 5" in list_warnings(half_rolled)[0].advice.text
+    assert "the restarts leave false on nodes 1, 2, 3, 4, 5" in list_warnings(half_rolled)[0].advice.text
 
 
 def test_a_line_that_a_controllers_file_has_lost_needs_a_decision():
@@ -150,3 +150,19 @@ def test_a_brokers_default_counts_while_it_gives_that_to_automatic_topics(releas
     warnings = list_warnings(edit(BROKERS, {"default.replication.factor": None}, facts))
 
     assert [warning.is_choice for warning in warnings] == [True] * count
+
+
+def test_an_upgrade_to_4_3_may_leave_the_topic_defaults_to_the_controllers():
+    facts = edit(CONTROLLERS, {"default.replication.factor": "3"})
+
+    assert apply_rule(shared_configs_agree, facts, "4.2")[0].is_choice
+    assert apply_rule(shared_configs_agree, facts, "4.3") == ()
+
+
+def test_an_uncompared_edit_asks_despite_a_present_difference_but_not_for_a_node_that_is_down():
+    facts = hide_configs(
+        edit(BROKERS, NO_DELETION, run_with([1, 2], NO_DELETION, run_with([4], {"delete.topic.enable": "true"}))), 3
+    )
+
+    assert [warning.is_choice for warning in list_warnings(facts)] == [False, True]
+    assert [warning.is_choice for warning in list_warnings(stop(facts, 3))] == [False, False]
