@@ -37,9 +37,7 @@ def clients_are_accepted(situation: Situation) -> Iterator[Finding]:
         # Only a rollback serves such a client again, and a finalization rules that out.
         if failed := [client for client in evidence.clients if client.has_failed]:
             yield _report_clients("Brokers already reject", failed)
-        return
-
-    if evidence.clients:
+    elif evidence.clients:
         yield _report_clients(f"Kafka {evidence.release} will reject", evidence.clients)
     elif evidence.has_requests:
         period = "" if evidence.period is None else f" {format_period(*evidence.period)}"

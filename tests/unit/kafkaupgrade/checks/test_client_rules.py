@@ -10,7 +10,7 @@ from kafkaupgrade.checks.rules.clients import clients_are_accepted, timestamps_a
 from kafkaupgrade.facts.situation import STRIMZI_LISTENER
 from kafkaupgrade.facts.timestamps import LIMIT_CONFIG, FutureTimestamps
 from tests.unit.kafkaupgrade.clusters import build_cluster, configure, with_topic_configs
-from tests.unit.kafkaupgrade.inspection.client_evidence.logs import RECORDED_LOG
+from tests.unit.kafkaupgrade.inspection.client_evidence.logs import RECORDED_LOG, build_connection_id, build_line, read
 from tests.unit.kafkaupgrade.situations import apply_rule, build_situation
 
 AHEAD = replace(build_cluster("3.9", brokers=[4]), future_timestamps=FutureTimestamps(("a",)))
@@ -38,6 +38,14 @@ def test_evidence_asks_for_no_decision_once_all_brokers_are_upgraded():
 
     assert apply_rule(clients_are_accepted, AHEAD, "4.1", client_evidence=evidence)[0].is_choice
     assert not apply_rule(clients_are_accepted, build_cluster("4.1", brokers=[4]), "4.1", client_evidence=evidence)
+
+
+def test_a_request_log_of_upgraded_brokers_alone_is_not_checked(tmp_path):
+    evidence = read(tmp_path, build_line(api=(0, 9), connection=build_connection_id()), "4.1")
+
+    [finding] = apply_rule(clients_are_accepted, build_cluster("4.1", brokers=[4]), "4.1", client_evidence=evidence)
+
+    assert "server.log*" in finding.unknown.reason
 
 
 def test_evidence_for_another_target_is_rejected():
