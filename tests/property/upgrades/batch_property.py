@@ -115,6 +115,7 @@ class _Disturbances:
         self._rng = rng
         self._counts = counts
         self._cluster = rollout.hosts.cluster
+        self.futile_starts: Counter[int] = Counter()
         self._gate_ids: list[int] = []
         self._last_restart: NodeRestart | None = None
         broker_ids = [node.node_id for node in self._cluster.spec.nodes if node.is_broker]
@@ -147,6 +148,11 @@ class _Disturbances:
                 )
                 await self._cluster.write(record)
                 return
+
+    def note_kill(self) -> None:
+        """Expect one more start of each broken node, since a killed run reports nothing to repair."""
+        launch_counts = self._rollout.command.launch_counts
+        self.futile_starts.update(filter(launch_counts.get, self._rollout.hosts.unstartable_ids))
 
     def repair(self, node_ids: list[int]) -> None:
         self._failing_ids.difference_update(node_ids)
@@ -192,7 +198,8 @@ async def verify_batches(spec: ClusterSpec, rng: random.Random, counts: Counter[
         with mock.patch.object(ClusterInspector, "inspect", inspect_after_move):
             await _complete(rollout, killer, disturbances, rng, counts)
         assert not replace(spec, nodes=tuple(cluster.nodes.values())).list_outdated_ids(), "a node was skipped"
-        assert set(rollout.command.launch_counts.values()) <= {1, 2}, "a node was restarted again and again"
+        for node_id, count in rollout.command.launch_counts.items():
+            assert count <= 2 + disturbances.futile_starts[node_id], f"node {node_id} was restarted again and again"
 
 
 async def _complete(
@@ -204,7 +211,9 @@ async def _complete(
         has_completed = any(event.kind is EventKind.COMPLETED for event in rollout.events)
         if has_completed and not rollout.state_file.exists():
             return
-        if ending is not None and ending.kind is EventKind.FAILED:
+        if ending is None:
+            disturbances.note_kill()
+        elif ending.kind is EventKind.FAILED:
             assert ending.fields["pendingNodeIds"], "a run failed although no restart had"
             rolled_back_ids = {restart["nodeId"] for restart in ending.fields["goBackRestarts"]}
             assert rolled_back_ids >= set(ending.fields["pendingNodeIds"]), "the rollback omits part of the batch"
