@@ -17,6 +17,7 @@ from typing import NamedTuple
 from kafkaupgrade.checks.builtin_plugins import PLUGINS
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule
 from kafkaupgrade.checks.peer_authorization import (
+    AUTHORIZER,
     SUPER_USERS,
     Access,
     AuthorizerSettings,
@@ -25,6 +26,7 @@ from kafkaupgrade.checks.peer_authorization import (
 )
 from kafkaupgrade.facts.cluster import Properties
 from kafkaupgrade.facts.members import Member
+from kafkaupgrade.facts.node_settings import read_setting
 from kafkaupgrade.facts.peer_connections import (
     Channel,
     PeerConnection,
@@ -118,8 +120,9 @@ def _may_change_authorizer(member: Member) -> bool:
     if isinstance(config.next, Unknown) or AuthorizerSettings.read(config.next).class_name == "":
         return False
     settings = AuthorizerSettings.read(config.next)
-    if settings.is_custom and settings.class_name in PLUGINS:
-        # configured_classes_can_load judges the authorizers for ZooKeeper.
+    is_for_zookeeper = settings.is_custom and settings.class_name in PLUGINS
+    if is_for_zookeeper and settings.class_name != read_setting(config.current, AUTHORIZER):
+        # configured_classes_can_load blocks a new one.
         return False
     return config.is_from_file or config.next != config.current
 

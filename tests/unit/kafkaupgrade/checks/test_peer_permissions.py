@@ -203,3 +203,11 @@ def test_ok_to_stop_blocks_a_node_whose_file_denies_the_other_nodes():
     [blocker] = check_stop(build_secured_cluster({}, STANDARD | OPS), 2).blockers
 
     assert (blocker.rule, blocker.node_ids) == (files_keep_nodes_authorized.name, (2,))
+
+
+def test_edit_under_a_running_authorizer_for_zookeeper_is_still_doubted():
+    running = SASL | {"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer", "super.users": "User:quorum"}
+
+    findings = judge(build_secured_cluster(running, {"super.users": None}))
+
+    assert "changes super.users" in findings[0].text
