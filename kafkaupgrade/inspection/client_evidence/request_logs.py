@@ -28,6 +28,7 @@ from kafkaupgrade.inspection.client_evidence.sightings import Sighting, Sighting
 from kafkaupgrade.inspection.client_evidence.sources import Source
 
 _UNREADABLE = "some of its requests are cut off in or before their headers, or have another format"
+_UNKNOWN_RELEASE = "its requests lack their connections, so it may be from Kafka 4, which logs no rejected request"
 _MAX_STACK_TRACE_BYTES = 2**15
 _BROKEN_START = compile_phrase(RECORD_START)
 _BINARY_BYTES = (b"\x00", b"\x01", b"\x02")
@@ -63,6 +64,7 @@ class _LogReader:
         self._is_record_open = False
         self._has_server_lines = False
         self._omits_rejections = False
+        self._shows_release = False
 
     def read_block(self, block: bytes) -> None:
         """Judge the records of a block, and read the text between them."""
@@ -85,6 +87,9 @@ class _LogReader:
         self._judge_held_lines()
         self._server_lines.read(b"", is_last=True)
         gaps = self._server_lines.gaps | (set() if self._is_readable else {_UNREADABLE})
+        may_omit_rejections = self._kind is EvidenceKind.REQUEST_LOG and not self._shows_release
+        if may_omit_rejections and self._sightings.rejected_versions and not self._has_server_lines:
+            gaps.add(_UNKNOWN_RELEASE)
         period = self._period
         if self._kind is not EvidenceKind.REQUEST_LOG:
             period = Period.around([*(period or ()), *(self._period_of_lines or ())])
@@ -139,7 +144,9 @@ class _LogReader:
             return limit
         self._kind = EvidenceKind.REQUEST_LOG
         self._extend_period(sighting.time)
-        if sighting.api_version in self._sightings.rejected_versions:
+        is_rejected = sighting.api_version in self._sightings.rejected_versions
+        self._shows_release |= is_rejected or sighting.host is not None or sighting.principal is not None
+        if is_rejected:
             self._sightings.add(sighting)
         elif sighting.connection_id is not None and self._sightings.rejected_versions:
             self._omits_rejections = True

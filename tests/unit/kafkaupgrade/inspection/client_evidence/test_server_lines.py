@@ -133,3 +133,10 @@ def test_a_server_log_covers_the_period_only_with_all_its_files(tmp_path):
 
     assert not read_files(tmp_path, requests | {"server.log": SERVER_LINE.replace("03-04", "03-06")}).is_complete
     assert read_files(tmp_path, requests | {"server.log.1": SERVER_LINE, "server.log": quiet_end}).is_complete
+
+
+def test_a_log_whose_lines_are_all_cut_off_may_be_from_an_upgraded_broker(tmp_path):
+    cut_line = OTHER[:250] + "\n"
+
+    assert "may be from Kafka 4" in read(tmp_path, cut_line * 3).files[0].gaps[0]
+    assert read(tmp_path, cut_line + build_line(api=(0, 9))).is_complete
