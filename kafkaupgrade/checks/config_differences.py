@@ -52,7 +52,7 @@ class Comparison(NamedTuple):
 
     @property
     def is_created(self) -> bool:
-        """Whether an edited value disagrees. No restart can make this true, so a roll meets no new decision."""
+        """Whether an edited value disagrees. An old difference counts too, since it could seem new in mid-roll."""
         return any(one.is_edited or other.is_edited for one, other in self._iter_conflicts())
 
     def _iter_conflicts(self) -> Iterator[tuple[Setting, Setting]]:

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from kafkaproto.config.builtin import only_at_listeners
 from kafkaproto.config.node_listeners import build_config_prefix, split_list
+from kafkaproto.config.providers import remove_placeholders
 from kafkaproto.schema.config_facts import listener_suffix
 from kafkaupgrade.checks.builtin_plugins import PLUGINS
 from kafkaupgrade.checks.reconfiguration import Reconfiguration
@@ -61,13 +62,17 @@ def find_store_doubts(start: Reconfiguration, own: Mapping[str, str]) -> Iterato
     # A running node hides each password, and an unchanged one is usually set along with the location.
     known_names = [name for name in changed_names if isinstance(_read_store_config(file, name), str)]
     # Only the node can resolve a placeholder.
-    known_names = [name for name in known_names if "${" not in stores[name]]
+    known_names = [name for name in known_names if not _has_placeholder(stores[name])]
     replaced_stores = set(map(_identify_store, replaced_names))
     names = [
         name for name in known_names if name.endswith(".password") and _identify_store(name) not in replaced_stores
     ]
     if names:
         yield _build_store_doubt(file, stores, names, "The store is the same, so a start may be unable to open it.")
+
+
+def _has_placeholder(text: str) -> bool:
+    return remove_placeholders(text) != text
 
 
 def _read_store_config(file: Properties, name: str) -> str | Unknown | None:
@@ -99,7 +104,9 @@ def _find_tls_prefix(file: Properties, channel: Channel) -> str | None:
 
 def _build_store_doubt(file: Properties, stores: Mapping[str, str], names: list[str], effect: str) -> Doubt:
     """Name the configs without their values, which may be secret, and which differ between nodes."""
-    is_hidden = any(isinstance(_read_store_config(file, name), Unknown) or "${" in stores[name] for name in names)
+    is_hidden = any(
+        isinstance(_read_store_config(file, name), Unknown) or _has_placeholder(stores[name]) for name in names
+    )
     verb = "may differ" if is_hidden else "differs"
     text = f"the file {verb} from the dynamic {' and '.join(names)}. {effect}"
     return Doubt(tuple(names), text, _COPY_STORES, is_choice=True)

@@ -6,6 +6,7 @@ import sys
 import time
 from collections.abc import Sequence
 
+from kafkaproto.tools.runner import ToolError
 from kafkaupgrade.facts.client_evidence import ClientEvidence
 from kafkaupgrade.inspection.client_evidence.reading import ReadProgress, read_client_evidence, read_with_progress
 
@@ -31,6 +32,16 @@ def read_evidence(names: Sequence[str], release_version: str) -> ClientEvidence:
         return read_with_progress(names, release_version, show)
     finally:
         line.erase()
+
+
+def read_evidence_option(names: Sequence[str], release_version: str | None) -> ClientEvidence:
+    """Read the files of ``--client-evidence``, and name that option in any error."""
+    if release_version is None:
+        raise ToolError("--client-evidence needs --release-version")
+    try:
+        return read_evidence(names, release_version)
+    except ToolError as error:
+        raise ToolError(f"--client-evidence {error}") from None
 
 
 def _format_progress(progress: ReadProgress) -> str:

@@ -285,14 +285,9 @@ def build_goal(options: argparse.Namespace, *, predicts_kafka: bool = False) -> 
 def _read_evidence(paths: list[str] | None, release_version: str | None) -> ClientEvidence | None:
     if paths is None:
         return None
-    if release_version is None:
-        raise ToolError("--client-evidence needs --release-version")
-    from kafkaupgrade.commands.evidence_progress import read_evidence
+    from kafkaupgrade.commands.evidence_progress import read_evidence_option
 
-    try:
-        return read_evidence(paths, release_version)
-    except ToolError as error:
-        raise ToolError(f"--client-evidence {error}") from None
+    return read_evidence_option(paths, release_version)
 
 
 def build_inputs(options: argparse.Namespace, program: str, *, leader_wait_s: float = math.inf) -> dict[str, Any]:

@@ -134,7 +134,7 @@ _PREVIEW_CONFIGS: Mapping[str, str] = {
 """The configs that have enabled a feature before it had a level."""
 
 
-@rule(source="Kafka's source from 3.9 on; measured on real nodes")
+@rule(source="Kafka's source from 3.9 on; partly measured on real nodes")
 def used_features_stay_enabled(situation: Situation) -> Iterator[Finding]:
     """A file or a new release can turn off a feature that topics, groups or clients still use."""
     for feature in _FEATURES:

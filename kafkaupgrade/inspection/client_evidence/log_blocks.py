@@ -8,14 +8,12 @@ from collections.abc import Iterator
 from functools import partial
 
 from kafkaproto.text_files import detect_encoding
-from kafkaupgrade.inspection.client_evidence.log_records import RECORD_END, RECORD_START
+from kafkaupgrade.inspection.client_evidence.log_records import MAX_LAYOUT_BYTES, RECORD_END, RECORD_START
 from kafkaupgrade.inspection.client_evidence.sources import Source
 
 BLOCK_BYTES = 2**19
 MAX_RECORD_BYTES = 4 * 2**20
 """A longer record is read as one that is cut off."""
-MAX_LAYOUT_BYTES = 2_000
-"""How far before and after a record its time is searched for."""
 _MAX_TEXT_AFTER_RECORD = 2**16
 _OPENING = re.compile(rb' ?\{(?P<quote>[\\"]+)\w')
 

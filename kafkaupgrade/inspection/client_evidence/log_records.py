@@ -29,7 +29,8 @@ _DECODER = json.JSONDecoder(strict=False)
 _MAX_ESCAPE_LEVELS = 3
 """A JSON layout adds one, a container's JSON log another, and a collector a third."""
 _MAX_OPENING_BYTES = 100
-_MAX_TRAILER_BYTES = 2_000
+MAX_LAYOUT_BYTES = 2_000
+"""How far before and after a record its time is searched for."""
 _QUOTE = re.compile(rb'\\*"[\\"]*')
 _HEADER = re.compile(r'"requestHeader" ?: ?')
 _BODY = re.compile(r',\s*"request" ?: ?')
@@ -73,7 +74,7 @@ def find_time(record: bytes, prefix: bytes) -> datetime | None:
     if time := parse_time(prefix):
         return time
     end = find_end(record) or len(record)
-    trailer, _, _ = record[end : end + _MAX_TRAILER_BYTES].partition(b"\n")
+    trailer, _, _ = record[end : end + MAX_LAYOUT_BYTES].partition(b"\n")
     return parse_time(trailer)
 
 
