@@ -198,6 +198,7 @@ NAMES = {
     },
     "mockcontroller.broker_role.metadata_cache": {"BrokerView": "MetadataCache"},
     "mockcontroller.broker_role.registration": {"changes": "build_next_batch"},
+    "mockcontroller.command.every_fault": {"COMMAND": "mockcontroller.command.every_fault_parser:COMMAND"},
     "mockcontroller.command.process": {"leave_on_signal": "exit_on_signal", "Served": "Service"},
     "mockcontroller.control.routes": {"NotThereError": "NotFoundError"},
     "mockcontroller.control.service": {"Control": "ControlService"},

@@ -2,10 +2,10 @@
 
 from typing import Any
 
-from mockcontroller.failure_points.delivery.judge import DeliveryJudge
+from mockcontroller.failure_points.delivery.judge import judge_run
 from mockcontroller.failure_points.report import Report
 from tests.compatibility.recordings import mask
-from tests.unit.failure_points.delivery.runs import build_attempt, build_case, build_run
+from tests.unit.failure_points.delivery.runs import build_attempt, build_baseline, build_case, build_run
 
 DELIVERY_PROSE = ("timeline", "cause", "examples", "warnings")
 
@@ -13,12 +13,11 @@ DELIVERY_PROSE = ("timeline", "cause", "examples", "warnings")
 def record_delivery() -> dict[str, Any]:
     """Return the report of complete, lost, duplicated and unexpected records and of a failure, by guarantee."""
     attempt = build_attempt("Produce", "OffsetCommit")
-    baseline = build_run("ab", attempt)
     runs = [build_run(records, attempt) for records in ("ab", "a", "abb", "abc")]
     runs.append(build_run("a", build_attempt("Produce", exit_code=1)))
     reports = {}
     for guarantee, exactly_once in (("at least once", False), ("exactly once", True)):
-        judge = DeliveryJudge(baseline, baseline, exactly_once=exactly_once, has_output_topic=True)
-        results = [judge.judge(build_case("drop=before@Produce#1"), run) for run in runs]
+        baseline = build_baseline(build_run("ab", attempt), exactly_once=exactly_once)
+        results = [judge_run(build_case("drop=before@Produce#1"), run, baseline).result for run in runs]
         reports[guarantee] = mask(Report([], results, seconds=1.0, record_count=2).as_json(), DELIVERY_PROSE)
     return reports

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
@@ -11,7 +11,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import Request, with_length
 from mockcontroller.embedded.retained_records import RetainedRecords
 from mockcontroller.exchange.received import Completion, ReceivedRequest
-from mockcontroller.exchange.requests import POLLING_APIS, Client, RequestContext
+from mockcontroller.exchange.requests import POLLING_APIS, Client, Reply, RequestContext
 from mockcontroller.faults.routes import is_broker_client_id
 
 if TYPE_CHECKING:
@@ -39,6 +39,8 @@ class ReceivedRequests(list[ReceivedRequest]):
     """The metadata log's end offset when the history was last cleared."""
     proxied_ids: Collection[int] = ()
     """The brokers whose proxies report to this history."""
+    proxy_observer: Callable[[RequestContext], Callable[[Reply | None], None]] | None = None
+    """With completions, this gets each request at a proxy, and returns the function that gets its response."""
     _retained_records: RetainedRecords | None = None
 
     def record(self, context: RequestContext, node: NodeState) -> None:
@@ -63,6 +65,14 @@ class ReceivedRequests(list[ReceivedRequest]):
             return None
         completion = Completion()
         context.on_response = completion.finish
+        if context.client.proxied and self.proxy_observer is not None:
+            observe_response = self.proxy_observer(context)
+
+            def finish(reply: Reply | None) -> None:
+                completion.finish(reply)
+                observe_response(reply)
+
+            context.on_response = finish
         return completion
 
     def _add(self, request: Request, client: Client, node_id: int, completion: Completion | None) -> None:

@@ -1,8 +1,9 @@
 """Groups of APIs that only a particular broker can serve."""
 
-LEADER_APIS = frozenset(
-    {"Produce", "Fetch", "ListOffsets", "DeleteRecords", "OffsetForLeaderEpoch", "DescribeProducers"}
-)
+LEADER_APIS = frozenset({
+    "Produce", "Fetch", "ListOffsets", "DeleteRecords", "OffsetForLeaderEpoch", "DescribeProducers", "ShareFetch",
+    "ShareAcknowledge",
+})  # fmt: skip
 """A client sends these to the leader of a partition."""
 
 GROUP_APIS = frozenset({
@@ -23,6 +24,12 @@ ROUTED_APIS = LEADER_APIS | COORDINATOR_APIS
 
 READ_APIS = frozenset({"Fetch", "ShareFetch"})
 """A consumer gets its records with these."""
+
+GROUP_HEARTBEAT_APIS = frozenset({"ConsumerGroupHeartbeat", "ShareGroupHeartbeat", "StreamsGroupHeartbeat"})
+"""The APIs of the groups whose members join and leave by a heartbeat."""
+JOIN_APIS = GROUP_HEARTBEAT_APIS | {"JoinGroup"}
+CONSUMER_APIS = JOIN_APIS | {"OffsetFetch", "OffsetCommit", "TxnOffsetCommit"}
+"""These show that a group keeps a consumer's position."""
 
 DELIVERY_APIS = (
     "Produce", "Fetch", "ListOffsets", "OffsetFetch", "OffsetCommit", "InitProducerId", "AddPartitionsToTxn",

@@ -16,6 +16,16 @@ if TYPE_CHECKING:
 
 _RUNS_OF_FAILING_CASE = 3
 """Runs of a case that fails or does not trigger. Some clients pick a node at random, and fail only sometimes."""
+_WORST_FIRST = (
+    Outcome.LOST,
+    Outcome.HUNG,
+    Outcome.FAILED,
+    Outcome.UNEXPECTED,
+    Outcome.REORDERED,
+    Outcome.DUPLICATED,
+    Outcome.SAME,
+    Outcome.NOT_MET,
+)
 
 
 class BaselineFailedError(Exception):
@@ -42,27 +52,33 @@ def check_success(result: ClientResult, description: str) -> None:
         raise BaselineFailedError(f"{description} {failure}:\n{result.output}".rstrip(":\n"))
 
 
-async def run_case(
-    run_once: Callable[[], Awaitable[Result]], repeat: int, *, slow_outcomes: Collection[Outcome] = ()
-) -> Result:
-    """Run a case as often as needed, and return its most informative result, with the totals of all runs.
-
-    It runs at least ``repeat`` times. One of the ``slow_outcomes`` causes no further runs.
-    """
+async def run_case(run_once: Callable[[], Awaitable[Result]], repeat: int) -> Result:
+    """Run a case as often as needed, and return the result of all runs."""
     results: list[Result] = []
-    while len(results) < repeat or _needs_confirmation(results, slow_outcomes):
+    while needs_run(results, repeat):
         results.append(await run_once())
-    triggered = [result for result in results if result.outcome is not Outcome.NOT_MET]
-    failed = [result for result in triggered if not result.right]
-    duplicated = [result for result in triggered if result.outcome is Outcome.DUPLICATED]
-    judged = [result for result in triggered if not result.offline]
-    unexplained = [result for result in results if result.is_unexplained]
-    most_informative = failed or duplicated or judged or triggered or unexplained or results
-    return most_informative[0]._replace(wrong=len(failed), tries=len(triggered or results))
+    return combine_runs(results)
 
 
-def _needs_confirmation(results: Sequence[Result], slow_outcomes: Collection[Outcome]) -> bool:
+def needs_run(results: Sequence[Result], repeat: int, *, slow_outcomes: Collection[Outcome] = ()) -> bool:
+    """Whether a case must run again. It runs at least ``repeat`` times, and no more after the ``slow_outcomes``."""
+    if len(results) < repeat:
+        return True
     if results[-1].outcome in slow_outcomes:
         return False
     all_passed = all(result.right and result.outcome is not Outcome.NOT_MET for result in results)
     return not all_passed and len(results) < _RUNS_OF_FAILING_CASE
+
+
+def combine_runs(results: Sequence[Result]) -> Result:
+    """Return the first of the worst results of a case, with the totals of all its runs."""
+    triggered = [result for result in results if result.outcome is not Outcome.NOT_MET]
+    failed = [result for result in triggered if not result.right]
+    judged = [result for result in triggered if not result.offline]
+    worst = min(failed or judged or triggered or results, key=_rank)
+    return worst._replace(wrong=len(failed), tries=len(triggered or results))
+
+
+def _rank(result: Result) -> int:
+    """Return a lower number for a worse outcome. Those of an admin client are all equal."""
+    return 0 if result.delivery is None else _WORST_FIRST.index(result.outcome)

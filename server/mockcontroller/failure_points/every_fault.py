@@ -48,6 +48,9 @@ if TYPE_CHECKING:
         compare: str
         compare_pattern: str
         restarts: int
+        ordered: bool
+        keys: int
+        key_separator: str
 
 
 TYPICAL_IDS = (3000, 3001, 3002)
@@ -83,7 +86,7 @@ def every_fault(function: Callable[[Any], object] | Sequence[str], **options: Un
 
     In place of ``function`` or ``setup``, a list of arguments is a command, with the placeholders of the command line.
     ``real_brokers`` needs a command, and makes this judge its records. ``exactly_once``, ``input``, ``compare``,
-    ``compare_pattern`` and ``restarts`` then apply.
+    ``compare_pattern``, ``restarts``, ``ordered``, ``keys`` and ``key_separator`` then apply.
 
     Raises `OptionError`, a ValueError, for a bad option, and `BaselineFailedError` if the function fails without any
     fault. With real brokers it raises that too if no case is wrong, but no fault triggered or the cluster failed.

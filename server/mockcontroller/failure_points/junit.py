@@ -36,8 +36,8 @@ def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None
         test_case = ElementTree.SubElement(suite, "testcase", classname=name, name="run")
         ElementTree.SubElement(test_case, "error", message=report.error)
         suite.attrib.update(tests=str(len(report.results) + 1), errors="1")
-    if report.warnings:
-        ElementTree.SubElement(suite, "system-out").text = _replace_unprintable("\n".join(report.warnings))
+    if remarks := [*report.warnings, *report.coverage_lines]:
+        ElementTree.SubElement(suite, "system-out").text = _replace_unprintable("\n".join(remarks))
     for element in suite.iter():
         element.attrib = {key: _replace_unprintable(value) for key, value in element.attrib.items()}
     ElementTree.ElementTree(suite).write(path, "utf-8", xml_declaration=True)

@@ -56,6 +56,7 @@ _SEVERITIES = {
     Outcome.WRONG_OUTPUT: "critical",
     Outcome.FAILED: "major",
     Outcome.DUPLICATED: "major",
+    Outcome.REORDERED: "major",
     Outcome.UNEXPECTED: "critical",
     Outcome.LOST: "critical",
     Outcome.NOT_MET: "untested",
@@ -74,6 +75,7 @@ def write_page(report: Report, path: str | PathLike[str], title: str, commands: 
     severities = dict.fromkeys(_SEVERITIES.values())
     totals = ", ".join(f"{counts[severity]} {severity}" for severity in severities if counts[severity])
     notes = "".join(f'<p class="warning">{escape(note)}</p>' for note in (report.error, *report.notes) if note)
+    coverage = "".join(f"<p>{escape(line)}</p>" for line in report.coverage_lines)
     selection_style = "".join(
         f"main:has(> #case-{case_index}:target) #cell-{case_index} "
         "{ outline: 3px solid CanvasText; outline-offset: 1px; }\n"
@@ -95,7 +97,7 @@ def write_page(report: Report, path: str | PathLike[str], title: str, commands: 
 <main>
   <p><code>{escape(title)}</code></p>
   <p>{len(report.results)} cases in {report.seconds:.1f} s: {totals}. Select a result for its details.</p>
-  {notes}
+  {notes}{coverage}
   {"".join(_render_tables(report))}
   {_render_legend(report)}
   {cases}

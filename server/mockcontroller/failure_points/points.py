@@ -16,6 +16,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.failure_points.broker_apis import ROUTED_APIS, TRANSIENT_ERRORS
 from mockcontroller.options.api_names import api_keys
 from mockcontroller.options.fault_syntax import parse_fault, split_parameters
+from mockcontroller.options.fault_values import parse_seconds
 from mockcontroller.options.faults import ACTIONS
 from mockcontroller.options.table import suggest_name
 
@@ -40,11 +41,29 @@ CRASH = "crash"
 """Stands for `CRASH_BEFORE` and `CRASH_AFTER`."""
 BROKER_CRASH = "broker-crash"
 """Before a request is handled, its broker is killed. It then starts again."""
-DELIVERY_FAULTS = (MOVE, CRASH, CRASH_BEFORE, CRASH_AFTER, BROKER_CRASH)
+REJECTED_WRITE = "rejected-write"
+"""A Produce request fails with an error that no client retries."""
+REBALANCE = "rebalance"
+"""Before a request is handled, the application is removed from its group."""
+NO_FAULT = "no-fault"
+"""Nothing is injected. A loss in the baseline is reported under this name, so that it can be repeated like any case."""
+ABORTABLE_ERROR = "error=ILLEGAL_GENERATION"
+"""At TxnOffsetCommit, this makes a producer abort its transaction, as a rebalance does."""
+DELIVERY_FAULTS = (MOVE, CRASH, CRASH_BEFORE, CRASH_AFTER, BROKER_CRASH, REJECTED_WRITE, REBALANCE, NO_FAULT)
 """The faults that need real brokers. The runner carries them out, since the mock has no such actions."""
-DEFAULT_DELIVERY_FAULTS = ("drop=before", "drop=after", BROKER_ERRORS, MOVE, CRASH)
+DEFAULT_DELIVERY_FAULTS = (
+    "drop=before",
+    "drop=after",
+    BROKER_ERRORS,
+    MOVE,
+    CRASH,
+    REJECTED_WRITE,
+    REBALANCE,
+    f"{ABORTABLE_ERROR}@TxnOffsetCommit",
+)
 """The default of ``--faults`` with real brokers. It omits `BROKER_CRASH`, which is slow."""
 
+_DELAYED_CRASH = re.compile(rf"{CRASH_BEFORE}\s+delay=(?P<seconds>\S*)")
 _POINT = re.compile(r"(?P<api>\w+)(?:#(?P<nth>[1-9]\d{0,5}))?")
 
 
@@ -75,6 +94,17 @@ class Injection(NamedTuple):
 
     def __str__(self) -> str:
         return f"{self.fault}@{self.point}"
+
+    @property
+    def action(self) -> str:
+        """The fault without the delay of a crash, to compare it with `DELIVERY_FAULTS`."""
+        return _find_action(self.fault)
+
+    @property
+    def reaches_application(self) -> bool:
+        """Whether this is one of the faults for applications that their clients do not overcome by a retry."""
+        is_abortable_error = (self.fault, self.point.api) == (ABORTABLE_ERROR, "TxnOffsetCommit")
+        return is_abortable_error or self.fault in (REJECTED_WRITE, REBALANCE)
 
     @property
     def is_permanent(self) -> bool:
@@ -115,6 +145,11 @@ def format_case(case: Case) -> str:
     return "+".join(map(str, case))
 
 
+def has_fault(case: Case, *actions: str) -> bool:
+    """Whether a case has one of these `DELIVERY_FAULTS`."""
+    return any(injection.action in actions for injection in case)
+
+
 class BaselineRequest(NamedTuple):
     """A request of the baseline run. ``refusal`` is the error that a follower returns for it."""
 
@@ -137,7 +172,9 @@ class FaultSpec(NamedTuple):
     def parse(cls, text: str) -> FaultSpec:
         """Parse ``FAULT``, ``FAULT@API`` or ``FAULT@API#N``."""
         fault, separator, point_text = text.strip().partition("@")
-        if fault not in (BROKER_ERRORS, *DELIVERY_FAULTS):
+        if delayed_crash := _DELAYED_CRASH.fullmatch(fault):
+            _parse_delay(delayed_crash)
+        elif fault not in (BROKER_ERRORS, *DELIVERY_FAULTS):
             _check_action(fault, text)
         if not separator:
             return cls(fault, api=None, nth=None)
@@ -145,6 +182,8 @@ class FaultSpec(NamedTuple):
         if match is None or match["api"] not in api_keys():
             api, _, _ = point_text.partition("#")
             raise OptionError(f"--faults {text}: invalid request {point_text}{suggest_name(api, api_keys())}")
+        if fault == REJECTED_WRITE and match["api"] != "Produce":
+            raise OptionError(f"--faults {text}: {REJECTED_WRITE} applies only to Produce")
         nth = int(match["nth"]) if match["nth"] else None
         return cls(fault, match["api"], nth)
 
@@ -156,7 +195,9 @@ class FaultSpec(NamedTuple):
                 continue
             for fault in self._expand(request):
                 parameters: dict[str, Any] = {"api": point.api, "skip": point.nth - 1}
-                if fault not in DELIVERY_FAULTS:
+                if delayed_crash := _DELAYED_CRASH.fullmatch(fault):
+                    parameters["delay"] = _parse_delay(delayed_crash)
+                elif fault not in DELIVERY_FAULTS:
                     parameters |= parse_fault(fault)
                 if parameters.get("error") == "NOT_CONTROLLER":
                     # Only a follower returns this error, and for some APIs it returns another one, or none.
@@ -174,6 +215,8 @@ class FaultSpec(NamedTuple):
             return [_BROKER_FAULTS[api] if request.is_routed else _UNROUTED_FAULT]
         if self.fault == MOVE:
             return [MOVE] if api in ROUTED_APIS and request.is_routed else []
+        if self.fault in (REJECTED_WRITE, REBALANCE, NO_FAULT) and self.api is None:
+            return [self.fault] if api == "Produce" else []
         if self.fault == CRASH:
             return [CRASH_BEFORE, CRASH_AFTER]
         return [self.fault]
@@ -190,15 +233,28 @@ class FaultSpec(NamedTuple):
         return next(self.iter_injections(candidates), None)
 
 
+def _find_action(fault: str) -> str:
+    return CRASH_BEFORE if _DELAYED_CRASH.fullmatch(fault) else fault
+
+
+def _parse_delay(delayed_crash: re.Match[str]) -> float:
+    try:
+        return parse_seconds(delayed_crash["seconds"])
+    except ValueError as error:
+        raise OptionError(f"--faults {delayed_crash[0]}: delay: {error}") from None
+
+
 def _check_action(fault: str, text: str) -> None:
     """Raise `OptionError` unless ``fault`` has only actions and ``times``. The message quotes the entry ``text``."""
     # The fault syntax takes a bare word that is not an action for an API name. Here, an API belongs after the @.
     parameters = split_parameters(fault)
-    for name in (BROKER_ERRORS, MOVE, BROKER_CRASH):
+    for name in (BROKER_ERRORS, MOVE, BROKER_CRASH, REJECTED_WRITE, REBALANCE, NO_FAULT):
         if name == parameters.get("api") or name in parameters:
             raise OptionError(f"--faults {text}: {name} takes no parameters")
     if parameters.get("api") == CRASH or CRASH in parameters:
-        raise OptionError(f"--faults {text}: expected {CRASH}, {CRASH_BEFORE} or {CRASH_AFTER}, without parameters")
+        raise OptionError(
+            f"--faults {text}: expected {CRASH}, {CRASH_BEFORE} or {CRASH_AFTER}, or {CRASH_BEFORE} delay=SECONDS"
+        )
     if "api" in parameters:
         suggestion = suggest_name(parameters["api"], {*ACTIONS, BROKER_ERRORS, *DELIVERY_FAULTS})
         raise OptionError(f"--faults {text}: unknown fault {parameters['api']}{suggestion}")
@@ -210,7 +266,7 @@ def _check_action(fault: str, text: str) -> None:
 def check_faults(text: str, *, has_real_brokers: bool = False) -> None:
     """Raise `OptionError` if ``--faults`` is invalid."""
     for name in list_fault_names(text):
-        if name in DELIVERY_FAULTS and not has_real_brokers:
+        if _find_action(name) in DELIVERY_FAULTS and not has_real_brokers:
             raise OptionError(f"--faults {name}: requires --real-brokers")
 
 
@@ -269,7 +325,7 @@ def sample_pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[
 def _fits_retry(first: Injection, other: Injection) -> bool:
     """Whether ``other`` can hit the retry of ``first``. An error fits only the APIs that return it."""
     is_unrouted_error = (other.fault, other.point.api) == (_UNROUTED_FAULT, "InitProducerId")
-    if other.is_follower_error or is_unrouted_error:
+    if other.is_follower_error or is_unrouted_error or other.reaches_application:
         return other.point.api == first.point.api
     return other.fault not in _BROKER_FAULTS.values() or other.fault == _BROKER_FAULTS.get(first.point.api)
 

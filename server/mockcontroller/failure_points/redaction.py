@@ -49,13 +49,13 @@ class Redactor:
         return self._pattern.sub(HIDDEN, text)
 
     def report(self, report: Report) -> Report:
-        """Return the report without passwords in the client's output, or in the error of the run."""
+        """Return the report without passwords in the client's output, in its warnings, or in the error of the run."""
         results = [
             result._replace(output=self.text(result.output), difference=[*map(self.text, result.difference)])
             for result in report.results
         ]
         error = None if report.error is None else self.text(report.error)
-        return report._replace(results=results, error=error)
+        return report._replace(results=results, warnings=[*map(self.text, report.warnings)], error=error)
 
 
 def _build_pattern(secret: str) -> str:

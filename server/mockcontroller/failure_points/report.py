@@ -13,12 +13,13 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaupgrade.text.wording import format_count
 from mockcontroller.failure_points.client_output import last_lines
-from mockcontroller.failure_points.points import Case, Point, format_case
+from mockcontroller.failure_points.points import NO_FAULT, Case, Point, format_case, has_fault
 
 if TYPE_CHECKING:
     from rich.console import Console
 
     from mockcontroller.embedded.json_views import RequestShape
+    from mockcontroller.failure_points.coverage import Coverage
 
 WIDE = 1000
 """The width outside a terminal, so that nothing is truncated."""
@@ -43,6 +44,7 @@ class Outcome(enum.Enum):
     DUPLICATED = "duplicated"
     UNEXPECTED = "unexpected"
     FAILED = "failed"
+    REORDERED = "reordered"
 
     @property
     def shown(self) -> str:
@@ -63,9 +65,10 @@ MEANINGS = {
     Outcome.DUPLICATED: "its output has duplicates",
     Outcome.UNEXPECTED: "its output has records that it does not have without the fault",
     Outcome.FAILED: "it failed, and no restart was left",
+    Outcome.REORDERED: "its output has the records of a key in another order",
 }
 
-DELIVERY_OUTCOMES = (Outcome.LOST, Outcome.DUPLICATED, Outcome.UNEXPECTED, Outcome.FAILED)
+DELIVERY_OUTCOMES = (Outcome.LOST, Outcome.DUPLICATED, Outcome.UNEXPECTED, Outcome.FAILED, Outcome.REORDERED)
 """The outcomes that occur only with real brokers."""
 SHARED_OUTCOMES = (Outcome.SAME, Outcome.HUNG, Outcome.NOT_MET)
 """The outcomes that occur with and without real brokers."""
@@ -78,19 +81,28 @@ class Delivery(NamedTuple):
     duplicated: int
     unexpected: int
     restarts: int
-    """How often the application ran again, after a crash or an error."""
+    """How often the application ran again, after a crash, an error or an early end."""
     seconds: float
     """The time of the run, including its preparation and its verdict."""
     timeline: Sequence[str]
     """Lines that describe the requests around the fault."""
     cause: str
     """The usual cause of the outcome and its remedy, or nothing for a correct run."""
+    reordered: int = 0
+    """With ``--ordered``, the number of keys whose order has changed."""
+    diverted: int = 0
+    """The number of missing records that are in another topic, and so are not lost."""
+    triggered: bool = True
+    """Whether all faults took effect. A wrong run counts even if they did not."""
+    ended_early: bool = False
+    """Whether the application left input unread, and so ran once more without faults."""
 
 
 class Result(NamedTuple):
     """The result of a case.
 
-    The fields about one run describe the first incorrect run. Without one, a run that `is_counted` is preferred.
+    The fields about one run describe the first incorrect run, or with real brokers the worst. Without one, a run that
+    `is_counted` is preferred.
 
     In JSON, an offline case keeps its outcome, is ``right``, and lists the partitions under ``offline``. A difference
     names each field, but omits string values, which may be secret. With real brokers, JSON has the fields of
@@ -102,7 +114,7 @@ class Result(NamedTuple):
     wrong: int
     """The number of runs in which the client behaved incorrectly."""
     tries: int
-    """The number of runs in which all faults triggered, or of all runs if there is no such run."""
+    """The number of runs that were wrong or in which all faults triggered, or of all runs if there is no such run."""
     exit: int | None
     """The client's exit code, or ``None`` if it timed out."""
     output: str
@@ -125,9 +137,14 @@ class Result(NamedTuple):
     @property
     def is_unexplained(self) -> bool:
         """With real brokers, whether the run failed or its output differed, although not all faults triggered."""
-        if self.delivery is None or self.outcome is not Outcome.NOT_MET:
+        if self.delivery is None or self.delivery.triggered:
             return False
         return self.exit != 0 or self.delivery.lost > 0 or self.delivery.unexpected > 0
+
+    @property
+    def is_tolerated(self) -> bool:
+        """With real brokers, whether the case passes although it differs from a run without faults."""
+        return self.delivery is not None and self.right and self.outcome not in (Outcome.SAME, Outcome.NOT_MET)
 
     @property
     def shown(self) -> str:
@@ -207,6 +224,8 @@ class Report(NamedTuple):
     """With real brokers, why the run is no proof: no fault triggered, or the cluster failed before the last case."""
     commands: Mapping[str, str] | None = None
     """The command that reproduces each case, by its name. There is none if the client is a function."""
+    coverage: Coverage | None = None
+    """With real brokers, the records and topics that were judged, and what was not tried."""
 
     @property
     def judged(self) -> list[str]:
@@ -244,6 +263,11 @@ class Report(NamedTuple):
             )
         return notes
 
+    @property
+    def coverage_lines(self) -> list[str]:
+        """With real brokers, lines that say what the verdict covers."""
+        return [] if self.coverage is None else self.coverage.describe()
+
     def as_json(self) -> dict[str, Any]:
         """Return the JSON form."""
         form: dict[str, Any] = {
@@ -255,6 +279,8 @@ class Report(NamedTuple):
         if self.record_count is not None:
             form["undisturbed"]["records"] = self.record_count
             form.update(warnings=list(self.warnings), error=self.error)
+        if self.coverage is not None:
+            form["coverage"] = self.coverage._asdict()
         return form
 
     def __str__(self) -> str:
@@ -269,8 +295,10 @@ class Report(NamedTuple):
         """Print the table of all cases, and details of the failed ones. ``commands`` reproduce each, by its name."""
         from rich.text import Text
 
+        from mockcontroller.failure_points.report_tables import print_tables
+
         commands = commands or self.commands
-        self._print_table(console)
+        print_tables(self, console)
         for result in self.wrong:
             console.print()
             console.print(Text(f"{result.name}: {describe_result(result)}", "red"), soft_wrap=True)
@@ -282,32 +310,11 @@ class Report(NamedTuple):
                 console.print(Text(f"  {commands[result.name]}"), soft_wrap=True)
         for note in self.notes:
             console.print(Text(f"\n{note}", "yellow"), soft_wrap=True)
+        console.print()
+        for line in self.coverage_lines:
+            console.print(Text(line), soft_wrap=True)
         style = "bold red" if self.wrong or self.error else "bold green"
-        console.print(Text(f"\n{self._format_totals()}", style), soft_wrap=True)
-
-    def _print_table(self, console: Console) -> None:
-        """Print the cases with one fault: a row per request, and a column per fault."""
-        from rich.table import Table
-        from rich.text import Text
-
-        results_by_cell = {}
-        for result in self.results:
-            if len(result.case) == 1:
-                (injection,) = result.case
-                results_by_cell[injection.point, injection.fault] = result
-        if not results_by_cell:
-            return
-        if self.record_count is not None:
-            results_by_cell = _merge_error_columns(results_by_cell)
-        points = dict.fromkeys(point for point, _ in results_by_cell)
-        faults = dict.fromkeys(fault for _, fault in results_by_cell)
-        table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0))
-        for heading in ("request", *faults):
-            table.add_column(heading, no_wrap=True)
-        for point in points:
-            cells = [_format_cell(results_by_cell.get((point, fault))) for fault in faults]
-            table.add_row(str(point), *(Text(text, style) for text, style in cells))
-        console.print(table)
+        console.print(Text(self._format_totals(), style), soft_wrap=True)
 
     def _format_totals(self) -> str:
         totals = [f"{len(self.wrong) or 'none'} wrong"]
@@ -328,6 +335,10 @@ def describe_result(one: Result) -> str:
     sentence = MEANINGS[one.outcome]
     if one.offline:
         return f"{sentence}, but {OFFLINE_MEANING}: {_abbreviate(one.offline)}"
+    if has_fault(one.case, NO_FAULT):
+        sentence += " without any fault"
+    elif one.wrong and one.delivery is not None and not one.delivery.triggered:
+        sentence += ", although the fault did not take full effect"
     if one.exit:
         sentence += f", exit code {one.exit}"
     if one.wrong:
@@ -350,23 +361,3 @@ def _describe_rerun(result: Result) -> str:
         return "a rerun succeeds" if succeeds else "a rerun fails but leaves the expected state"
     verb = "succeeds" if succeeds else "fails"
     return f"a rerun {verb} and does not reach the expected state"
-
-
-def _merge_error_columns(results_by_cell: dict[tuple[Point, str], Result]) -> dict[tuple[Point, str], Result]:
-    """Put all errors into one column, unless a request has several. A column for each would not fit a terminal."""
-    merged = {
-        (point, "error" if fault.startswith("error=") else fault): result
-        for (point, fault), result in results_by_cell.items()
-    }
-    return merged if len(merged) == len(results_by_cell) else results_by_cell
-
-
-def _format_cell(result: Result | None) -> tuple[str, str]:
-    """Return the text and the style of a table cell."""
-    if result is None:
-        return "", ""
-    if not result.is_counted:
-        return result.shown, "dim"
-    if result.right and result.outcome is Outcome.DUPLICATED:
-        return result.shown, "yellow"
-    return result.shown, "green" if result.right else "red"

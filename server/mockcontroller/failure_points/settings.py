@@ -12,8 +12,19 @@ from mockcontroller.options.table import flag
 
 RECORD_PARTS = ("record", "key", "value")
 """The choices of ``--compare``. A record is its key and its value."""
+NUMBERED_COUNT = 20
+"""The size of the default input: enough for several batches, and few enough to commit after each record."""
 
-_ONLY_WITH_REAL_BROKERS = ("exactly_once", "input", "compare", "compare_pattern", "restarts")
+_ONLY_WITH_REAL_BROKERS = (
+    "exactly_once",
+    "input",
+    "compare",
+    "compare_pattern",
+    "restarts",
+    "ordered",
+    "keys",
+    "key_separator",
+)
 
 
 class Settings(NamedTuple):
@@ -41,6 +52,12 @@ class Settings(NamedTuple):
     """A regular expression that selects a part of each value, key or line."""
     restarts: int = 3
     """How often an application that exits with an error runs again."""
+    ordered: bool = False
+    """Whether a changed order within a key is wrong."""
+    keys: int | None = None
+    """The number of different keys in the default input."""
+    key_separator: str | None = None
+    """The text between the key and the value in each line of the input file."""
 
     def check(self, *, has_real_brokers: bool = False) -> None:
         """Raise `OptionError` if a setting is invalid, or would have no effect."""
@@ -51,6 +68,7 @@ class Settings(NamedTuple):
                 raise OptionError(f"--{name}: must not be below {lowest:g}")
         if has_real_brokers:
             self._check_with_real_brokers()
+            self._check_keys()
             return
         for name in _ONLY_WITH_REAL_BROKERS:
             if getattr(self, name) != self._field_defaults[name]:
@@ -69,3 +87,17 @@ class Settings(NamedTuple):
             re.compile(self.compare_pattern or "")
         except re.error as error:
             raise OptionError(f"--compare-pattern: invalid regular expression: {error}") from None
+
+    def _check_keys(self) -> None:
+        if self.ordered and self.compare == "key":
+            raise OptionError("--ordered: with --compare key, all records of a key are equal; use --compare-pattern")
+        if self.keys is not None:
+            if self.input is not None:
+                raise OptionError("--keys: applies only to the default input; with --input, use --key-separator")
+            if type(self.keys) is not int or not 1 <= self.keys <= NUMBERED_COUNT:
+                raise OptionError(f"--keys: expected a number from 1 to {NUMBERED_COUNT}, the size of the input")
+        if self.key_separator is not None:
+            if self.input is None:
+                raise OptionError("--key-separator requires --input")
+            if not self.key_separator:
+                raise OptionError("--key-separator: expected at least one character")

@@ -1,10 +1,10 @@
-"""Runs the application on new topics, as a supervisor would, and collects its output."""
+"""Runs the application on new topics, as a supervisor would, and returns the ledger of each run."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from itertools import count
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 import trio
 
@@ -16,16 +16,18 @@ from mockcontroller.failure_points.client_under_test import (
     INPUT_TOPIC,
     OUTPUT_TOPIC,
     RUN_PLACEHOLDER,
-    ClientResult,
     Command,
     run_process,
 )
-from mockcontroller.failure_points.delivery.coordinators import end_sessions, prepare_coordinators
+from mockcontroller.failure_points.delivery.coordinators import end_sessions, prepare_coordinators, remove_members
 from mockcontroller.failure_points.delivery.direct_client import DirectClient
 from mockcontroller.failure_points.delivery.input_records import load_input_records
-from mockcontroller.failure_points.delivery.output import OutputReader
+from mockcontroller.failure_points.delivery.ledger import Attempt, FaultLog, Ledger
+from mockcontroller.failure_points.delivery.ledger_builder import LedgerBuilder
 from mockcontroller.failure_points.delivery.topics import TopicAccess
-from mockcontroller.failure_points.delivery.triggers import CaseFaults
+from mockcontroller.failure_points.delivery.traffic import Traffic
+from mockcontroller.failure_points.delivery.triggers import CaseFaults, Hold
+from mockcontroller.failure_points.points import ABORTABLE_ERROR
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.cluster import AsyncMockCluster
@@ -42,42 +44,6 @@ _WATCHED_CRASHES = 3
 """Whether an application survives depends on its command and not on the case, so the first crashes show it."""
 _SURVIVAL_WATCH_S = 2.0
 """Longer than the first reconnect backoff of the common clients."""
-_UNACKNOWLEDGED_QUIET_S = 0.5
-"""How long the output topic must not grow after acks=0, for which no response tells that a record is stored."""
-
-
-class Attempt(NamedTuple):
-    """One process of the application. If a fault or the timeout has killed it, it has no exit code."""
-
-    result: ClientResult
-    has_crashed: bool
-    requests: Sequence[ReceivedRequest]
-
-
-class ApplicationRun(NamedTuple):
-    """The observations of one run. ``records`` are the compared parts of its output records or lines."""
-
-    attempts: Sequence[Attempt]
-    records: Sequence[str]
-    all_triggered: bool
-    obstacles: Sequence[str]
-    """The reasons why faults had no effect."""
-    seconds: float
-
-    @property
-    def requests(self) -> list[ReceivedRequest]:
-        """The requests of all attempts."""
-        return [request for attempt in self.attempts for request in attempt.requests]
-
-    @property
-    def result(self) -> ClientResult:
-        """The result of the last attempt."""
-        return self.attempts[-1].result
-
-    @property
-    def acks(self) -> set[int]:
-        """The values of ``acks`` in its Produce requests."""
-        return _collect_acks(self.requests)
 
 
 class Application:
@@ -88,15 +54,29 @@ class Application:
         self.setup = setup
         self.settings = settings
         self.has_output_topic = OUTPUT_TOPIC in command.run_placeholders
-        self.input_records = load_input_records(settings.input)
+        self.input_records = load_input_records(settings)
         if not command.wants_broker:
             raise OptionError("--real-brokers: the command must contain {bootstrap_server}")
-        if settings.input is not None and INPUT_TOPIC not in command.run_placeholders:
-            raise OptionError(f"--input: the command must contain {INPUT_TOPIC}")
+        for option, value in (("--input", settings.input), ("--keys", settings.keys)):
+            if value is not None and INPUT_TOPIC not in command.run_placeholders:
+                raise OptionError(f"{option}: the command must contain {INPUT_TOPIC}")
         if not self.input_records and (setup is None or INPUT_TOPIC not in setup.run_placeholders):
             raise OptionError(f"--input {settings.input}: has no records, and no --setup fills {INPUT_TOPIC}")
         if settings.compare != "record" and not self.has_output_topic:
             raise OptionError(f"--compare: requires {OUTPUT_TOPIC}; to compare a part of a line, use --compare-pattern")
+        if settings.ordered and not self.has_output_topic:
+            raise OptionError(f"--ordered: requires {OUTPUT_TOPIC}, since a printed line has no key")
+
+    def count_restarts(self, case: Case) -> int:
+        """Return how often the application may run again after an error. Without faults, it must succeed at once."""
+        if not case:
+            return 0
+        # Exiting is a right response to these faults, so each gets a restart even with --restarts 0.
+        exit_causes = [injection for injection in case if injection.reaches_application]
+        if self.settings.faults is not None:
+            # An error that the user names is treated like any other error.
+            exit_causes = [injection for injection in exit_causes if injection.fault != ABORTABLE_ERROR]
+        return max(self.settings.restarts, len(exit_causes))
 
 
 class ApplicationRunner:
@@ -119,35 +99,59 @@ class ApplicationRunner:
         if setup is not None and not setup.run_placeholders:
             await self._run_setup(setup, names={})
 
-    async def run(self, case: Case = ()) -> ApplicationRun:
-        """Run the application with these faults. Without any, it is not restarted."""
-        start_time = trio.current_time()
+    async def run(
+        self, case: Case = (), hold: Hold = Hold.UNTIL_COMMIT, needs_rerun: Callable[[Ledger], bool] = lambda _: False
+    ) -> Ledger:
+        """Run the application with these faults, and then once more without them if its ledger ``needs_rerun``."""
         earlier_topics = self._topics.list_names()
-        names = await self._create_topics()
-        faults = CaseFaults(self._mock.cluster, case, self._settings.timeout)
+        names = self._choose_names()
+        builder = LedgerBuilder(self._client, self._application, names)
+        await self._create_topics(names)
+        await builder.exclude_existing_records(earlier_topics)
         arguments = self._resolve(self._application.command, names)
+        restarts = self._application.count_restarts(case)
 
+        attempts, fault_log = await self._run_attempts(arguments, case, hold, restarts, builder.traffic)
+        ledger = await builder.build(attempts, fault_log)
+        if needs_rerun(ledger):
+            # Until then, a share group would not get the records that the ended process has acquired.
+            await trio.sleep(builder.traffic.share_lock_s)
+            further_attempts, _ = await self._run_attempts(arguments, (), hold, restarts, builder.traffic)
+            ledger = await builder.build([*attempts, *further_attempts], fault_log, before_rerun=ledger)
+
+        # The application may have created topics too, and each slows down the cluster.
+        await self._topics.delete(self._topics.list_names() - earlier_topics)
+        return ledger
+
+    async def _run_attempts(
+        self, arguments: Sequence[str], case: Case, hold: Hold, restarts: int, traffic: Traffic
+    ) -> tuple[list[Attempt], FaultLog]:
+        faults = CaseFaults(
+            self._mock.cluster,
+            case,
+            timeout=self._settings.timeout,
+            hold=hold,
+            traffic=traffic,
+            leave_groups=lambda: remove_members(self._client, self._list_requests()),
+        )
+        self._mock.received.proxy_observer = traffic.observe
         async with trio.open_nursery() as nursery:
             with faults.inject(nursery):
-                attempts = await self._supervise(arguments, faults, self._settings.restarts if case else 0)
+                attempts = await self._supervise(arguments, faults, restarts)
             # The removal has released the requests that the faults held.
             await self._drain()
             await faults.wait_for_recovery()
             nursery.cancel_scope.cancel()
+        self._mock.received.proxy_observer = None
+        return attempts, faults.log
 
-        records = await self._read_output(attempts, names)
-        # The application may have created topics too, and each slows down the cluster.
-        await self._topics.delete(self._topics.list_names() - earlier_topics)
-        # A process that does not wait for a response may exit before the crash at that request.
-        has_missed_crash = sum(attempt.has_crashed for attempt in attempts) < faults.crash_count
-        all_triggered = faults.all_triggered and not has_missed_crash
-        return ApplicationRun(attempts, records, all_triggered, faults.obstacles, trio.current_time() - start_time)
-
-    async def _create_topics(self) -> dict[str, str]:
-        """Prepare the topics of a new run, and return the value of each placeholder."""
+    def _choose_names(self) -> dict[str, str]:
+        """Return the value of each placeholder for a new run."""
         # The names are distinctive and of equal length, so that they can be found and replaced in any output.
         prefix = f"every-fault-{next(self._run_numbers):05}"
-        names = {INPUT_TOPIC: f"{prefix}-input", OUTPUT_TOPIC: f"{prefix}-output", GROUP: f"{prefix}-group"}
+        return {INPUT_TOPIC: f"{prefix}-input", OUTPUT_TOPIC: f"{prefix}-output", GROUP: f"{prefix}-group"}
+
+    async def _create_topics(self, names: Mapping[str, str]) -> None:
         self._client.check_brokers()
         await self._mock.cluster.leadership.wait_until_in_sync()
         await self._topics.create([names[INPUT_TOPIC], names[OUTPUT_TOPIC]])
@@ -155,7 +159,6 @@ class ApplicationRunner:
         setup = self._application.setup
         if setup is not None and setup.run_placeholders:
             await self._run_setup(setup, names)
-        return names
 
     async def _run_setup(self, setup: Command, names: Mapping[str, str]) -> None:
         scope = trio.CancelScope(relative_deadline=self._settings.timeout)
@@ -182,7 +185,8 @@ class ApplicationRunner:
         await prepare_coordinators(self._client)
         self._mock.clear()
         keeps_stdout = not self._application.has_output_topic
-        result = await run_process(arguments, faults.begin_attempt(), keeps_stdout=keeps_stdout)
+        with faults.watch_attempt() as scope:
+            result = await run_process(arguments, scope, keeps_stdout=keeps_stdout)
         has_crashed = faults.has_crashed and result.exit is None
         if has_crashed and self._watches_left:
             self._watches_left -= 1
@@ -223,20 +227,7 @@ class ApplicationRunner:
                 request_count = len(requests)
                 await trio.sleep(_QUIET_S)
 
-    async def _read_output(self, attempts: Sequence[Attempt], names: Mapping[str, str]) -> list[str]:
-        reader = OutputReader(self._settings, names)
-        if not self._application.has_output_topic:
-            return [line for attempt in attempts for line in reader.read_lines(attempt.result)]
-        topic = names[OUTPUT_TOPIC]
-        if any(0 in _collect_acks(attempt.requests) for attempt in attempts):
-            await self._topics.wait_until_quiet(topic, _UNACKNOWLEDGED_QUIET_S)
-        return reader.read_records(await self._topics.read_committed(topic))
-
 
 def _is_pending(request: ReceivedRequest) -> bool:
     assert request.completion is not None
     return request.completion.duration is None and request.api not in _WAITING_APIS
-
-
-def _collect_acks(requests: Sequence[ReceivedRequest]) -> set[int]:
-    return {request.body.acks for request in requests if request.api == "Produce"}  # type: ignore[attr-defined]

@@ -11,12 +11,13 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.broker_apis import DELIVERY_APIS
+from mockcontroller.failure_points.broker_apis import CONSUMER_APIS, DELIVERY_APIS, JOIN_APIS
 from mockcontroller.failure_points.points import (
     CRASH_BEFORE,
     DEFAULT_DELIVERY_FAULTS,
     DELIVERY_FAULTS,
     MOVE,
+    REBALANCE,
     BaselineRequest,
     Case,
     FaultSpec,
@@ -32,8 +33,9 @@ if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.node.plan import Plan
 
-
-_AUTO_COMMIT_WAIT_S = 6.0
+APIS_WITH_LAST_REQUEST = ("Produce", "OffsetCommit", "EndTxn")
+"""Their last request gets the faults too, since an application has separate code to flush, commit and close."""
+AUTO_COMMIT_WAIT_S = 6.0
 """A little longer than the default of auto.commit.interval.ms."""
 
 
@@ -61,6 +63,7 @@ def select_cases(
 ) -> CaseSelection:
     """Return the cases of ``--faults``, given the requests of each run without faults. Raises `OptionError`."""
     samples = sample_requests(baseline)
+    apis = {request.api for requests in baseline for request in requests}
 
     def select(spec: FaultSpec) -> list[BaselineRequest]:
         if spec.api is None:
@@ -75,9 +78,11 @@ def select_cases(
         cases = build_cases(text, samples, select)
         for case in cases:
             _check_against_cluster(case, plan)
-        return CaseSelection(_wait_for_auto_commit(cases, baseline[0]), warnings=[])
+        return CaseSelection(_wait_for_auto_commit(cases, apis), warnings=[])
 
     faults = list(DEFAULT_DELIVERY_FAULTS)
+    if not apis & JOIN_APIS:
+        faults.remove(REBALANCE)
     warnings = []
     if replica_count < 2:
         faults.remove(MOVE)
@@ -90,63 +95,52 @@ def select_cases(
             warnings.append(f"{case[0]} was not run: {error}")
         else:
             cases.append(case)
-    return CaseSelection(_wait_for_auto_commit(cases, baseline[0]), warnings)
+    return CaseSelection(_wait_for_auto_commit(cases, apis), warnings)
 
 
 def sample_requests(baseline: Sequence[Sequence[ReceivedRequest]]) -> list[BaselineRequest]:
-    """Return the first and the middle request of each API, in the order of the first run.
+    """Return the first and the middle request of each API, and the last of some, in the order of the first run.
 
-    The middle is that of the run with fewer requests of the API, so that a run with a fault will likely reach it.
+    They are counted in the run with fewer requests of the API, so that a run with a fault will likely reach them.
     """
     counts = [Counter(request.api for request in requests) for requests in baseline]
     requests = baseline[0]
     samples = []
     for point, request in zip(number_requests(requests), requests, strict=True):
-        middle = min(count[point.api] for count in counts) // 2 + 1
-        if point.nth in (1, middle):
+        last = min(count[point.api] for count in counts)
+        middle = last // 2 + 1
+        if point.nth in (1, middle) or (point.nth == last and point.api in APIS_WITH_LAST_REQUEST):
             is_routed = point.api != "InitProducerId" or bool(getattr(request.body, "transactional_id", None))
             samples.append(BaselineRequest(point, refusal=None, at_broker=True, is_routed=is_routed))
     return samples
 
 
-def commits_only_at_end(requests: Sequence[ReceivedRequest]) -> bool:
-    """Whether offsets are committed only after all output, as by an auto-commit whose interval outlasts the input."""
-    apis = [request.api for request in requests]
-    if "OffsetCommit" not in apis:
-        return False
-    if "Produce" not in apis:
-        return apis.count("OffsetCommit") == 1
-    return "Produce" not in apis[apis.index("OffsetCommit") :]
+def commits_separately(apis: set[str]) -> bool:
+    """Whether an application with these requests may commit offsets outside a transaction.
+
+    A consumer without any commit may have ended before its first auto-commit.
+    """
+    return "OffsetCommit" in apis or (bool(apis & CONSUMER_APIS) and "TxnOffsetCommit" not in apis)
 
 
-def _wait_for_auto_commit(cases: list[Case], requests: Sequence[ReceivedRequest]) -> list[Case]:
+def _wait_for_auto_commit(cases: list[Case], apis: set[str]) -> list[Case]:
     """Delay a crash before a Produce request until an auto-commit has had the time to overtake its records.
 
-    In a long-running application that happens all the time, but a short input would never show the loss.
+    In a long-running application that happens all the time, but a short input would rarely show the loss. The order of
+    the baseline's requests does not reveal an auto-commit, since it depends on the application's speed.
     """
-    if not commits_only_at_end(requests):
+    if not commits_separately(apis):
         return cases
 
     def delay(injection: Injection) -> Injection:
         if injection.fault != CRASH_BEFORE or injection.point.api != "Produce":
             return injection
-        return injection._replace(words={**injection.words, "delay": _AUTO_COMMIT_WAIT_S})
+        return injection._replace(words={**injection.words, "delay": AUTO_COMMIT_WAIT_S})
 
     return [tuple(map(delay, case)) for case in cases]
 
 
-def remove_crash_delays(case: Case) -> Case:
-    """Return the case without the delays that `select_cases` has added."""
-
-    def remove_delay(injection: Injection) -> Injection:
-        if injection.fault != CRASH_BEFORE:
-            return injection
-        return injection._replace(words={name: value for name, value in injection.words.items() if name != "delay"})
-
-    return tuple(map(remove_delay, case))
-
-
 def _check_against_cluster(case: Case, plan: Plan) -> None:
     for injection in case:
-        if injection.fault not in DELIVERY_FAULTS:
+        if injection.action not in DELIVERY_FAULTS:
             plan.check_fault(injection.words)

@@ -5,69 +5,85 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.delivery.topics import ACKS_ALL
-from mockcontroller.failure_points.points import BROKER_CRASH, MOVE
+from mockcontroller.failure_points.points import BROKER_CRASH, MOVE, REBALANCE, REJECTED_WRITE, has_fault
 from mockcontroller.failure_points.report import Outcome
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.delivery.application import ApplicationRun
+    from mockcontroller.failure_points.delivery.findings import Findings
+    from mockcontroller.failure_points.delivery.ledger import Ledger
     from mockcontroller.failure_points.points import Case
 
 _GENERAL_CAUSES = {
     Outcome.UNEXPECTED: "the output depends on state that a restart loses or on the size of a batch, or an error "
     "message is among it; derive each record from its input alone, or select a part with --compare-pattern",
+    Outcome.REORDERED: "later records are written before a failed send is repeated; enable idempotence, let the client "
+    "retry, and write no later record of a key after a send has failed for good",
     Outcome.FAILED: "every restart fails too, as on state that the first failure left behind; see its last output",
     Outcome.HUNG: "it ignores an error after which its client stalls, blocks without a timeout, or waits for a count "
     "of records that a restart cannot reach; exit on errors, set timeouts, and end at the input's end offsets",
 }
 
 
-def find_usual_cause(outcome: Outcome, case: Case, run: ApplicationRun, *, has_output_topic: bool) -> str:
+def find_usual_cause(outcome: Outcome, case: Case, ledger: Ledger, findings: Findings) -> str:
     """Return the usual cause of a wrong outcome."""
+    if findings.unstored:
+        return _explain_unstored(case, ledger)
     if outcome is Outcome.LOST:
-        return _explain_loss(case, run, has_output_topic=has_output_topic)
+        # A record whose content has changed counts as both lost and unexpected.
+        has_changed_records = findings.difference.unexpected.total() >= findings.difference.lost.total()
+        return _GENERAL_CAUSES[Outcome.UNEXPECTED] if has_changed_records else _explain_loss(case, ledger)
     if outcome is Outcome.DUPLICATED:
-        return _explain_duplicates(case, run, has_output_topic=has_output_topic)
+        return _explain_duplicates(case, ledger)
     return _GENERAL_CAUSES[outcome]
 
 
-def _explain_loss(case: Case, run: ApplicationRun, *, has_output_topic: bool) -> str:
-    was_restarted = len(run.attempts) > 1
-    has_new_leader = any(injection.fault in (MOVE, BROKER_CRASH) for injection in case)
-    if 0 in run.acks:
+def _explain_unstored(case: Case, ledger: Ledger) -> str:
+    if has_fault(case, MOVE, BROKER_CRASH) and ledger.acks - {ACKS_ALL}:
+        return "with acks=1 the new leader can lack an acknowledged record; set acks=all"
+    return (
+        "the client gives different batches the same sequence number, so the broker takes them for retries; update "
+        "the client, or send one batch at a time"
+    )
+
+
+def _explain_loss(case: Case, ledger: Ledger) -> str:
+    was_restarted = len(ledger.attempts) > 1
+    if 0 in ledger.acks:
         return "with acks=0 the producer does not learn that a request failed; set acks=all"
-    if was_restarted and not has_output_topic:
+    if was_restarted and not ledger.has_output_topic:
         return "offsets are committed before the lines are printed and flushed; flush each line, and commit afterwards"
-    if was_restarted and _sent(run, "OffsetCommit"):
+    if was_restarted and "OffsetCommit" in ledger.apis:
         return (
             "offsets are committed before the output is acknowledged, by auto-commit or an early commit; flush the "
             "producer and check its results, and commit afterwards"
         )
-    if _aborted(run):
+    if _aborted(ledger):
         return "it goes on after an aborted transaction; seek back to the committed offsets first"
+    if has_fault(case, REJECTED_WRITE):
+        return "it goes on after a send has failed for good; exit with an error, or write the record to another topic"
+    if has_fault(case, REBALANCE):
+        return "it discards records when it loses its partitions, but keeps their offsets; resume at the committed ones"
     if any(injection.point.api in ("Produce", "InitProducerId") for injection in case):
-        remedy = "enable retries and idempotence, and exit with an error if a send fails"
-        if has_new_leader and run.acks - {ACKS_ALL}:
-            return f"a send failed unnoticed, or the new leader lacks a record with acks=1; set acks=all, {remedy}"
-        return f"a send failed, and was neither retried nor checked; {remedy}"
+        return (
+            "a send failed, and was neither retried nor checked; enable retries and idempotence, and exit with an "
+            "error if a send fails"
+        )
     return "it takes an error or an empty poll for the end of its input; end only at the input's end offsets"
 
 
-def _explain_duplicates(case: Case, run: ApplicationRun, *, has_output_topic: bool) -> str:
-    if not has_output_topic:
+def _explain_duplicates(case: Case, ledger: Ledger) -> str:
+    if not ledger.has_output_topic:
         return "a line cannot be printed together with a commit; skip the records that were already processed"
-    if _sent(run, "EndTxn"):
+    if "EndTxn" in ledger.apis:
         return (
             "a transaction is repeated although it was committed, or its offsets are committed outside it; send the "
             "offsets with the transaction, and retry the commit instead of the records"
         )
-    if len(run.attempts) == 1 and any(injection.point.api == "Produce" for injection in case):
+    has_disturbed_write = any(injection.point.api == "Produce" and injection.action != REBALANCE for injection in case)
+    if len(ledger.attempts) == 1 and has_disturbed_write:
         return "a send is repeated although the broker has stored it; enable idempotence, and let the client retry"
     return "records are processed again, since their offsets were not committed with the output; use a transaction"
 
 
-def _sent(run: ApplicationRun, api: str) -> bool:
-    return any(request.api == api for request in run.requests)
-
-
-def _aborted(run: ApplicationRun) -> bool:
-    return any(request.api == "EndTxn" and not getattr(request.body, "committed", True) for request in run.requests)
+def _aborted(ledger: Ledger) -> bool:
+    return any(request.api == "EndTxn" and not getattr(request.body, "committed", True) for request in ledger.requests)

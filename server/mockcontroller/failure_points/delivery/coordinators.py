@@ -1,11 +1,11 @@
-"""Prepares the coordinators for an attempt, and ends the sessions and transactions that it leaves behind.
+"""Prepares the coordinators for an attempt, reads its offsets, and ends the sessions and transactions that it leaves.
 
 Kafka would end both by their timeouts, of 45 and 60 seconds by default. Ending them at once only saves that wait.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -18,17 +18,21 @@ from kafkaproto.messages import (
     InitProducerIdResponse,
     LeaveGroupRequest,
     LeaveGroupResponse,
+    OffsetFetchRequest,
+    OffsetFetchResponse,
 )
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.leave_group_request import MemberIdentity
+from kafkaproto.messages.offset_fetch_request import OffsetFetchRequestGroup
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.error_fields import errors_of
+from mockcontroller.failure_points.broker_apis import GROUP_HEARTBEAT_APIS
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.failure_points.delivery.direct_client import DirectClient
+    from mockcontroller.failure_points.delivery.traffic import Partition
 
-_HEARTBEAT_APIS = frozenset({"ConsumerGroupHeartbeat", "ShareGroupHeartbeat", "StreamsGroupHeartbeat"})
-"""The APIs of the groups whose members leave by a heartbeat with `_LEAVE_EPOCH`."""
 _LEAVE_EPOCH = -1
 _ALREADY_GONE = (
     ErrorCode.GROUP_ID_NOT_FOUND,
@@ -54,29 +58,49 @@ async def prepare_coordinators(client: DirectClient) -> None:
         await client.request(broker_id, request, InitProducerIdResponse)
 
 
-async def end_sessions(client: DirectClient, requests: Iterable[ReceivedRequest]) -> None:
+async def end_sessions(client: DirectClient, requests: Sequence[ReceivedRequest]) -> None:
     """Remove the group members, and abort the open transactions, of the ended process that sent these requests."""
-    classic_groups: set[str] = set()
-    heartbeats: dict[tuple[str, str], Any] = {}
-    transactional_ids: set[str] = set()
-    for request in requests:
-        body: Any = request.body
-        if request.api == "JoinGroup" and body.group_id:
-            classic_groups.add(body.group_id)
-        elif request.api in _HEARTBEAT_APIS and body.group_id and body.member_id:
-            heartbeats[body.group_id, body.member_id] = body
-        elif request.api == "InitProducerId" and body.transactional_id:
-            transactional_ids.add(body.transactional_id)
-
-    for group in classic_groups:
-        await _remove_classic_members(client, group)
-    for heartbeat in heartbeats.values():
-        await _leave_by_heartbeat(client, heartbeat)
-    for transactional_id in transactional_ids:
+    await remove_members(client, requests)
+    for transactional_id in _collect_ids(requests, {"InitProducerId"}, "transactional_id"):
         await _abort_transaction(client, transactional_id)
 
 
-async def _remove_classic_members(client: DirectClient, group: str) -> None:
+async def remove_members(client: DirectClient, requests: Sequence[ReceivedRequest]) -> bool:
+    """Remove the process that sent these requests from its groups, and return whether it was a member of any."""
+    heartbeats: dict[tuple[str, str], Any] = {}
+    for request in requests:
+        body: Any = request.body
+        if request.api in GROUP_HEARTBEAT_APIS and body.group_id and body.member_id:
+            heartbeats[body.group_id, body.member_id] = body
+
+    was_member = False
+    for group in _collect_ids(requests, {"JoinGroup"}, "group_id"):
+        was_member |= await _remove_classic_members(client, group)
+    for heartbeat in heartbeats.values():
+        was_member |= await _leave_by_heartbeat(client, heartbeat)
+    return was_member
+
+
+async def read_committed_offsets(client: DirectClient, requests: Sequence[ReceivedRequest]) -> dict[Partition, int]:
+    """Return the offsets of the groups that these requests commit for. Of several groups, the lowest counts."""
+    offsets: dict[Partition, int] = {}
+    for group in _collect_ids(requests, {"OffsetCommit", "TxnOffsetCommit"}, "group_id"):
+        coordinator_id = await client.cluster.leadership.find_coordinator(group=group)
+        request = OffsetFetchRequest(groups=[OffsetFetchRequestGroup(group_id=group, topics=None)], require_stable=True)
+        response = await client.request(coordinator_id, request, OffsetFetchResponse, [ErrorCode.GROUP_ID_NOT_FOUND])
+        for topic in response.groups[0].topics:
+            name = topic.name or client.image.topics.get(topic.topic_id, "")
+            for result in topic.partitions:
+                partition = (name, result.partition_index)
+                offsets[partition] = min(result.committed_offset, offsets.get(partition, result.committed_offset))
+    return offsets
+
+
+def _collect_ids(requests: Sequence[ReceivedRequest], apis: Collection[str], field: str) -> set[str]:
+    return set(filter(None, (getattr(request.body, field) for request in requests if request.api in apis)))
+
+
+async def _remove_classic_members(client: DirectClient, group: str) -> bool:
     coordinator_id = await client.cluster.leadership.find_coordinator(group=group)
     ask = partial(client.request, coordinator_id, accept=_ALREADY_GONE)
     description = await ask(DescribeGroupsRequest(groups=[group]), DescribeGroupsResponse)
@@ -86,13 +110,15 @@ async def _remove_classic_members(client: DirectClient, group: str) -> None:
     ]
     if members:
         await ask(LeaveGroupRequest(group_id=group, members=members), LeaveGroupResponse)
+    return bool(members)
 
 
-async def _leave_by_heartbeat(client: DirectClient, heartbeat: Any) -> None:
+async def _leave_by_heartbeat(client: DirectClient, heartbeat: Any) -> bool:
     coordinator_id = await client.cluster.leadership.find_coordinator(group=heartbeat.group_id)
     request = type(heartbeat)(group_id=heartbeat.group_id, member_id=heartbeat.member_id, member_epoch=_LEAVE_EPOCH)
     # A broker that lacks this kind of group has no such member either.
-    await client.request(coordinator_id, request, Message, [*_ALREADY_GONE, ErrorCode.UNSUPPORTED_VERSION])
+    response = await client.request(coordinator_id, request, Message, [*_ALREADY_GONE, ErrorCode.UNSUPPORTED_VERSION])
+    return not any(errors_of(response))
 
 
 async def _abort_transaction(client: DirectClient, transactional_id: str) -> None:

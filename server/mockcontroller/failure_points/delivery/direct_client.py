@@ -18,6 +18,7 @@ from mockcontroller.node.real_brokers.runner import BrokerStatus
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.image import Image
+    from kafkaproto.kraft.metadata.topics import Topic
     from mockcontroller.node.cluster import Cluster
 
 M = TypeVar("M", bound=Message)
@@ -39,6 +40,17 @@ class DirectClient:
     def image(self) -> Image:
         """The controller's committed metadata."""
         return self.cluster.state.committed
+
+    def get_topic(self, name: str) -> Topic:
+        """Return a topic, or raise `ClusterStateError`."""
+        topic = self.image.topics.find(name)
+        if topic is None:
+            raise ClusterStateError(f"the application has deleted the topic {name}")
+        return topic
+
+    def find_leader(self, name: str, index: int) -> int:
+        """Return the current leader of a partition."""
+        return self.get_topic(name).partitions[index].leader
 
     async def request(
         self, broker: int | Callable[[], int], request: Message, response_class: type[M], accept: Collection[int] = ()

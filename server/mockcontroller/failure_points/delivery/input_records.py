@@ -4,30 +4,56 @@ from __future__ import annotations
 
 import time
 from os import PathLike
+from typing import NamedTuple
 
 from kafkaproto.kraft.controller_rules.options import OptionError
-from kafkaproto.records import Record
 from kafkaproto.text_files import TextFileError, read_text_file
+from mockcontroller.failure_points.delivery.key_hash import hash_key
+from mockcontroller.failure_points.settings import NUMBERED_COUNT, Settings
 
-NUMBERED_COUNT = 20
-"""Enough for several batches, and few enough for an application that commits after each record."""
+
+class InputRecord(NamedTuple):
+    """A record of the input. Its partition is ``slot`` modulo the number of partitions."""
+
+    key: bytes
+    value: bytes
+    timestamp: int
+    line_number: int
+    slot: int
 
 
-def load_input_records(path: str | PathLike[str] | None) -> list[Record]:
-    """Return a record for each line of the file that is not blank, or else numbered ones. Raises `OptionError`.
+def load_input_records(settings: Settings) -> list[InputRecord]:
+    """Return a record for each line of ``--input`` that is not blank, or else numbered ones. Raises `OptionError`.
 
-    The key is the line's number. All runs share one timestamp, since an application may copy it into its output.
+    All runs share one timestamp, since an application may copy it into its output.
     """
-    if path is None:
+    if settings.input is None:
         lines = [str(number) for number in range(1, NUMBERED_COUNT + 1)]
     else:
-        lines = _read_lines(path)
+        lines = _read_lines(settings.input)
     timestamp = int(time.time() * 1000)
-    return [
-        Record(line.encode(), key=str(number).encode(), timestamp=timestamp)
-        for number, line in enumerate(lines, start=1)
-        if line.strip()
-    ]
+    is_keyed = settings.keys is not None or settings.key_separator is not None
+    records: list[InputRecord] = []
+    for number, line in enumerate(lines, start=1):
+        if line.strip():
+            key, value = (part.encode() for part in _split_line(line, number, settings))
+            slot = hash_key(key) if is_keyed else len(records)
+            records.append(InputRecord(key, value, timestamp, number, slot))
+    return records
+
+
+def _split_line(line: str, number: int, settings: Settings) -> tuple[str, str]:
+    """Return the key and the value."""
+    if settings.keys is not None:
+        return str((number - 1) % settings.keys + 1), line
+    if settings.key_separator is None:
+        return str(number), line
+    key, separator, value = line.partition(settings.key_separator)
+    if not separator:
+        raise OptionError(
+            f"--input {settings.input}: line {number} lacks the --key-separator {settings.key_separator!r}"
+        )
+    return key, value
 
 
 def _read_lines(path: str | PathLike[str]) -> list[str]:

@@ -1,143 +1,174 @@
-"""Decides whether an application delivered its records, by comparing a run with the two runs without faults."""
+"""Turns ledgers into outcomes. Its functions are pure, so they are tested without brokers."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, NamedTuple
 
-from mockcontroller.failure_points.broker_apis import READ_APIS
-from mockcontroller.failure_points.case_runs import BaselineFailedError
-from mockcontroller.failure_points.delivery.cases import commits_only_at_end
+from kafkaupgrade.text.wording import format_names
+from mockcontroller.failure_points.broker_apis import CONSUMER_APIS
+from mockcontroller.failure_points.client_output import last_lines
+from mockcontroller.failure_points.delivery.acknowledgements import Account, RecordState
 from mockcontroller.failure_points.delivery.causes import find_usual_cause
-from mockcontroller.failure_points.delivery.output import OutputDifference, format_examples
+from mockcontroller.failure_points.delivery.findings import Findings, compare_with_baseline, find_unstored
 from mockcontroller.failure_points.delivery.timeline import describe_timeline, list_nearby_requests
-from mockcontroller.failure_points.delivery.topics import ACKS_ALL
-from mockcontroller.failure_points.report import Delivery, Outcome, Result
+from mockcontroller.failure_points.points import NO_FAULT, REBALANCE, REJECTED_WRITE, Case, Injection, Point, has_fault
+from mockcontroller.failure_points.report import MEANINGS, Delivery, Outcome, Result
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.delivery.application import ApplicationRun
-    from mockcontroller.failure_points.points import Case
+    from mockcontroller.failure_points.client_under_test import ClientResult
+    from mockcontroller.failure_points.delivery.baseline import Baseline
+    from mockcontroller.failure_points.delivery.ledger import Ledger
 
 
-class DeliveryJudge:
-    """Classifies the runs with faults. ``first`` and ``second`` are the runs without faults.
+class Remark(NamedTuple):
+    """What a user must know about a run, beside its outcome. Runs with the same ``text`` share a warning."""
 
-    The constructor raises `BaselineFailedError` if they have no output, or differ.
-    """
-
-    def __init__(
-        self, first: ApplicationRun, second: ApplicationRun, *, exactly_once: bool, has_output_topic: bool
-    ) -> None:
-        self.expected = first.records
-        self._baseline = first
-        self._exactly_once = exactly_once
-        self._has_output_topic = has_output_topic
-        self._reads_input = any(request.api in READ_APIS for request in first.requests)
-        if not first.requests:
-            raise BaselineFailedError("it sent no request to the brokers")
-        if not first.records and not second.records:
-            raise BaselineFailedError(self._explain_missing_output())
-        difference = OutputDifference.of(second.records, first.records)
-        if any(difference):
-            raise BaselineFailedError(self._explain_difference(difference))
-
-    def judge(self, case: Case, run: ApplicationRun) -> Result:
-        """Return the result of one run."""
-        difference = OutputDifference.of(run.records, self.expected)
-        outcome = _classify(run, difference)
-        is_wrong = self._is_wrong(outcome, case, run)
-        # A record whose content has changed counts as both lost and unexpected.
-        has_changed_records = outcome is Outcome.LOST and difference.unexpected.total() >= difference.lost.total()
-        symptom = Outcome.UNEXPECTED if has_changed_records else outcome
-        cause = find_usual_cause(symptom, case, run, has_output_topic=self._has_output_topic) if is_wrong else ""
-        delivery = Delivery(
-            lost=difference.lost.total(),
-            duplicated=difference.duplicated.total(),
-            unexpected=difference.unexpected.total(),
-            restarts=len(run.attempts) - 1,
-            seconds=round(run.seconds, 3),
-            timeline=describe_timeline(case, run),
-            cause=cause,
-        )
-        return Result(
-            case,
-            outcome,
-            wrong=int(is_wrong),
-            tries=1,
-            exit=run.result.exit,
-            output=run.result.output,
-            requests=list_nearby_requests(case, run),
-            difference=[*run.obstacles, *difference.describe(is_complete=run.result.exit == 0)],
-            delivery=delivery,
-        )
-
-    def list_warnings(self) -> Iterator[str]:
-        """Yield sentences about losses that the cases can miss."""
-        for acks in sorted(self._baseline.acks - {ACKS_ALL}):
-            yield (
-                f"the producer uses acks={acks}, so it can lose records when a leader crashes, even if no case shows "
-                "that; set acks=all"
-            )
-        if commits_only_at_end(self._baseline.requests):
-            yield (
-                "offsets are committed only at the end, so the cases can miss a commit that comes too early; with "
-                "auto-commit, lower auto.commit.interval.ms or give more --input"
-            )
-        repeated_count = len(self.expected) - len(set(self.expected))
-        if repeated_count:
-            yield (
-                f"{repeated_count:,} of the {len(self.expected):,} compared records equal an earlier one, so a "
-                "duplicate can hide a loss"
-            )
-
-    def _is_wrong(self, outcome: Outcome, case: Case, run: ApplicationRun) -> bool:
-        if outcome is Outcome.DUPLICATED:
-            # An application without input cannot know what an earlier attempt has sent.
-            copies = 1 if self._reads_input else len(run.attempts)
-            return self._exactly_once and bool(
-                OutputDifference.of(run.records, self.expected, copies=copies).duplicated
-            )
-        if outcome is Outcome.FAILED:
-            # No restart overcomes a fault that never ends, so the application is right to report it.
-            return not any(injection.never_ends for injection in case)
-        return outcome not in (Outcome.SAME, Outcome.NOT_MET)
-
-    def _explain_missing_output(self) -> str:
-        if self._has_output_topic:
-            problem = "without any fault it commits no record to {output_topic}"
-        else:
-            problem = (
-                "without any fault it prints no line to compare; let it print one for each record, or write to "
-                "{output_topic}, and check --compare-pattern"
-            )
-        if any(request.api == "ShareFetch" for request in self._baseline.requests):
-            return f"{problem}; let --setup give {{group}} the group config share.auto.offset.reset=earliest"
-        if self._reads_input:
-            return f"{problem}; the input is there before it starts, so it needs auto.offset.reset=earliest"
-        return problem
-
-    def _explain_difference(self, difference: OutputDifference) -> str:
-        only_first = format_examples(difference.lost) or "nothing"
-        only_second = format_examples(difference.unexpected + difference.duplicated) or "nothing"
-        remedy = "compare only a part of each line with --compare-pattern REGEX"
-        if self._has_output_topic:
-            remedy = "use --compare key or --compare value, or select a part of the value with --compare-pattern REGEX"
-        return (
-            f"without any fault, two runs had different output: only the first has {only_first}; only the second has "
-            f"{only_second}. If a part varies, such as a time, {remedy}"
-        )
+    text: str
+    detail: str = ""
 
 
-def _classify(run: ApplicationRun, difference: OutputDifference) -> Outcome:
-    """Return the gravest outcome. Records that are missing after a failure or a timeout are not yet lost."""
-    if not run.all_triggered:
-        return Outcome.NOT_MET
-    if run.result.exit is None:
-        return Outcome.HUNG
-    if run.result.exit != 0:
-        return Outcome.FAILED
-    if difference.lost:
+class Verdict(NamedTuple):
+    """The judgement of one run."""
+
+    result: Result
+    remarks: Sequence[Remark]
+
+
+def judge_run(case: Case, ledger: Ledger, baseline: Baseline) -> Verdict:
+    """Judge a run. One without faults has an empty ``case``, and is judged by its own acknowledgements alone."""
+    account = Account(ledger)
+    findings = compare_with_baseline(account, baseline) if case else find_unstored(account)
+    outcome = _classify(ledger, findings)
+    before_rerun = ledger.before_rerun
+    if before_rerun is not None and before_rerun.result.exit != 0 and outcome is not Outcome.LOST:
+        # The further run only had to show whether the failure hides a loss.
+        return judge_run(case, before_rerun, baseline)
+
+    remarks = list(_list_remarks(case, account, findings))
+    is_wrong = _is_wrong(outcome, case, ledger, findings, exactly_once=baseline.settings.exactly_once)
+    if is_wrong and _may_have_told_caller(case, ledger, findings, baseline):
+        is_wrong = False
+        advice = f"a command without input may have told its caller, so only --faults {REJECTED_WRITE} makes that wrong"
+        remarks.append(Remark(f"after a write that failed for good, {MEANINGS[outcome]}", advice))
+    if not is_wrong and not ledger.all_triggered:
+        outcome = Outcome.NOT_MET
+    result = _build_result(case or _locate_loss(account), ledger, findings, outcome, is_wrong=is_wrong)
+    return Verdict(result, remarks)
+
+
+def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
+    """Whether records are missing, and only a further run can show if they are lost."""
+    exit_code = ledger.result.exit
+    if exit_code is None or not baseline.apis & CONSUMER_APIS:
+        return False
+    # Any other failure is wrong already.
+    is_undecided = _has_ended_early(ledger, baseline) if exit_code == 0 else _has_endless_fault(case, ledger)
+    return is_undecided and bool(compare_with_baseline(Account(ledger), baseline).difference.lost)
+
+
+def _has_ended_early(ledger: Ledger, baseline: Baseline) -> bool:
+    reference = baseline.first.ledger
+    if ledger.has_failed_write and not any(reference.committed.values()):
+        # Its offsets never advance, so they do not show that it has left the failed write to a further run.
+        return False
+    has_unread_topic = not reference.fetched.keys() <= ledger.logs.keys()
+    return ledger.has_unread_records or has_unread_topic
+
+
+def _classify(ledger: Ledger, findings: Findings) -> Outcome:
+    """Return the gravest outcome. After a failure or a timeout, only acknowledged records are already lost."""
+    if findings.unstored:
         return Outcome.LOST
-    if difference.unexpected:
+    if ledger.result.exit is None:
+        return Outcome.HUNG
+    if ledger.result.exit != 0:
+        return Outcome.FAILED
+    if findings.difference.lost:
+        return Outcome.LOST
+    if findings.difference.unexpected:
         return Outcome.UNEXPECTED
-    return Outcome.DUPLICATED if difference.duplicated else Outcome.SAME
+    if findings.order_changes:
+        return Outcome.REORDERED
+    return Outcome.DUPLICATED if findings.difference.duplicated else Outcome.SAME
+
+
+def _is_wrong(outcome: Outcome, case: Case, ledger: Ledger, findings: Findings, *, exactly_once: bool) -> bool:
+    if outcome is Outcome.DUPLICATED:
+        return exactly_once and findings.has_avoidable_duplicates
+    if outcome is Outcome.FAILED:
+        return not _has_endless_fault(case, ledger)
+    return outcome is not Outcome.SAME
+
+
+def _has_endless_fault(case: Case, ledger: Ledger) -> bool:
+    """Whether no restart can overcome a fault, so that the application is right to report it.
+
+    Such a fault may keep the application from the request of the case's other fault.
+    """
+    may_have_triggered = ledger.all_triggered or len(case) > 1
+    return may_have_triggered and any(injection.never_ends for injection in case)
+
+
+def _may_have_told_caller(case: Case, ledger: Ledger, findings: Findings, baseline: Baseline) -> bool:
+    """Whether a default case has rejected a write of a command without input, whose caller still has the record."""
+    is_default_rejection = baseline.settings.faults is None and has_fault(case, REJECTED_WRITE)
+    return is_default_rejection and ledger.has_failed_write and not baseline.reads_input and not findings.unstored
+
+
+def _locate_loss(account: Account) -> Case:
+    """Return the case under which a run without faults is reported, at its first lost write."""
+    nth = min((record.write.nth for record in account.select(RecordState.LOST)), default=1)
+    return (Injection(NO_FAULT, Point("Produce", nth), words={}),)
+
+
+def _list_remarks(case: Case, account: Account, findings: Findings) -> Iterator[Remark]:
+    ledger = account.ledger
+    if ledger.before_rerun is not None:
+        text = "the application ended early, with input unread, and ran once more before it was judged"
+        yield Remark(text, _describe_exit(ledger.before_rerun.result))
+    failures = [attempt.result for attempt in ledger.attempts[:-1] if attempt.result.exit]
+    if failures and has_fault(case, REBALANCE):
+        yield Remark("a rebalance ended the application, and it was restarted", _describe_exit(failures[0]))
+    if findings.diverted_count:
+        topics = format_names("topic", findings.grown_topics)
+        yield Remark(f"missing records do not count as lost, since their values or inputs are in {topics}")
+    for topic in findings.incomplete_topics:
+        yield Remark(f"topic {topic} is not judged, but lacks records that it has without faults")
+    for topic in sorted({record.write.topic for record in account.select(RecordState.CLEANED, RecordState.DELETED)}):
+        yield Remark(f"acknowledged records of topic {topic} were not checked, since they were deleted or compacted")
+    for topic, reason in ledger.unreadable.items():
+        yield Remark(f"records of topic {topic} were not checked, since they cannot be decoded", reason)
+
+
+def _describe_exit(result: ClientResult) -> str:
+    lines = last_lines(result.output)
+    return f"it exited with {result.exit}" + (f", and its last output was: {lines[-1]}" if lines else "")
+
+
+def _build_result(case: Case, ledger: Ledger, findings: Findings, outcome: Outcome, *, is_wrong: bool) -> Result:
+    difference = findings.difference
+    delivery = Delivery(
+        lost=difference.lost.total(),
+        duplicated=difference.duplicated.total(),
+        unexpected=difference.unexpected.total(),
+        restarts=len(ledger.attempts) - 1,
+        seconds=round(ledger.seconds, 3),
+        timeline=describe_timeline(case, ledger),
+        cause=find_usual_cause(outcome, case, ledger.before_rerun or ledger, findings) if is_wrong else "",
+        reordered=len(findings.order_changes),
+        diverted=findings.diverted_count,
+        triggered=ledger.all_triggered,
+        ended_early=ledger.before_rerun is not None,
+    )
+    return Result(
+        case,
+        outcome,
+        wrong=int(is_wrong),
+        tries=1,
+        exit=ledger.result.exit,
+        output=ledger.result.output,
+        requests=list_nearby_requests(case, ledger),
+        difference=[*findings.describe(is_complete=ledger.result.exit == 0), *ledger.faults.obstacles],
+        delivery=delivery,
+    )

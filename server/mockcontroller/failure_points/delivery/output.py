@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
+
+from mockcontroller.failure_points.delivery.ledger import Entry, count_texts
 
 if TYPE_CHECKING:
     from kafkaproto.records import Record
@@ -29,31 +31,33 @@ class OutputReader:
         if settings.compare == "record":
             self._parts = ["key", "value"] if self._pattern is None else ["value"]
 
-    def read_records(self, records: Iterable[Record]) -> list[str]:
-        """Return a text for each record. One that the pattern does not match counts whole, so garbage is noticed."""
-        return [
-            " ".join(f"{part}={self._read_part(getattr(record, part))}" for part in self._parts) for record in records
-        ]
+    def read_record(self, record: Record, partition: int) -> Entry:
+        """Return a record's entry. One that the pattern does not match is compared whole, so garbage is noticed."""
+        parts = {"key": self._decode(record.key), "value": self._decode(record.value)}
+        text = " ".join(f"{name}={self._quote(parts[name])}" for name in self._parts)
+        key, value = (None if part is None else part.encode("utf-8", "surrogateescape") for part in parts.values())
+        return Entry(text, key, value, tuple(record.headers), partition, record.offset)
 
-    def read_lines(self, result: ClientResult) -> list[str]:
-        """Return a text for each printed line, unless it is blank or the pattern does not match it."""
+    def read_lines(self, result: ClientResult) -> list[Entry]:
+        """Return an entry for each printed line, unless it is blank or the pattern does not match it."""
         lines = str(result.value).split("\n")
         if result.exit is None:
             # The process was killed, perhaps in the middle of its last line.
             lines.pop()
-        texts = [self._select(self._restore_placeholders(line.removesuffix("\r"))) for line in lines if line.strip()]
-        return [text for text in texts if text is not None]
+        lines = [self.restore_placeholders(line.removesuffix("\r")) for line in lines if line.strip()]
+        return [Entry(text, value=line.encode()) for line in lines if (text := self._select(line)) is not None]
 
-    def _read_part(self, data: bytes | None) -> str:
-        if data is None:
-            return "null"
-        text = self._restore_placeholders(data.decode("utf-8", "surrogateescape"))
-        return self._select(text) or repr(text)
-
-    def _restore_placeholders(self, text: str) -> str:
+    def restore_placeholders(self, text: str) -> str:
+        """Return the text with the placeholders in place of their values."""
         for placeholder, name in self._names.items():
             text = text.replace(name, placeholder)
         return text
+
+    def _decode(self, data: bytes | None) -> str | None:
+        return None if data is None else self.restore_placeholders(data.decode("utf-8", "surrogateescape"))
+
+    def _quote(self, part: str | None) -> str:
+        return "null" if part is None else self._select(part) or repr(part)
 
     def _select(self, text: str) -> str | None:
         if self._pattern is None:
@@ -72,11 +76,11 @@ class OutputDifference(NamedTuple):
     unexpected: Counter[str]
 
     @classmethod
-    def of(cls, actual: Sequence[str], expected: Sequence[str], *, copies: int = 1) -> OutputDifference:
+    def of(cls, actual: Sequence[Entry], expected: Sequence[Entry], *, copies: int = 1) -> OutputDifference:
         """Compare two outputs. A record is a duplicate once it occurs over ``copies`` times as often as expected."""
-        actual_counts = Counter(actual)
-        expected_counts = Counter(expected)
-        surplus = actual_counts - Counter([*expected] * copies)
+        actual_counts = count_texts(actual)
+        expected_counts = count_texts(expected)
+        surplus = actual_counts - count_texts([*expected] * copies)
         return cls(
             lost=expected_counts - actual_counts,
             duplicated=Counter({text: number for text, number in surplus.items() if text in expected_counts}),
@@ -95,7 +99,12 @@ class OutputDifference(NamedTuple):
 
 def format_examples(texts: Counter[str]) -> str:
     """Format the first few records."""
-    examples = [text if len(text) <= _MAX_EXAMPLE_LENGTH else f"{text[:_MAX_EXAMPLE_LENGTH]}…" for text in texts]
+    examples = [shorten(text) for text in texts]
     if len(examples) > _MAX_EXAMPLES:
         examples[_MAX_EXAMPLES:] = ["…"]
     return ", ".join(examples)
+
+
+def shorten(text: str) -> str:
+    """Return the beginning of a record's text."""
+    return text if len(text) <= _MAX_EXAMPLE_LENGTH else f"{text[:_MAX_EXAMPLE_LENGTH]}…"

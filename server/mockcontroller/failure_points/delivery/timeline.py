@@ -12,7 +12,7 @@ from mockcontroller.failure_points.points import number_requests
 if TYPE_CHECKING:
     from mockcontroller.embedded.json_views import RequestShape
     from mockcontroller.exchange.received import ReceivedRequest
-    from mockcontroller.failure_points.delivery.application import ApplicationRun, Attempt
+    from mockcontroller.failure_points.delivery.ledger import Attempt, Ledger
     from mockcontroller.failure_points.points import Case
 
 _LINES_BEFORE = 2
@@ -27,9 +27,9 @@ class _Event(NamedTuple):
     is_end: bool = False
 
 
-def describe_timeline(case: Case, run: ApplicationRun) -> list[str]:
+def describe_timeline(case: Case, ledger: Ledger) -> list[str]:
     """Return a line for each fault, for a few requests before and after it, and for the end of each attempt."""
-    events = list(_list_events(case, run))
+    events = list(_list_events(case, ledger))
     shown_positions = {position for position, event in enumerate(events) if event.is_end}
     for position, event in enumerate(events):
         if event.is_fault:
@@ -43,21 +43,21 @@ def describe_timeline(case: Case, run: ApplicationRun) -> list[str]:
     return lines
 
 
-def list_nearby_requests(case: Case, run: ApplicationRun) -> list[RequestShape]:
+def list_nearby_requests(case: Case, ledger: Ledger) -> list[RequestShape]:
     """Return the requests around the first fault with their bodies, or the first ones if it did not trigger."""
-    requests = run.requests
+    requests = ledger.requests
     points = {injection.point for injection in case}
     position = next((offset for offset, point in enumerate(number_requests(requests)) if point in points), 0)
     offsets = range(max(position - _KEPT_REQUESTS, 0), min(position + _KEPT_REQUESTS + 1, len(requests)))
     return [request_shape(offset, requests[offset]) for offset in offsets]
 
 
-def _list_events(case: Case, run: ApplicationRun) -> Iterator[_Event]:
+def _list_events(case: Case, ledger: Ledger) -> Iterator[_Event]:
     """Yield the requests that bear on delivery or have failed. A consumer's routine polling is left out."""
     faults = {injection.point: injection.fault for injection in case}
     apis = set(DELIVERY_APIS).difference(READ_APIS).union(point.api for point in faults)
-    points = number_requests(run.requests)
-    for attempt in run.attempts:
+    points = number_requests(ledger.requests)
+    for attempt in ledger.attempts:
         for request, point in zip(attempt.requests, points, strict=False):
             outcome = _describe_outcome(request)
             text = f"{point} at broker {request.node_id}: {outcome}"
@@ -66,6 +66,8 @@ def _list_events(case: Case, run: ApplicationRun) -> Iterator[_Event]:
             elif request.api in apis or _has_error(request):
                 yield _Event(text)
         yield _Event(f"the application {_describe_end(attempt)}", is_end=True)
+        if ledger.before_rerun is not None and attempt is ledger.before_rerun.attempts[-1]:
+            yield _Event("input is still unread, so it runs once more without faults", is_end=True)
 
 
 def _has_error(request: ReceivedRequest) -> bool:

@@ -12,12 +12,16 @@ from kafkaproto.event_loops import unwrap_exception_group
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.embedded.cluster import AsyncMockCluster
 from mockcontroller.embedded.start import plan_of_any
-from mockcontroller.failure_points.case_runs import Progress, check_success, count_progress, run_case
+from mockcontroller.failure_points.case_runs import Progress, check_success, combine_runs, count_progress, needs_run
 from mockcontroller.failure_points.client_under_test import ClientUnderTest, Command
-from mockcontroller.failure_points.delivery.application import Application, ApplicationRun, ApplicationRunner
-from mockcontroller.failure_points.delivery.cases import check_fault_names, remove_crash_delays, select_cases
-from mockcontroller.failure_points.delivery.judge import DeliveryJudge
-from mockcontroller.failure_points.points import Case, format_case, number_requests, sample_pairs
+from mockcontroller.failure_points.delivery.application import Application, ApplicationRunner
+from mockcontroller.failure_points.delivery.baseline import Baseline
+from mockcontroller.failure_points.delivery.cases import CaseSelection, check_fault_names, select_cases
+from mockcontroller.failure_points.delivery.judge import judge_run, needs_rerun
+from mockcontroller.failure_points.delivery.ledger import Ledger
+from mockcontroller.failure_points.delivery.summary import Summary
+from mockcontroller.failure_points.delivery.triggers import Hold, get_crash_delay
+from mockcontroller.failure_points.points import Case, format_case, sample_pairs
 from mockcontroller.failure_points.report import Outcome, Report, Result
 from mockcontroller.node.errors import ClusterStateError, RealBrokerError
 from mockcontroller.options.table import check
@@ -36,6 +40,8 @@ _BROKER_PROPERTIES = (
     "share.coordinator.state.topic.num.partitions=1",
     "group.initial.rebalance.delay.ms=0",
 )
+_HEARTBEAT_INTERVAL_MS = 500
+"""A member of a consumer or share group learns its assignment from a heartbeat, by default only every 5 s."""
 
 
 async def run_delivery_trial(
@@ -59,7 +65,10 @@ async def run_delivery_trial(
     async with trio.open_nursery() as nursery:
         mock = AsyncMockCluster(plan)
         await mock.start_in(nursery)
-        report = await _Trial(application, mock, report_progress).run(plan, replica_count)
+        runner = ApplicationRunner(application, mock)
+        await runner.prepare()
+        trial = await Trial.begin(runner, settings)
+        report = await trial.run(plan, replica_count, report_progress)
         nursery.cancel_scope.cancel()
     return report._replace(seconds=trio.current_time() - start_time)
 
@@ -77,80 +86,101 @@ def _add_defaults(options: Mapping[str, Any]) -> dict[str, Any]:
         "proxy_brokers": True,
     }
     # A later value of a property replaces an earlier one.
-    completed = {**defaults, **options, "real_broker_property": [*_BROKER_PROPERTIES, *properties]}
+    all_properties = [*_BROKER_PROPERTIES, *_list_heartbeat_properties(properties), *properties]
+    completed = {**defaults, **options, "real_broker_property": all_properties}
     if completed["default_replication_factor"] > options["real_brokers"]:
         raise OptionError("--default-replication-factor: must not be above --real-brokers")
     return completed
 
 
-class _Trial:
-    """The baseline and all cases of one application."""
+def _list_heartbeat_properties(user_properties: Sequence[str]) -> Iterator[str]:
+    for prefix in ("group.consumer", "group.share"):
+        minimum = f"{prefix}.min.heartbeat.interval.ms"
+        # A broker would not start with our interval below the user's minimum.
+        if not any(minimum in entry for entry in user_properties):
+            yield f"{minimum}={_HEARTBEAT_INTERVAL_MS}"
+            yield f"{prefix}.heartbeat.interval.ms={_HEARTBEAT_INTERVAL_MS}"
 
-    def __init__(
-        self, application: Application, mock: AsyncMockCluster, report_progress: Callable[[Progress], None]
-    ) -> None:
-        self._application = application
-        self._settings = application.settings
-        self._runner = ApplicationRunner(application, mock)
-        self._report_progress = report_progress
 
-    async def run(self, plan: Plan, replica_count: int) -> Report:
+class Trial:
+    """The baseline and all cases of one application. Create it with `begin`."""
+
+    def __init__(self, runner: ApplicationRunner, baseline: Baseline) -> None:
+        self._runner = runner
+        self._baseline = baseline
+        self._settings = baseline.settings
+        self._summary = Summary(baseline)
+
+    @classmethod
+    async def begin(cls, runner: ApplicationRunner, settings: Settings) -> Trial:
+        """Run the application twice without faults. Raises `BaselineFailedError` if it fails."""
+        first = await _run_without_faults(runner)
+        second = await _run_without_faults(runner)
+        return cls(runner, Baseline(first, second, settings))
+
+    async def run(self, plan: Plan, replica_count: int, report_progress: Callable[[Progress], None]) -> Report:
         """Return the report, without its time. If the cluster fails, it has the cases that have run until then."""
-        settings = self._settings
-        await self._runner.prepare()
-        baseline = [await self._run_without_faults(), await self._run_without_faults()]
-        judge = DeliveryJudge(
-            *baseline, exactly_once=settings.exactly_once, has_output_topic=self._application.has_output_topic
-        )
-        cases, warnings = select_cases(settings.faults, [run.requests for run in baseline], plan, replica_count)
-        cases += sample_pairs(cases, settings.pairs, plan.seed)
+        ledgers = self._baseline.ledgers
+        without_faults = combine_runs([self._judge((), ledger) for ledger in ledgers])
+        if not without_faults.right:
+            # An output that lacks records is no reference for the cases.
+            return self._summary.build_report([without_faults], CaseSelection(cases=[], warnings=[]))
+        self._baseline.check()
+        selection = select_cases(self._settings.faults, [ledger.requests for ledger in ledgers], plan, replica_count)
+        cases = selection.cases
+        cases.extend(sample_pairs(cases, self._settings.pairs, plan.seed))
 
         results: list[Result] = []
         error = None
-        self._report_progress(count_progress(results, len(cases)))
-        for case in cases:
+        report_progress(count_progress(results, len(cases)))
+        for number, case in enumerate(cases, start=1):
+            runs: list[Result] = []
             try:
-                run_once = partial(self._run_case_once, case, judge)
-                # Each further run of a case that hangs would take the whole timeout again.
-                results.append(await run_case(run_once, settings.repeat, slow_outcomes=[Outcome.HUNG]))
+                await self._run_case(case, runs)
             except (ClusterStateError, RealBrokerError, TimeoutError) as failure:
-                error = f"the cluster failed in case {len(results) + 1} of {len(cases)}, {format_case(case)}: {failure}"
+                error = f"the cluster failed in case {number} of {len(cases)}, {format_case(case)}: {failure}"
+            if runs:
+                results.append(combine_runs(runs))
+            if error is not None:
                 break
-            self._report_progress(count_progress(results, len(cases)))
-        if error is None and not any(result.is_counted for result in results):
-            error = "no fault triggered, so nothing was tested"
+            report_progress(count_progress(results, len(cases)))
+        return self._summary.build_report(results, selection, error)
 
-        warnings += [
-            f"{result.name} is not counted since it did not trigger, but the run failed or its output differed"
-            for result in results
-            if result.is_unexplained
-        ]
-        return Report(
-            points=list(number_requests(baseline[0].requests)),
-            results=results,
-            seconds=0.0,
-            record_count=len(judge.expected),
-            warnings=[*judge.list_warnings(), *warnings, *self._warn_of_short_timeout(baseline, results)],
-            error=error,
-        )
+    async def _run_case(self, case: Case, runs: list[Result]) -> None:
+        """Append the result of each run at once, so that a later failure of the cluster cannot discard a wrong one."""
+        # Each further run of a case that hangs would take the whole timeout again.
+        while needs_run(runs, self._settings.repeat, slow_outcomes=[Outcome.HUNG]):
+            runs.append(await self._run_case_once(case))
 
-    async def _run_without_faults(self) -> ApplicationRun:
-        run = await self._runner.run()
-        reminder = "the command must end by itself, but " if run.result.exit is None else ""
-        check_success(run.result, f"{reminder}without any fault it")
-        return run
+    async def _run_case_once(self, case: Case) -> Result:
+        """Run and judge a case. If it passes although the hold before its crash was cut short, try another hold."""
+        results = []
+        hold: Hold | None = Hold.UNTIL_COMMIT
+        while hold is not None:
+            with unwrap_exception_group():
+                ledger = await self._runner.run(case, hold, partial(needs_rerun, case, baseline=self._baseline))
+            results.append(self._judge(case, ledger))
+            hold = _choose_next_hold(case, hold, ledger) if results[-1].right else None
+        return combine_runs(results)
 
-    async def _run_case_once(self, case: Case, judge: DeliveryJudge) -> Result:
-        with unwrap_exception_group():
-            run = await self._runner.run(case)
-            prompt_case = remove_crash_delays(case)
-            if not run.all_triggered and prompt_case != case:
-                # The application may have given up the delayed request, and ended before its crash.
-                run = await self._runner.run(prompt_case)
-        return judge.judge(case, run)
+    def _judge(self, case: Case, ledger: Ledger) -> Result:
+        verdict = judge_run(case, ledger, self._baseline)
+        self._summary.add_run(case, ledger, verdict.remarks)
+        return verdict.result
 
-    def _warn_of_short_timeout(self, baseline: Sequence[ApplicationRun], results: Sequence[Result]) -> Iterator[str]:
-        clean_seconds = max(run.seconds for run in baseline)
-        has_hung = any(result.outcome is Outcome.HUNG for result in results)
-        if has_hung and 2 * clean_seconds > self._settings.timeout:
-            yield f"a run without faults takes {clean_seconds:.0f} s, so hung may only mean slow; raise --timeout"
+
+async def _run_without_faults(runner: ApplicationRunner) -> Ledger:
+    ledger = await runner.run()
+    reminder = "the command must end by itself, but " if ledger.result.exit is None else ""
+    check_success(ledger.result, f"{reminder}without any fault it")
+    return ledger
+
+
+def _choose_next_hold(case: Case, hold: Hold, ledger: Ledger) -> Hold | None:
+    if ledger.faults.has_shortened_hold:
+        # That commit did no harm, as in an application that filters. A later one still can.
+        return Hold.WHOLE_DELAY
+    if hold is not Hold.NONE and not ledger.all_triggered and any(map(get_crash_delay, case)):
+        # The application may have given up the held request, and ended before its crash.
+        return Hold.NONE
+    return None

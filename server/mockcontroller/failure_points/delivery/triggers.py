@@ -1,17 +1,30 @@
-"""Injects the faults of a case, and carries out those that the mock has no action for: moves and crashes."""
+"""Injects the faults of a case, and carries out those that the mock has no action for, such as moves and crashes."""
 
 from __future__ import annotations
 
+import enum
 import math
-from collections.abc import Iterator
+from collections.abc import Awaitable, Callable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import trio
 
 from kafkaproto.constants import COORDINATOR_TOPICS, OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 from mockcontroller.failure_points.broker_apis import GROUP_APIS, TRANSACTION_APIS
-from mockcontroller.failure_points.points import BROKER_CRASH, CRASH_AFTER, CRASH_BEFORE, MOVE, Case, Injection
+from mockcontroller.failure_points.delivery.direct_client import POLL_S
+from mockcontroller.failure_points.delivery.ledger import FaultLog
+from mockcontroller.failure_points.delivery.traffic import Traffic, list_written_partitions
+from mockcontroller.failure_points.points import (
+    BROKER_CRASH,
+    CRASH_AFTER,
+    CRASH_BEFORE,
+    MOVE,
+    REBALANCE,
+    REJECTED_WRITE,
+    Case,
+    Injection,
+)
 from mockcontroller.faults.fault import Fault
 from mockcontroller.node.errors import ClusterStateError
 
@@ -23,13 +36,27 @@ _DROPS = {CRASH_BEFORE: "before", CRASH_AFTER: "after"}
 """For each crash, the ``drop`` that decides whether the broker gets the request."""
 
 
+class Hold(enum.Enum):
+    """How long a crash with a delay holds its request."""
+
+    UNTIL_COMMIT = enum.auto()
+    """Until a commit seems to cover the held write, or at most for the delay."""
+    WHOLE_DELAY = enum.auto()
+    NONE = enum.auto()
+
+
+def get_crash_delay(injection: Injection) -> float:
+    """Return the seconds for which a crash holds its request, or 0 for any other fault."""
+    return float(injection.words.get("delay", 0)) if injection.action == CRASH_BEFORE else 0.0
+
+
 class _HoldingFault(Fault):
     """Holds a request, and tells which one."""
 
     request: ReceivedRequest
 
-    def __init__(self, injection: Injection) -> None:
-        super().__init__({**injection.words, "hold": True})
+    def __init__(self, words: Mapping[str, Any]) -> None:
+        super().__init__({**words, "hold": True})
         self.triggered = trio.Event()
 
     def matches(self, request: ReceivedRequest) -> bool:
@@ -43,35 +70,47 @@ class _HoldingFault(Fault):
 
 
 class CaseFaults:
-    """The faults of one run. ``timeout`` is the time in seconds after which an attempt counts as hung."""
+    """The faults of one run. ``timeout`` is the time in seconds after which an attempt counts as hung.
 
-    def __init__(self, cluster: Cluster, case: Case, timeout: float) -> None:
+    ``leave_groups`` removes the running process from its groups, and returns whether it was in any.
+    """
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        case: Case,
+        *,
+        timeout: float,
+        hold: Hold,
+        traffic: Traffic,
+        leave_groups: Callable[[], Awaitable[bool]],
+    ) -> None:
         self._cluster = cluster
         self._case = case
         # The time for which a crash is delayed is not the application's.
-        self._timeout = timeout + sum(crash.words.get("delay", 0) for crash in case if crash.fault in _DROPS)
+        self._timeout = timeout + sum(map(get_crash_delay, case))
+        self._hold = hold
+        self._traffic = traffic
+        self._leave_groups = leave_groups
         self._faults: list[Fault] = []
         self._attempt_scope = trio.CancelScope()
+        self._attempt_end = trio.Event()
         self._cluster_lock = trio.Lock()
         """Held while a fault changes the cluster."""
         self.has_crashed = False
         """Whether a fault has killed the current attempt."""
         self._obstacles: list[str] = []
+        self._has_shortened_hold = False
 
     @property
-    def all_triggered(self) -> bool:
-        """Whether each fault has triggered without an obstacle. A crash may still have come after the process's end."""
-        return all(fault.hits for fault in self._faults) and not self.obstacles
-
-    @property
-    def crash_count(self) -> int:
-        """The number of crashes in the case."""
-        return sum(injection.fault in _DROPS for injection in self._case)
-
-    @property
-    def obstacles(self) -> list[str]:
-        """The reasons why faults that triggered had no effect."""
-        return [*self._obstacles, *(fault.failure for fault in self._faults if fault.failure)]
+    def log(self) -> FaultLog:
+        """What has become of the faults."""
+        return FaultLog(
+            all_matched=all(fault.hits for fault in self._faults),
+            crash_count=sum(injection.action in _DROPS for injection in self._case),
+            obstacles=[*self._obstacles, *(fault.failure for fault in self._faults if fault.failure)],
+            has_shortened_hold=self._has_shortened_hold,
+        )
 
     @contextmanager
     def inject(self, nursery: trio.Nursery) -> Iterator[None]:
@@ -85,11 +124,18 @@ class CaseFaults:
             for fault in self._faults:
                 fault.remove()
 
-    def begin_attempt(self) -> trio.CancelScope:
-        """Return the scope of the next process, which a crash or the timeout cancels."""
+    @contextmanager
+    def watch_attempt(self) -> Iterator[trio.CancelScope]:
+        """Yield the scope for the process that runs during the block, which a crash or the timeout cancels."""
         self.has_crashed = False
         self._attempt_scope = trio.CancelScope(relative_deadline=self._timeout)
-        return self._attempt_scope
+        self._attempt_end = trio.Event()
+        self._traffic.begin_attempt()
+        try:
+            yield self._attempt_scope
+        finally:
+            self._traffic.end_attempt()
+            self._attempt_end.set()
 
     async def wait_for_recovery(self) -> None:
         """Wait until a move has ended, and a crashed broker is back."""
@@ -97,15 +143,59 @@ class CaseFaults:
             pass
 
     def _build_fault(self, injection: Injection, nursery: trio.Nursery) -> Fault:
-        if injection.fault in _DROPS:
-            fault = Fault({**injection.words, "drop": _DROPS[injection.fault]})
-            fault.on_response = self._crash
-            return fault
-        if injection.fault in (MOVE, BROKER_CRASH):
-            holding_fault = _HoldingFault(injection)
-            nursery.start_soon(self._change_cluster, injection.fault, holding_fault)
+        action = injection.action
+        if action in _DROPS:
+            return self._build_crash(injection, nursery)
+        if action in (MOVE, BROKER_CRASH, REBALANCE):
+            holding_fault = _HoldingFault(injection.words)
+            nursery.start_soon(self._change_cluster, action, holding_fault)
             return holding_fault
+        if action == REJECTED_WRITE:
+            return Fault({**injection.words, "error": "TOPIC_AUTHORIZATION_FAILED"})
         return Fault(injection.words)
+
+    def _build_crash(self, injection: Injection, nursery: trio.Nursery) -> Fault:
+        words = {**injection.words, "delay": 0, "drop": _DROPS[injection.action]}
+        seconds = get_crash_delay(injection)
+        if seconds and self._hold is not Hold.NONE:
+            holding_fault = _HoldingFault(words)
+            nursery.start_soon(self._crash_after_hold, holding_fault, seconds)
+            return holding_fault
+        fault = Fault(words)
+        fault.on_response = self._crash
+        return fault
+
+    async def _crash_after_hold(self, fault: _HoldingFault, seconds: float) -> None:
+        """Kill the process that waits for a held request. The request is discarded, even if the process exits first."""
+        await fault.triggered.wait()
+        attempt_end = self._attempt_end
+        ends_at_commit = self._hold is Hold.UNTIL_COMMIT and fault.request.api == "Produce"
+        with self._hold_retries(fault.request):
+            with trio.move_on_after(seconds):
+                while not attempt_end.is_set():
+                    if ends_at_commit and self._traffic.has_early_commit:
+                        self._has_shortened_hold = True
+                        break
+                    await trio.sleep(POLL_S)
+            if not attempt_end.is_set():
+                self._crash()
+            await attempt_end.wait()
+        fault.release()
+
+    @contextmanager
+    def _hold_retries(self, held: ReceivedRequest) -> Iterator[None]:
+        """Hold further writes to a held write's partitions, or a client with a short timeout would get past it."""
+        partitions = list_written_partitions(held.body) if held.api == "Produce" else set()
+
+        def is_retry(request: ReceivedRequest) -> bool:
+            return bool(partitions & list_written_partitions(request.body))
+
+        fault = Fault({"api": "Produce", "where": is_retry, "times": None, "hold": True, "drop": "before"})
+        self._cluster.faults.add(fault)
+        try:
+            yield
+        finally:
+            fault.remove()
 
     def _crash(self) -> None:
         # The proxy runs in this event loop, so the process dies before it can react to its closed connection.
@@ -119,6 +209,10 @@ class CaseFaults:
             self._attempt_scope.deadline = math.inf
             if name == MOVE:
                 await self._move(fault.request)
+                fault.release()
+            elif name == REBALANCE:
+                if not await self._leave_groups():
+                    self._obstacles.append("the application is in no group at that request")
                 fault.release()
             else:
                 await self._cluster.kill(fault.request.node_id)

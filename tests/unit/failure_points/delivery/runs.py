@@ -1,10 +1,16 @@
-"""Builds the observations of an application's run, so that its verdict can be tested without brokers."""
+"""Builds the ledger of an application's run, so that its verdict can be tested without brokers."""
+
+import uuid
 
 from kafkaproto import messages
 from mockcontroller.exchange.received import Completion, ReceivedRequest
-from mockcontroller.failure_points.client_under_test import ClientResult
-from mockcontroller.failure_points.delivery.application import ApplicationRun, Attempt
+from mockcontroller.failure_points.client_under_test import INPUT_TOPIC, OUTPUT_TOPIC, ClientResult
+from mockcontroller.failure_points.delivery.baseline import Baseline
+from mockcontroller.failure_points.delivery.ledger import Attempt, Entry, FaultLog, Ledger, TopicLog, Write, WriteState
 from mockcontroller.failure_points.points import BaselineRequest, Point, build_cases
+from mockcontroller.failure_points.settings import Settings
+
+TOPIC_ID = uuid.UUID(int=7)
 
 
 def build_request(api, outcome="NONE", **fields):
@@ -20,18 +26,58 @@ def build_request(api, outcome="NONE", **fields):
     )
 
 
-def build_attempt(*requests, exit_code=0, has_crashed=False):
+def build_attempt(*requests, exit_code=0, has_crashed=False, output=""):
     """Each request is an API's name, or the result of `build_request`."""
     received = [build_request(request) if isinstance(request, str) else request for request in requests]
-    return Attempt(ClientResult(None if has_crashed else exit_code), has_crashed, received)
+    return Attempt(ClientResult(None if has_crashed else exit_code, output), has_crashed, received)
 
 
-def build_run(records, *attempts, all_triggered=True):
-    """Each character of ``records`` is a record."""
-    return ApplicationRun(attempts, list(records), all_triggered, obstacles=[], seconds=1.0)
+def build_entries(values, *, key=None, partition=0, first_offset=0):
+    """Each element of ``values``, or each of its characters, is a record."""
+    return [
+        Entry(value, key, value.encode(), partition=partition, offset=offset)
+        for offset, value in enumerate(values, first_offset)
+    ]
+
+
+def build_log(values, *, start_offset=0, gaps=(), topic_id=TOPIC_ID):
+    entries = [entry for entry in build_entries(values) if entry.offset >= start_offset and entry.offset not in gaps]
+    return TopicLog(topic_id, entries, {0: start_offset}, {(0, offset) for offset in gaps})
+
+
+def build_write(values, state=WriteState.ACKNOWLEDGED, *, offset=0, topic=OUTPUT_TOPIC, nth=1, attempt=0):
+    return Write(topic, TOPIC_ID, build_entries(values, first_offset=offset), state, nth, attempt)
+
+
+def build_run(records, *attempts, inputs="", committed_count=None, topics=None, prints=False, **fields):
+    """Return a ledger with the output ``records``. It has fetched all ``inputs``, and by default committed them."""
+    contents = {INPUT_TOPIC: inputs, **({} if prints else {OUTPUT_TOPIC: records}), **(topics or {})}
+    positions = [entry.position for entry in build_entries(inputs)]
+    defaults = {
+        "faults": FaultLog(),
+        "seconds": 1.0,
+        "fetched": {INPUT_TOPIC: positions},
+        "writes": [build_write(values, topic=topic) for topic, values in (topics or {}).items()],
+        "committed": {INPUT_TOPIC: positions[:committed_count]},
+        "logs": {name: log if isinstance(log, TopicLog) else build_log(log) for name, log in contents.items()},
+        "unreadable": {},
+        "lines": build_entries(records) if prints else None,
+    }
+    writes = [*defaults["writes"], *fields.pop("writes", ())]
+    return Ledger(attempts or [RELAY], **{**defaults, **fields, "writes": writes})
+
+
+def build_baseline(ledger, second=None, **settings):
+    return Baseline(ledger, second or ledger, Settings(**settings))
 
 
 def build_case(name):
     api, _, nth = name.partition("@")[2].partition("#")
     (case,) = build_cases(name, [BaselineRequest(Point(api, int(nth)), refusal=None, at_broker=True)])
     return case
+
+
+RELAY = build_attempt("Fetch", "OffsetCommit", "Produce")
+PRODUCER = build_attempt("Produce")
+CRASHED = build_attempt("Produce", has_crashed=True)
+UNTRIGGERED = FaultLog(all_matched=False)

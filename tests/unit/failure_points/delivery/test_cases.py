@@ -22,6 +22,7 @@ def test_default_faults_go_only_to_apis_that_matter_for_delivery():
     names, warnings = select(None, ["ApiVersions", "Metadata", "JoinGroup", "Produce"])
 
     faults = ["drop=before", "drop=after", "error=NOT_LEADER_OR_FOLLOWER", "move", "crash=before", "crash=after"]
+    faults += ["rejected-write", "rebalance"]
     assert names == [f"{fault}@Produce#1" for fault in faults]
     assert warnings == []
 
@@ -57,7 +58,7 @@ def test_only_a_transactional_producer_has_a_coordinator(transactional_id, fault
 def test_single_replica_omits_moves_with_a_warning():
     names, (warning,) = select(None, ["Produce"], replica_count=1)
 
-    assert len(names) == 5
+    assert len(names) == 6
     assert "move@Produce#1" not in names
     assert "--real-brokers 2" in warning
 
@@ -72,11 +73,51 @@ def test_pair_may_crash_the_application_at_a_retry():
     ("apis", "delays"),
     [
         pytest.param(["Fetch", "Produce", "OffsetCommit"], [6.0, 0], id="commit at the end"),
-        pytest.param(["Fetch", "OffsetCommit", "Produce"], [0, 0], id="earlier commit"),
+        pytest.param(["Fetch", "OffsetCommit", "Produce"], [6.0, 0], id="earlier commit"),
+        pytest.param(["JoinGroup", "Produce"], [6.0, 0], id="exit before the first auto-commit"),
+        pytest.param(["JoinGroup", "Produce", "TxnOffsetCommit"], [0, 0], id="transaction"),
+        pytest.param(["Produce", "TxnOffsetCommit", "OffsetCommit"], [6.0, 0], id="commit beside a transaction"),
         pytest.param(["Produce"], [0, 0], id="no commit"),
     ],
 )
-def test_crash_before_a_write_waits_for_an_auto_commit_that_the_baseline_did_not_reach(apis, delays):
+def test_crash_before_a_write_waits_for_any_commit_outside_a_transaction(apis, delays):
     cases, _ = select_cases("crash@Produce", [build_attempt(*apis).requests], PLAN, replica_count=2)
 
     assert [injection.words.get("delay", 0) for (injection,) in cases] == delays
+
+
+@pytest.mark.parametrize("seconds", [0, 12.5])
+def test_user_sets_the_delay_of_a_crash(seconds):
+    name = f"crash=before delay={seconds}@Produce#1"
+
+    (case,), _ = select_cases(name, [build_attempt("Produce", "OffsetCommit").requests], PLAN, replica_count=2)
+
+    assert (format_case(case), case[0].words["delay"]) == (name, seconds)
+
+
+@pytest.mark.parametrize("api", ["Produce", "OffsetCommit", "EndTxn"])
+def test_last_write_and_commit_get_the_faults_too(api):
+    names, _ = select("drop=before", [api] * 7, [api] * 6)
+
+    assert names == [f"drop=before@{api}#{nth}" for nth in (1, 4, 6)]
+
+
+def test_transaction_gets_an_abortable_error():
+    names, _ = select(None, ["Produce", "TxnOffsetCommit", "EndTxn"])
+
+    assert [name for name in names if "ILLEGAL_GENERATION" in name] == ["error=ILLEGAL_GENERATION@TxnOffsetCommit#1"]
+
+
+@pytest.mark.parametrize("api", ["ShareFetch", "ShareAcknowledge"])
+def test_share_consumer_gets_errors_and_moves_of_the_leader(api):
+    names, _ = select(None, [api])
+
+    assert {f"error=NOT_LEADER_OR_FOLLOWER@{api}#1", f"move@{api}#1"} <= set(names)
+
+
+def test_pair_rejects_only_writes():
+    cases, _ = select_cases(None, [build_attempt("Fetch", "Produce").requests], PLAN, replica_count=2)
+
+    injections = [injection for pair in sample_pairs(cases, 1000, seed=1) for injection in pair]
+
+    assert {injection.point.api for injection in injections if injection.fault == "rejected-write"} == {"Produce"}

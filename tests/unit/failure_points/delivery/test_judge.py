@@ -2,23 +2,25 @@
 
 import pytest
 
-from mockcontroller.failure_points.case_runs import BaselineFailedError
-from mockcontroller.failure_points.delivery.judge import DeliveryJudge
+from mockcontroller.failure_points.delivery.judge import judge_run
+from mockcontroller.failure_points.delivery.ledger import FaultLog, WriteState
 
-from .runs import build_attempt, build_case, build_request, build_run
+from .runs import (
+    CRASHED,
+    PRODUCER,
+    RELAY,
+    UNTRIGGERED,
+    build_attempt,
+    build_baseline,
+    build_case,
+    build_request,
+    build_run,
+    build_write,
+)
 
-RELAY = build_attempt("Fetch", "OffsetCommit", "Produce")
-PRODUCER = build_attempt("Produce")
-CRASHED = build_attempt("Produce", has_crashed=True)
 
-
-def build_judge(baseline=RELAY, *, expected="abc", exactly_once=False, has_output_topic=True):
-    run = build_run(expected, baseline)
-    return DeliveryJudge(run, run, exactly_once=exactly_once, has_output_topic=has_output_topic)
-
-
-def judge(run, case="drop=after@Produce#1", **options):
-    return build_judge(**options).judge(build_case(case), run)
+def judge(run, case="drop=after@Produce#1", *, baseline=RELAY, expected="abc", **settings):
+    return judge_run(build_case(case), run, build_baseline(build_run(expected, baseline), **settings)).result
 
 
 @pytest.mark.parametrize(
@@ -53,7 +55,6 @@ def test_records_after_a_hang_are_missing_and_not_lost():
 
 def test_one_of_two_equal_records_can_be_lost():
     assert judge(build_run("ab", RELAY), expected="aab").difference == ["1 lost: a"]
-    assert "1 of the 3 compared records" in next(build_judge(expected="aab").list_warnings())
 
 
 @pytest.mark.parametrize(
@@ -78,19 +79,51 @@ def test_failing_is_right_only_under_a_fault_that_never_ends(fault, is_right):
     assert judge(run, f"{fault}@Produce#1").right == is_right
 
 
-def test_fault_that_did_not_trigger_is_not_counted():
-    result = judge(build_run("abc", RELAY, all_triggered=False))
+@pytest.mark.parametrize(
+    ("faults", "attempts", "outcome"),
+    [
+        pytest.param(UNTRIGGERED, [RELAY], "not-met", id="the request was not sent"),
+        pytest.param(FaultLog(obstacles=["no leader"]), [RELAY], "not-met", id="no effect"),
+        pytest.param(FaultLog(crash_count=1), [RELAY], "not-met", id="exit before the crash"),
+        pytest.param(FaultLog(crash_count=2), [CRASHED, RELAY], "not-met", id="exit before the second crash"),
+        pytest.param(FaultLog(crash_count=1), [CRASHED, RELAY], "same", id="crash"),
+    ],
+)
+def test_right_run_counts_only_if_its_faults_took_effect(faults, attempts, outcome):
+    result = judge(build_run("abc", *attempts, faults=faults))
 
-    assert (result.outcome.value, result.is_counted) == ("not-met", False)
+    assert (result.outcome.value, result.is_counted, result.is_unexplained) == (outcome, outcome == "same", False)
 
 
 @pytest.mark.parametrize(
-    ("records", "exit_code", "is_unexplained"), [("abc", 0, False), ("a", 0, True), ("abc", None, True)]
+    ("records", "exit_code", "shown"), [("a", 0, "lost 1/1"), ("abc", None, "hung 1/1"), ("abc", 1, "failed 1/1")]
 )
-def test_loss_or_hang_without_a_triggered_fault_is_noticed(records, exit_code, is_unexplained):
-    run = build_run(records, build_attempt("Produce", exit_code=exit_code), all_triggered=False)
+def test_wrong_run_counts_although_its_fault_did_not_trigger(records, exit_code, shown):
+    run = build_run(records, build_attempt("Produce", exit_code=exit_code), faults=UNTRIGGERED)
 
-    assert judge(run).is_unexplained == is_unexplained
+    result = judge(run, "drop=before times=always@Produce#9")
+
+    assert (result.shown, result.is_counted, result.is_unexplained) == (shown, True, True)
+
+
+@pytest.mark.parametrize(
+    ("attempt", "faults", "is_right"),
+    [(PRODUCER, None, True), (PRODUCER, "rejected-write", False), (RELAY, None, False)],
+)
+def test_rejected_write_is_only_a_warning_for_a_command_without_input_unless_it_is_named(attempt, faults, is_right):
+    run = build_run("bc", attempt, writes=[build_write("a", WriteState.UNACKNOWLEDGED)])
+    baseline = build_baseline(build_run("abc", attempt), faults=faults)
+
+    result, remarks = judge_run(build_case("rejected-write@Produce#1"), run, baseline)
+
+    assert (result.outcome.value, result.right) == ("lost", is_right)
+    assert ["--faults rejected-write" in remark.detail for remark in remarks] == [True] * is_right
+
+
+def test_rejected_write_does_not_excuse_the_loss_of_an_acknowledged_record():
+    run = build_run("c", PRODUCER, writes=[build_write("a", WriteState.UNACKNOWLEDGED), build_write("b")])
+
+    assert not judge(run, "rejected-write@Produce#1", baseline=PRODUCER).right
 
 
 @pytest.mark.parametrize(
@@ -127,36 +160,3 @@ def test_timeline_has_the_requests_around_the_fault_and_each_exit():
         "…",
         "the application exits with 0",
     ]
-
-
-@pytest.mark.parametrize(("acks", "count"), [(0, 1), (1, 1), (-1, 0)])
-def test_report_warns_of_acks_below_all(acks, count):
-    warnings = list(build_judge(build_attempt(build_request("Produce", acks=acks))).list_warnings())
-
-    assert [f"acks={acks}" in warning for warning in warnings] == [True] * count
-
-
-@pytest.mark.parametrize(
-    ("first", "second", "has_output_topic", "message"),
-    [
-        ("", "", True, "no record to {output_topic}; .* auto.offset.reset=earliest"),
-        ("", "", False, "prints no line"),
-        ("ab", "ac", True, "only the first has b; only the second has c.* --compare key"),
-        ("a", "aa", False, "only the first has nothing; only the second has a.* --compare-pattern"),
-        ("", "a", True, "different output"),
-    ],
-)
-def test_baseline_without_repeatable_output_is_rejected(first, second, has_output_topic, message):
-    with pytest.raises(BaselineFailedError, match=message):
-        DeliveryJudge(
-            build_run(first, RELAY), build_run(second, RELAY), exactly_once=False, has_output_topic=has_output_topic
-        )
-
-
-@pytest.mark.parametrize(("commit_count", "warning_count"), [(0, 0), (1, 1), (2, 0)])
-def test_report_warns_of_a_consumer_that_commits_only_once(commit_count, warning_count):
-    consumer = build_attempt("Fetch", *["OffsetCommit"] * commit_count)
-
-    warnings = build_judge(consumer, has_output_topic=False).list_warnings()
-
-    assert ["auto.commit.interval.ms" in warning for warning in warnings] == [True] * warning_count

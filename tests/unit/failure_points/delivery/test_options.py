@@ -9,7 +9,12 @@ import pytest
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import every_fault
 from mockcontroller.command.every_fault import build_parser
+from mockcontroller.failure_points.client_under_test import Command
+from mockcontroller.failure_points.delivery.application import Application
 from mockcontroller.failure_points.rerun_commands import format_arguments
+from mockcontroller.failure_points.settings import Settings
+
+from .runs import build_case
 
 CONSUMER = ["consume", "{bootstrap_server}", "{input_topic}"]
 
@@ -22,6 +27,18 @@ CONSUMER = ["consume", "{bootstrap_server}", "{input_topic}"]
         ({"compare": "header"}, "--compare: must be"),
         ({"compare": "key"}, "--compare: requires {output_topic}"),
         ({"compare_pattern": "("}, "--compare-pattern: invalid regular expression"),
+        ({"ordered": True}, "--ordered: requires {output_topic}"),
+        ({"ordered": True, "compare": "key"}, "--ordered: with --compare key"),
+        ({"keys": 0}, "--keys: expected a number from 1 to 20"),
+        ({"keys": "3"}, "--keys: expected a number"),
+        ({"keys": 2, "input": __file__}, "with --input, use --key-separator"),
+        ({"key_separator": ":"}, "--key-separator requires --input"),
+        ({"key_separator": "", "input": __file__}, "--key-separator: expected at least one character"),
+        ({"key_separator": '"', "input": __file__}, "line 3 lacks the --key-separator"),
+        ({"faults": "crash=after delay=3"}, "crash=before delay=SECONDS"),
+        ({"faults": "crash=before delay=-1"}, "delay: expected a number of seconds"),
+        ({"faults": "rejected-write@Fetch"}, "applies only to Produce"),
+        ({"faults": "rebalance times=2"}, "rebalance takes no parameters"),
         ({"restarts": -1}, "--restarts: must not be below 0"),
         ({"input": "missing.txt"}, "--input missing.txt: No such file"),
         ({"input": os.devnull}, "has no records, and no --setup fills {input_topic}"),
@@ -55,7 +72,18 @@ def test_unusable_command_is_rejected(command, options, message):
 
 
 @pytest.mark.parametrize(
-    "options", [{"exactly_once": True}, {"input": "a"}, {"compare": "key"}, {"restarts": 0}, {"faults": "elect,crash"}]
+    "options",
+    [
+        {"exactly_once": True},
+        {"input": "a"},
+        {"compare": "key"},
+        {"restarts": 0},
+        {"faults": "elect,crash"},
+        {"ordered": True},
+        {"keys": 2},
+        {"faults": "crash=before delay=1"},
+        {"faults": "rebalance"},
+    ],
 )
 def test_options_for_records_require_real_brokers(options):
     with pytest.raises(OptionError, match="requires --real-brokers"):
@@ -77,3 +105,19 @@ def test_command_line_of_the_keywords_gives_the_same_options():
 
     as_text = {"input": "orders.txt", "setup": "feed 'two words'", "voters": "3000,3001"}
     assert {name: parsed[name] for name in keywords} == keywords | as_text
+
+
+@pytest.mark.parametrize(
+    ("name", "is_named", "restarts"),
+    [
+        ("drop=before@Produce#1", False, 0),
+        ("rejected-write@Produce#1", True, 1),
+        ("rebalance@Produce#1", False, 1),
+        ("error=ILLEGAL_GENERATION@TxnOffsetCommit#1", False, 1),
+        ("error=ILLEGAL_GENERATION@TxnOffsetCommit#1", True, 0),
+    ],
+)
+def test_fault_at_which_an_exit_is_right_gets_a_restart_in_any_case(name, is_named, restarts):
+    application = Application(Command(CONSUMER), None, Settings(faults=name if is_named else None, restarts=0))
+
+    assert application.count_restarts(build_case(name)) == restarts

@@ -4,22 +4,22 @@ from xml.etree import ElementTree
 
 import pytest
 
-from mockcontroller.failure_points.delivery.judge import DeliveryJudge
+from mockcontroller.failure_points.coverage import Coverage
+from mockcontroller.failure_points.delivery.judge import judge_run
 from mockcontroller.failure_points.junit import write_junit
 from mockcontroller.failure_points.page import write_page
 from mockcontroller.failure_points.redaction import Redactor
 from mockcontroller.failure_points.report import Report
 
-from .runs import build_attempt, build_case, build_run
+from .runs import build_attempt, build_baseline, build_case, build_run
 
 RELAY = build_attempt("Produce", "OffsetCommit")
 MARKUP = "<script>[red]"
 
 
 def build_report(*case_names, error=None):
-    baseline = build_run(["a", MARKUP], RELAY)
-    judge = DeliveryJudge(baseline, baseline, exactly_once=False, has_output_topic=True)
-    results = [judge.judge(build_case(name), build_run("a", RELAY)) for name in case_names]
+    baseline = build_baseline(build_run(["a", MARKUP], RELAY))
+    results = [judge_run(build_case(name), build_run("a", RELAY), baseline).result for name in case_names]
     commands = {result.name: f"repeat {result.name}" for result in results}
     return Report([], results, seconds=1.0, record_count=2, warnings=["a warning"], error=error, commands=commands)
 
@@ -86,3 +86,39 @@ def test_password_in_the_error_of_a_run_is_hidden():
     report = build_report(error="broker 1 has exited: wonderland")
 
     assert "wonderland" not in Redactor({"sasl_user": "alice=wonderland"}).report(report).error
+
+
+def test_password_in_a_warning_is_hidden():
+    report = build_report()._replace(warnings=["its last output was: wonderland"])
+
+    assert "wonderland" not in str(Redactor({"sasl_user": "alice=wonderland"}).report(report))
+
+
+def test_faults_that_reach_the_application_have_a_second_table():
+    names = (
+        "error=NOT_COORDINATOR@TxnOffsetCommit#1",
+        "error=ILLEGAL_GENERATION@TxnOffsetCommit#1",
+        "rebalance@Produce#1",
+    )
+
+    headings = [line.split()[1:] for line in str(build_report(*names)).splitlines() if line.startswith("request ")]
+
+    assert headings == [["error"], ["error=ILLEGAL_GENERATION", "rebalance"]]
+
+
+def test_each_report_says_what_it_covers(tmp_path):
+    coverage = Coverage(20, 19, 4, 2, ["{output_topic}"], other_topics=[MARKUP], not_tried=["move", "rebalance"])
+    report = build_report("drop=before@Produce#1")._replace(coverage=coverage)
+
+    write_page(report, tmp_path / "page.html", "relay", report.commands)
+    write_junit(report, tmp_path / "junit.xml", "relay")
+
+    lines = [
+        "covered: 20 input records, 19 fetched; 4 records acknowledged; 2 records in {output_topic}",
+        f"not judged: topic {MARKUP}",
+        "not tried: move; rebalance",
+    ]
+    assert str(report).splitlines()[-4:-1] == lines
+    assert ElementTree.parse(tmp_path / "junit.xml").find("system-out").text.splitlines()[1:] == lines
+    assert "not judged: topic &lt;script&gt;" in (tmp_path / "page.html").read_text("utf-8")
+    assert report.as_json()["coverage"]["other_topics"] == [MARKUP]

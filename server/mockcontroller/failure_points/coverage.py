@@ -1,0 +1,37 @@
+"""What the verdict on an application covers."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from kafkaupgrade.text.wording import format_count, format_names
+
+
+class Coverage(NamedTuple):
+    """The extent of a run with real brokers. The first four fields count the records of a run without faults."""
+
+    input: int
+    fetched: int
+    acknowledged: int
+    """The written records whose acknowledgement reached the application, in all topics."""
+    output: int
+    judged_topics: Sequence[str]
+    """The topics of the output. There is none if printed lines are judged."""
+    other_topics: Sequence[str]
+    """The other topics that any run has written to."""
+    not_tried: Sequence[str]
+
+    def describe(self) -> list[str]:
+        """Return the lines with which a report ends."""
+        parts = [f"{format_count(self.input, 'input record')}, {self.fetched} fetched" if self.input else "no input"]
+        if self.acknowledged:
+            parts.append(f"{format_count(self.acknowledged, 'record')} acknowledged")
+        if self.judged_topics:
+            parts.append(f"{format_count(self.output, 'record')} in {', '.join(self.judged_topics)}")
+        else:
+            parts.append(format_count(self.output, "printed line"))
+        lines = [f"covered: {'; '.join(parts)}"]
+        if self.other_topics:
+            lines.append(f"not judged: {format_names('topic', self.other_topics, limit=len(self.other_topics))}")
+        return [*lines, f"not tried: {'; '.join(self.not_tried)}"]

@@ -1,0 +1,114 @@
+"""Warns of the losses that the cases can miss, as far as a run without faults shows them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from kafkaupgrade.text.wording import format_count
+from mockcontroller.failure_points.delivery.cases import AUTO_COMMIT_WAIT_S
+from mockcontroller.failure_points.delivery.ledger import count_texts
+from mockcontroller.failure_points.delivery.topic_reader import READ_COMMITTED
+from mockcontroller.failure_points.delivery.topics import ACKS_ALL
+from mockcontroller.failure_points.delivery.value_search import ValueSearch
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.acknowledgements import Account
+    from mockcontroller.failure_points.delivery.baseline import Baseline
+    from mockcontroller.failure_points.delivery.ledger import Ledger
+
+_MIN_VISIBLE_SHARE = 0.25
+"""If less of the input shows in the output, most lost input records would change nothing there."""
+_SEARCHED_INPUT_COUNT = 100
+
+
+def list_baseline_warnings(baseline: Baseline) -> Iterator[str]:
+    """Yield a sentence for each warning."""
+    account = baseline.first
+    yield from _warn_of_writes(account)
+    yield from _warn_of_late_commit(account.ledger)
+    yield from _warn_of_output(account)
+    yield from _warn_of_input(account.ledger, exactly_once=baseline.settings.exactly_once)
+
+
+def _warn_of_writes(account: Account) -> Iterator[str]:
+    for acks in sorted(account.ledger.acks - {ACKS_ALL}):
+        yield (
+            f"the producer uses acks={acks}, so it can lose records when a leader crashes, even if no case shows "
+            "that; set acks=all"
+        )
+    if account.retried_count:
+        yield (
+            f"without any fault, the brokers took {format_count(account.retried_count, 'record')} for retries of equal "
+            "ones; if they were none, the producer repeats sequence numbers and loses records"
+        )
+    for topic in sorted({write.topic for write in account.ledger.writes} - account.ledger.unreadable.keys()):
+        unstored = count_texts(account.list_abandoned(topic)).keys() - count_texts(account.list_entries(topic)).keys()
+        if unstored:
+            yield (
+                f"without any fault, topic {topic} lacks {format_count(len(unstored), 'record')} whose write failed or "
+                "was aborted, and the application exits with 0; no case can show the loss of those"
+            )
+
+
+def _warn_of_late_commit(ledger: Ledger) -> Iterator[str]:
+    """Warn if offsets are committed only after all output, as by an auto-commit whose interval outlasts the input."""
+    apis = [request.api for request in ledger.requests]
+    if "OffsetCommit" not in apis:
+        return
+    problem = "offsets are committed only at the end, so the cases can miss a commit that comes too early"
+    if "Produce" not in apis:
+        if apis.count("OffsetCommit") == 1:
+            yield f"{problem}; with auto-commit, lower auto.commit.interval.ms or give more --input"
+    elif "Produce" not in apis[apis.index("OffsetCommit") :]:
+        yield (
+            f"{problem}; if it commits on a timer of {AUTO_COMMIT_WAIT_S:g} s or more, hold a write for longer with "
+            "--faults 'crash=before delay=SECONDS@Produce'"
+        )
+
+
+def _warn_of_output(account: Account) -> Iterator[str]:
+    output_count = len(account.output)
+    repeated_count = output_count - len(count_texts(account.output))
+    if repeated_count:
+        yield (
+            f"{repeated_count:,} of the {output_count:,} compared records equal an earlier one, so a duplicate can "
+            "hide a loss"
+        )
+    if _hardly_depends_on_input(account):
+        ledger = account.ledger
+        output = format_count(output_count, "record" if ledger.has_output_topic else "line")
+        yield (
+            f"the judged output hardly depends on the input, with {output} for "
+            f"{format_count(len(ledger.fetched_inputs), 'input record')}, so a loss can go unnoticed; if the results "
+            "go to a file or a database, print a line for each once it is stored there"
+        )
+
+
+def _hardly_depends_on_input(account: Account) -> bool:
+    inputs = account.ledger.fetched_inputs
+    if not inputs:
+        return False
+    if len(account.output) < _MIN_VISIBLE_SHARE * len(inputs):
+        return True
+    if account.ledger.has_output_topic or len(account.output) % len(inputs) == 0:
+        return False
+    # A banner may be long, but it does not quote the input.
+    lines = ValueSearch(account.output)
+    searched = inputs[:_SEARCHED_INPUT_COUNT]
+    return sum(entry.value in lines or entry.key in lines for entry in searched) < _MIN_VISIBLE_SHARE * len(searched)
+
+
+def _warn_of_input(ledger: Ledger, *, exactly_once: bool) -> Iterator[str]:
+    fetched_count = len(ledger.fetched_inputs)
+    if fetched_count < len(ledger.inputs):
+        yield (
+            f"without any fault, the application fetches only {fetched_count:,} of the {len(ledger.inputs):,} input "
+            "records, so the others are not judged"
+        )
+    fetches = [request.body for request in ledger.requests if request.api == "Fetch"]
+    if exactly_once and any(getattr(fetch, "isolation_level", None) != READ_COMMITTED for fetch in fetches):
+        yield (
+            "the input is read as read_uncommitted, so the application also processes the records of aborted "
+            "transactions, which no case shows; set isolation.level=read_committed"
+        )

@@ -1,0 +1,115 @@
+"""Accounts for the records of a run: which are lost, repeated, unexpected, out of order or in another topic."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, NamedTuple
+
+from kafkaupgrade.text.wording import format_count, format_names
+from mockcontroller.failure_points.client_under_test import OUTPUT_TOPIC
+from mockcontroller.failure_points.delivery.acknowledgements import Account, RecordState
+from mockcontroller.failure_points.delivery.dead_letters import DeadLetters
+from mockcontroller.failure_points.delivery.ledger import count_texts
+from mockcontroller.failure_points.delivery.ordering import describe_order_changes
+from mockcontroller.failure_points.delivery.output import OutputDifference, format_examples
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.baseline import Baseline
+
+
+class Findings(NamedTuple):
+    """What is amiss with the records of a run. The text of a record outside the output begins with its topic."""
+
+    difference: OutputDifference
+    unstored: Counter[str]
+    """The lost records that were acknowledged."""
+    has_avoidable_duplicates: bool = False
+    """False if restarts explain them, in an application without input, which cannot know what it has sent."""
+    order_changes: tuple[str, ...] = ()
+    diverted_count: int = 0
+    """The number of missing records that have a dead letter."""
+    grown_topics: tuple[str, ...] = ()
+    """The topics in which dead letters were looked for."""
+    incomplete_topics: tuple[str, ...] = ()
+    """The topics beside the output that lack records, for no known reason. Their content may depend on restarts."""
+
+    def describe(self, *, is_complete: bool) -> Iterator[str]:
+        """Yield a line for each kind of finding. An incomplete run has lost only what was acknowledged."""
+        if self.unstored:
+            yield f"{self.unstored.total():,} lost although acknowledged: {format_examples(self.unstored)}"
+        others = self.difference._replace(lost=self.difference.lost - self.unstored)
+        yield from others.describe(is_complete=is_complete)
+        if self.order_changes:
+            yield f"{format_count(len(self.order_changes), 'key')} reordered: {self.order_changes[0]}"
+        grown_topics = format_names("topic", self.grown_topics)
+        if self.diverted_count:
+            yield f"{self.diverted_count:,} written to {grown_topics} instead"
+        elif self.grown_topics and others.lost:
+            yield f"the further records in {grown_topics} contain neither the missing ones nor their input"
+
+
+def find_unstored(account: Account) -> Findings:
+    """Return the findings that need no other run."""
+    lost_records = account.select(RecordState.LOST)
+    unstored = Counter(_add_topic(record.write.topic, record.entry.text) for record in lost_records)
+    return Findings(OutputDifference(lost=unstored, duplicated=Counter(), unexpected=Counter()), unstored)
+
+
+def compare_with_baseline(account: Account, baseline: Baseline) -> Findings:
+    """Return all findings of a run."""
+    expected = baseline.first.output
+    difference = OutputDifference.of(account.output, expected)
+    unstored = find_unstored(account).unstored
+    dead_letters = DeadLetters(account, baseline.first)
+    diverted = dead_letters.find(difference.lost, expected)
+    lost = difference.lost - diverted
+
+    incomplete_topics = []
+    for topic in baseline.first.ledger.other_topics:
+        shortfall = _find_shortfall(topic, account, baseline, dead_letters)
+        lost.update(_add_topic(topic, text) for text in shortfall.lost.elements())
+        diverted |= shortfall.diverted
+        if shortfall.has_unexplained:
+            incomplete_topics.append(topic)
+
+    # What the run after an early end repeats is no duplicate, since the application did not ask for that run.
+    before_rerun = account.ledger.before_rerun
+    own_account = account if before_rerun is None else Account(before_rerun)
+    copies = 1 if baseline.reads_input else len(own_account.ledger.attempts)
+    duplicated = OutputDifference.of(own_account.output, expected).duplicated
+    return Findings(
+        OutputDifference(lost | unstored, duplicated, difference.unexpected),
+        unstored,
+        has_avoidable_duplicates=bool(OutputDifference.of(own_account.output, expected, copies=copies).duplicated),
+        order_changes=tuple(describe_order_changes(account.output, expected)) if baseline.settings.ordered else (),
+        diverted_count=diverted.total(),
+        grown_topics=tuple(dead_letters.topics),
+        incomplete_topics=tuple(incomplete_topics),
+    )
+
+
+class _Shortfall(NamedTuple):
+    lost: Counter[str]
+    diverted: Counter[str]
+    has_unexplained: bool
+
+
+def _find_shortfall(topic: str, account: Account, baseline: Baseline, dead_letters: DeadLetters) -> _Shortfall:
+    """Find what a topic beside the output lacks, of the records that both runs without faults have there.
+
+    Such a topic may hold statistics or state, which a restart changes. So a missing record is lost only if the
+    application tried to write it, and then reported success.
+    """
+    entries = account.list_entries(topic)
+    first = baseline.first.list_entries(topic)
+    second = baseline.second.list_entries(topic)
+    missing = (count_texts(first) & count_texts(second)) - count_texts(entries)
+    diverted = dead_letters.find(missing, first)
+    lost = (missing - diverted) & count_texts(account.list_abandoned(topic))
+    missing_count = max(missing.total(), min(len(first), len(second)) - len(entries))
+    return _Shortfall(lost, diverted, has_unexplained=missing_count > lost.total() + diverted.total())
+
+
+def _add_topic(topic: str, text: str) -> str:
+    return text if topic == OUTPUT_TOPIC else f"topic={topic} {text}"

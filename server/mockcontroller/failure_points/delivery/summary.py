@@ -1,0 +1,109 @@
+"""Collects what all runs have shown, and builds the report with its warnings and its coverage."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from kafkaupgrade.text.wording import format_list, format_names
+from mockcontroller.failure_points.client_under_test import OUTPUT_TOPIC
+from mockcontroller.failure_points.coverage import Coverage
+from mockcontroller.failure_points.delivery.baseline_warnings import list_baseline_warnings
+from mockcontroller.failure_points.delivery.cases import APIS_WITH_LAST_REQUEST, CaseSelection, commits_separately
+from mockcontroller.failure_points.points import BROKER_CRASH, MOVE, REBALANCE, Case, format_case, number_requests
+from mockcontroller.failure_points.report import Outcome, Report, Result
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.baseline import Baseline
+    from mockcontroller.failure_points.delivery.judge import Remark
+    from mockcontroller.failure_points.delivery.ledger import Ledger
+
+_MAX_NAMED_CASES = 3
+
+
+class Summary:
+    """The remarks and written topics of every run, also of those that no result describes."""
+
+    def __init__(self, baseline: Baseline) -> None:
+        self._baseline = baseline
+        self._other_topics: set[str] = set()
+        self._first_remarks: dict[str, Remark] = {}
+        self._case_names: dict[str, list[str]] = defaultdict(list)
+        """By the text of a remark, the cases that have it."""
+
+    def add_run(self, case: Case, ledger: Ledger, remarks: Sequence[Remark]) -> None:
+        """Add a run, which has an empty ``case`` if it had no fault."""
+        self._other_topics.update(ledger.other_topics)
+        for remark in remarks:
+            self._first_remarks.setdefault(remark.text, remark)
+            self._case_names[remark.text].append(format_case(case) or "a run without faults")
+
+    def build_report(self, results: Sequence[Result], selection: CaseSelection, error: str | None = None) -> Report:
+        """Return the report, without its time. ``error`` says how the cluster has failed, if it has."""
+        if error is None and not any(result.is_counted for result in results):
+            error = "no fault triggered, so nothing was tested"
+        account = self._baseline.first
+        ledger = account.ledger
+        coverage = Coverage(
+            input=len(ledger.inputs),
+            fetched=len(ledger.fetched_inputs),
+            acknowledged=len(account.records),
+            output=len(account.output),
+            judged_topics=[OUTPUT_TOPIC] if ledger.has_output_topic else [],
+            other_topics=sorted(self._other_topics),
+            not_tried=list(self._list_untried(results, selection)),
+        )
+        return Report(
+            points=list(number_requests(ledger.requests)),
+            results=results,
+            seconds=0.0,
+            record_count=coverage.output,
+            warnings=[*list_baseline_warnings(self._baseline), *selection.warnings, *self._list_warnings(results)],
+            error=error,
+            coverage=coverage,
+        )
+
+    def _list_warnings(self, results: Sequence[Result]) -> Iterator[str]:
+        if self._other_topics:
+            yield (
+                f"the records in {format_names('topic', sorted(self._other_topics))} were not judged, except that "
+                f"their writes were checked; to judge a topic, let {OUTPUT_TOPIC} name it"
+            )
+        for text, remark in self._first_remarks.items():
+            names = format_list(list(dict.fromkeys(self._case_names[text])), _MAX_NAMED_CASES)
+            yield f"{names}: {text}" + (f"; {remark.detail}" if remark.detail else "")
+        clean_seconds = max(ledger.seconds for ledger in self._baseline.ledgers)
+        has_hung = any(result.outcome is Outcome.HUNG for result in results)
+        if has_hung and 2 * clean_seconds > self._baseline.settings.timeout:
+            yield f"a run without faults takes {clean_seconds:.0f} s, so hung may only mean slow; raise --timeout"
+
+    def _list_untried(self, results: Sequence[Result], selection: CaseSelection) -> Iterator[str]:
+        baseline = self._baseline
+        if not selection.cases:
+            yield "any fault, since records are lost without one"
+            return
+        counted_names = {result.name for result in results if result.is_counted}
+        if missed_names := [name for name in map(format_case, selection.cases) if name not in counted_names]:
+            yield format_list(missed_names, _MAX_NAMED_CASES)
+        if baseline.settings.faults is None:
+            yield from self._list_omitted_faults(selection)
+        else:
+            yield "the cases that --faults omits"
+        if commits_separately(baseline.apis) and not baseline.has_output_topic:
+            yield "an auto-commit while a line is not yet printed"
+        if not baseline.settings.ordered:
+            yield "the order of records (--ordered)" if baseline.has_output_topic else "the order of lines"
+        elif any(entry.key is None for entry in baseline.first.output):
+            yield "the order of records without a key"
+        yield "a second instance"
+        yield "effects outside Kafka"
+
+    def _list_omitted_faults(self, selection: CaseSelection) -> Iterator[str]:
+        selected_faults = {injection.fault for case in selection.cases for injection in case}
+        faults = (MOVE, BROKER_CRASH, REBALANCE) if self._baseline.reads_input else (MOVE, BROKER_CRASH)
+        yield from (fault for fault in faults if fault not in selected_faults)
+        first, second = (Counter(request.api for request in ledger.requests) for ledger in self._baseline.ledgers)
+        for api in APIS_WITH_LAST_REQUEST:
+            if first[api] != second[api]:
+                yield f"{api} after #{min(first[api], second[api])}, which only some runs send"

@@ -1,0 +1,76 @@
+"""A record is lost only if a further run would not deliver it."""
+
+import pytest
+
+from mockcontroller.failure_points.delivery.judge import judge_run, needs_rerun
+from mockcontroller.failure_points.delivery.ledger import WriteState
+
+from .runs import RELAY, build_attempt, build_baseline, build_case, build_run, build_write
+
+CASE = build_case("delay=10@Fetch#1")
+BASELINE = build_baseline(build_run("abc", inputs="abc"), exactly_once=True)
+FAILED = build_attempt("Produce", exit_code=1, output="UNKNOWN_MEMBER_ID\n")
+
+
+@pytest.mark.parametrize(
+    ("records", "committed_count", "attempt", "expected"),
+    [
+        pytest.param("a", 1, RELAY, True, id="missing and unread"),
+        pytest.param("", 0, build_attempt("Metadata"), True, id="ended before it joined"),
+        pytest.param("a", 3, RELAY, False, id="all committed"),
+        pytest.param("abc", 1, RELAY, False, id="nothing missing"),
+        pytest.param("a", 1, FAILED, False, id="no restart left"),
+        pytest.param("a", 1, build_attempt("Fetch", exit_code=None), False, id="hung"),
+    ],
+)
+def test_application_runs_again_if_records_are_missing_and_unread(records, committed_count, attempt, expected):
+    run = build_run(records, attempt, inputs="abc", committed_count=committed_count)
+
+    assert needs_rerun(CASE, run, BASELINE) == expected
+
+
+@pytest.mark.parametrize(
+    ("apis", "has_failed_write", "expected"),
+    [(["Fetch"], False, False), (["JoinGroup", "Fetch"], False, True), (["JoinGroup", "Fetch"], True, False)],
+)
+def test_application_that_never_commits_is_not_excused_for_a_failed_write(apis, has_failed_write, expected):
+    options = {"inputs": "abc", "committed_count": 0}
+    writes = [build_write("b", WriteState.UNACKNOWLEDGED)] * has_failed_write
+    baseline = build_baseline(build_run("abc", build_attempt(*apis), **options))
+
+    assert needs_rerun(CASE, build_run("a", build_attempt(*apis), writes=writes, **options), baseline) == expected
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "shown"), [("a", "aabc", "ok"), ("aa", "aabc", "duplicated 1/1"), ("a", "ac", "lost 1/1")]
+)
+def test_further_run_completes_the_output_and_adds_no_duplicate(before, after, shown):
+    idle = build_attempt("Fetch", output="no input for 6 s\n")
+    run = build_run(after, idle, RELAY, before_rerun=build_run(before, idle))
+
+    result, (remark,) = judge_run(CASE, run, BASELINE)
+
+    assert (result.shown, result.delivery.ended_early) == (shown, True)
+    assert remark.detail == "it exited with 0, and its last output was: no input for 6 s"
+
+
+@pytest.mark.parametrize(("after", "shown"), [("abc", "failed"), ("bc", "lost 1/1")])
+def test_failure_under_an_endless_fault_does_not_hide_a_loss(after, shown):
+    case = build_case("drop=before times=always@Produce#1")
+    failure = build_run("", FAILED, inputs="abc", committed_count=1)
+
+    assert needs_rerun(case, failure, BASELINE)
+    assert judge_run(case, build_run(after, FAILED, RELAY, before_rerun=failure), BASELINE).result.shown == shown
+
+
+def test_failure_under_an_endless_fault_does_not_hide_a_commit_of_all_input():
+    case = build_case("drop=before times=always@Produce#1")
+
+    assert needs_rerun(case, build_run("", FAILED, inputs="abc"), BASELINE)
+
+
+def test_exit_at_a_rebalance_is_mentioned():
+    result, (remark,) = judge_run(build_case("rebalance@Produce#1"), build_run("abc", FAILED, RELAY), BASELINE)
+
+    assert result.right
+    assert remark.detail == "it exited with 1, and its last output was: UNKNOWN_MEMBER_ID"

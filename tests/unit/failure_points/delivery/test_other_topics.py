@@ -1,0 +1,81 @@
+"""The topics beside the output: dead letters, and second outputs."""
+
+import base64
+import json
+
+import pytest
+
+from mockcontroller.failure_points.delivery.judge import judge_run
+from mockcontroller.failure_points.delivery.ledger import WriteState
+
+from .runs import CRASHED, RELAY, build_baseline, build_case, build_run, build_write
+
+CASE = build_case("rejected-write@Produce#1")
+INPUTS = ["1", '{"id": "ä"}', "3"]
+OUTPUTS = ["one", "two", "three"]
+
+
+def judge_rejection(topics, *, usual_topics=None, attempts=(), outputs=OUTPUTS):
+    """The first two records are missing."""
+    rejected = build_write(outputs[:2], WriteState.UNACKNOWLEDGED)
+    run = build_run(outputs[2:], *attempts, inputs=INPUTS, topics=topics, writes=[rejected])
+    return judge_run(CASE, run, build_baseline(build_run(outputs, inputs=INPUTS, topics=usual_topics)))
+
+
+@pytest.mark.parametrize(
+    "letters",
+    [
+        pytest.param(OUTPUTS[:2], id="outputs"),
+        pytest.param(INPUTS[:2], id="inputs"),
+        pytest.param([json.dumps({"error": 29, "record": value}) for value in INPUTS[:2]], id="JSON"),
+        pytest.param([f"data={base64.b64encode(value.encode()).decode()}" for value in OUTPUTS[:2]], id="base64"),
+        pytest.param(["one,two"], id="one letter for the batch"),
+    ],
+)
+def test_record_in_another_topic_is_not_lost(letters):
+    result, (remark,) = judge_rejection({"dead": letters})
+
+    assert (result.shown, result.delivery.diverted) == ("ok", 2)
+    assert "topic dead" in remark.text
+
+
+@pytest.mark.parametrize(
+    ("letters", "options", "lost_count"),
+    [
+        pytest.param(["failed", "failed"], {}, 2, id="only messages"),
+        pytest.param(["gone", "twofold 13"], {}, 2, id="parts of words"),
+        pytest.param(["one"], {}, 1, id="one of two"),
+        pytest.param(INPUTS[::2], {"outputs": INPUTS}, 1, id="another record"),
+        pytest.param([*OUTPUTS, "one", "two"], {"usual_topics": {"dead": OUTPUTS}}, 2, id="a copy of all output"),
+        pytest.param(OUTPUTS[:2], {"attempts": [CRASHED, RELAY]}, 2, id="no write failed"),
+    ],
+)
+def test_other_records_in_another_topic_hide_no_loss(letters, options, lost_count):
+    result, _ = judge_rejection({"dead": letters}, **options)
+
+    assert (result.shown, result.delivery.lost) == ("lost 1/1", lost_count)
+
+
+def judge_second_output(values, *attempts, second="xy"):
+    failed = build_write("y", WriteState.UNACKNOWLEDGED, topic="invoices")
+    run = build_run("ab", *attempts, topics={"invoices": values}, writes=[failed])
+    baseline = build_baseline(*(build_run("ab", topics={"invoices": usual}) for usual in ("xy", second)))
+    return judge_run(CASE, run, baseline)
+
+
+def test_abandoned_write_to_a_second_output_is_lost():
+    assert judge_second_output("x").result.difference == ["1 lost: topic=invoices y"]
+
+
+def test_repeated_write_to_a_second_output_is_right():
+    result, remarks = judge_second_output("xyy")
+
+    assert (result.shown, remarks) == ("ok", [])
+
+
+@pytest.mark.parametrize(("attempts", "second"), [([CRASHED, RELAY], "xy"), ([RELAY], "vw")])
+def test_other_shortfall_of_a_second_output_gets_a_warning(attempts, second):
+    result, (remark,) = judge_second_output("x", *attempts, second=second)
+
+    assert result.right
+    assert "topic invoices is not judged, but lacks records" in remark.text

@@ -1,0 +1,111 @@
+"""Each run of a trial counts. The runner is replaced by a list of ledgers."""
+
+from dataclasses import replace
+
+import pytest
+import trio
+
+from mockcontroller.failure_points.client_under_test import OUTPUT_TOPIC
+from mockcontroller.failure_points.delivery.ledger import FaultLog
+from mockcontroller.failure_points.delivery.trial import Trial
+from mockcontroller.failure_points.delivery.triggers import Hold
+from mockcontroller.failure_points.settings import Settings
+from mockcontroller.node.plan import Plan
+
+from .runs import UNTRIGGERED, build_attempt, build_run, build_write
+
+COMPLETE = build_run("abc", inputs="abcd")
+LOSSY = build_run("ab")
+DROP = "drop=before@Produce#1"
+CRASH = "crash=before@Produce#1"
+
+
+class ScriptedRunner:
+    def __init__(self, ledgers):
+        self.ledgers = list(ledgers)
+        self.holds = []
+
+    async def run(self, _case=(), hold=None, _needs_rerun=None):
+        self.holds.append(hold)
+        ledger = self.ledgers.pop(0)
+        if isinstance(ledger, Exception):
+            raise ledger
+        return ledger
+
+
+def run_trial(faults, *ledgers, baseline=(COMPLETE, COMPLETE), **settings):
+    """Return the report, and the hold of each run with faults."""
+    runner = ScriptedRunner([*baseline, *ledgers])
+
+    async def run():
+        trial = await Trial.begin(runner, Settings(faults=faults, **settings))
+        return await trial.run(Plan.of({"real_brokers": 1, "proxy_brokers": True}), 1, lambda _: None)
+
+    report = trio.run(run)
+    assert runner.ledgers == []
+    return report, runner.holds[2:]
+
+
+def test_loss_in_a_run_without_faults_is_wrong():
+    lossy = build_run("a", writes=[build_write("a"), build_write("b", nth=2)])
+
+    report, _ = run_trial(None, baseline=(COMPLETE, lossy))
+
+    assert "no-fault@Produce#2: its output lacks records without any fault (in 1 of 2 tries)" in str(report)
+    assert (len(report.wrong), report.error) == (1, None)
+    assert report.coverage.not_tried == ["any fault, since records are lost without one"]
+
+
+def test_trial_in_which_no_fault_triggers_is_an_error():
+    report, _ = run_trial(DROP, *[replace(COMPLETE, faults=UNTRIGGERED)] * 3)
+
+    assert report.error == "no fault triggered, so nothing was tested"
+    assert DROP in report.coverage.not_tried
+
+
+@pytest.mark.parametrize(
+    ("ledgers", "shown"),
+    [
+        ([replace(LOSSY, faults=UNTRIGGERED), COMPLETE, COMPLETE], "lost 1/3"),
+        ([build_run("abcx"), LOSSY, COMPLETE], "lost 2/3"),
+        ([LOSSY, TimeoutError()], "lost 1/1"),
+    ],
+)
+def test_repetition_does_not_replace_a_worse_result(ledgers, shown):
+    report, _ = run_trial(DROP, *ledgers)
+
+    assert [result.shown for result in report.results] == [shown]
+
+
+def test_loss_before_a_delayed_crash_is_not_discarded():
+    report, holds = run_trial(CRASH, *[replace(LOSSY, faults=FaultLog(crash_count=1))] * 3)
+
+    assert (report.results[0].shown, holds) == ("lost 3/3", [Hold.UNTIL_COMMIT] * 3)
+
+
+def test_harmless_commit_is_followed_by_a_whole_hold_and_a_missed_crash_by_none():
+    shortened = replace(COMPLETE, faults=FaultLog(has_shortened_hold=True))
+    missed = replace(COMPLETE, faults=FaultLog(crash_count=1))
+
+    report, holds = run_trial(CRASH, shortened, missed, build_run("aabc"))
+
+    assert (report.results[0].shown, holds) == ("duplicated", [Hold.UNTIL_COMMIT, Hold.WHOLE_DELAY, Hold.NONE])
+
+
+def test_report_has_the_topics_and_remarks_of_runs_that_it_does_not_describe():
+    second = build_run("abc", topics={"audit": "x"}, before_rerun=LOSSY)
+
+    report, _ = run_trial(DROP, COMPLETE, second, repeat=2)
+
+    unjudged, early_end = report.warnings
+    assert "topic audit" in unjudged
+    assert early_end.startswith(f"{DROP}: the application ended early")
+    assert report.coverage[:-1] == (4, 4, 0, 3, [OUTPUT_TOPIC], ["audit"])
+
+
+def test_report_says_if_the_last_request_varies():
+    baseline = [build_run("abc", build_attempt(*["Produce"] * count)) for count in (1, 2)]
+
+    report, _ = run_trial(None, *[COMPLETE] * 6, baseline=baseline)
+
+    assert report.coverage.not_tried[:3] == ["move", "broker-crash", "Produce after #1, which only some runs send"]
