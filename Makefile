@@ -54,7 +54,7 @@ unexport PYTHONDONTWRITEBYTECODE
 DAILY_WORK := setup serve check test lint fmt generate docs clean help
 LONG_TESTS := test-apply test-core test-debian test-nightly test-extended sanitize lowest-test fuzz differential histories plan-test \
 	replan-test gate-test resume-test batch-test account-test upgrade-test hosts-test kubernetes-test tools-test live-test nodes-test \
-	follow-test clients-test suites-test failure-points delivery-test wireshark-test \
+	follow-test clients-test suites-test failure-points delivery-test relay-test client-defects-test wireshark-test \
 	capture-test handshake-test kill-test power-test disk-test bench
 RELEASING  := wheel dist workflows pictures schemas lock
 .PHONY: force kerberos $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
