@@ -49,6 +49,12 @@ def kafka_tools(kafka_tools: GetKafkaTools) -> GetKafkaTools:
     return cache(lambda version: SharedTools(kafka_tools(version).version))
 
 
+@pytest.fixture
+def newest_kafka(kafka_tools: GetKafkaTools) -> None:
+    """Skips the test if the newest release cannot run."""
+    kafka_tools(NEWEST)
+
+
 @pytest.fixture(scope="session")
 def real_controller(kafka_tools: GetKafkaTools, tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealController]:
     """A 4.4.0 controller, alone in a dynamic quorum, at the latest metadata.version.

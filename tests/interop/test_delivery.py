@@ -11,37 +11,22 @@ import pytest
 import mockcontroller
 from mockcontroller import every_fault
 from mockcontroller.failure_points.runner import BaselineFailedError
-from tests.clients.installation import DRIVERS_DIRECTORY
-from tests.releases import NEWEST
+from tests.interop.delivery_commands import CLIENT_PROGRAMS, TRANSACTIONAL_RELAY, list_verdicts
 from tests.unit.command.every_fault_runs import run_every_fault
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("kafka")]
+pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
 
-PROGRAMS = DRIVERS_DIRECTORY / "delivery"
-PRODUCER = [sys.executable, str(PROGRAMS / "confluent_producer.py"), "{bootstrap_server}", "{output_topic}"]
+PRODUCER = [sys.executable, str(CLIENT_PROGRAMS / "confluent_producer.py"), "{bootstrap_server}", "{output_topic}"]
 CONSUMER = [
     *(sys.executable, str(Path(__file__).with_name("delivery_consumer.py"))),
     *("{bootstrap_server}", "{input_topic}", "{group}"),
-]
-TRANSACTIONAL_RELAY = [
-    *(sys.executable, str(PROGRAMS / "confluent_transactional_relay.py")),
-    *("{bootstrap_server}", "{input_topic}", "{output_topic}", "{group}"),
 ]
 AUTO_COMMIT_RELAY = [sys.executable, str(Path(__file__).with_name("auto_commit_relay.py")), *TRANSACTIONAL_RELAY[2:]]
 WITHOUT_TIME = " .*"
 BELOW_SESSION_TIMEOUT_S = 30
 """A rerun hangs at this timeout if it must wait for the session or the transaction of the killed process."""
-
-
-@pytest.fixture
-def kafka(kafka_tools):
-    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
-
-
-def list_verdicts(report):
-    return {result.name: result.shown for result in report.results}
 
 
 @pytest.mark.timeout(1200)
@@ -149,16 +134,24 @@ def test_loss_by_auto_commit_is_found_although_the_input_is_short(every_fault):
     assert list_verdicts(report) == {"crash=before@Produce#1": "lost 3/3"}
 
 
-def test_application_that_gives_up_a_delayed_request_is_crashed_at_once():
+def test_loss_by_auto_commit_is_found_although_the_held_write_is_retried_on_a_new_connection():
     relay = [*AUTO_COMMIT_RELAY, "request.timeout.ms=1000", "socket.timeout.ms=1000"]
 
     (result,) = every_fault(relay, real_brokers=1, faults="crash=before@Produce#1").results
 
+    assert result.shown == "lost 3/3"
     assert "the application is killed" in result.delivery.timeline
+    # A connection begins with ApiVersions.
+    held = [
+        request["offset"] for request in result.requests if request["api"] == "Produce" and request["errors"] is None
+    ]
+    assert any(
+        request["api"] == "ApiVersions" and held[0] < request["offset"] < held[-1] for request in result.requests
+    )
 
 
 def test_crash_kills_a_child_in_another_process_group():
-    relay = [sys.executable, str(PROGRAMS / "confluent_relay.py"), *TRANSACTIONAL_RELAY[2:], "commit-first"]
+    relay = [sys.executable, str(CLIENT_PROGRAMS / "confluent_relay.py"), *TRANSACTIONAL_RELAY[2:], "commit-first"]
 
     report = every_fault(
         ["sh", "-c", 'timeout 60 "$@"; exit $?', "sh", *relay], real_brokers=1, faults="crash=before@Produce#1"

@@ -1,6 +1,6 @@
 """The input of a relay on confluent-kafka."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from confluent_kafka import Consumer, KafkaException, Message, TopicPartition
 
@@ -8,7 +8,8 @@ BATCH_SIZE = 5
 POLL_TIMEOUT_S = 0.2
 
 
-def create_consumer(bootstrap_server: str, group: str) -> Consumer:
+def create_consumer(bootstrap_server: str, group: str, entries: Iterable[str] = ()) -> Consumer:
+    """Return a consumer without auto-commit. ``entries`` are further settings, each as NAME=VALUE."""
     return Consumer(
         {
             "bootstrap.servers": bootstrap_server,
@@ -16,6 +17,7 @@ def create_consumer(bootstrap_server: str, group: str) -> Consumer:
             "auto.offset.reset": "earliest",
             "enable.auto.commit": False,
             "isolation.level": "read_committed",
+            **dict(entry.split("=") for entry in entries),
         }
     )
 

@@ -1,4 +1,7 @@
-"""Copies a topic exactly once with confluent-kafka. Arguments: BOOTSTRAP_SERVER INPUT OUTPUT GROUP."""
+"""Copies a topic exactly once with confluent-kafka. Arguments: BOOTSTRAP_SERVER INPUT OUTPUT GROUP [NAME=VALUE ...].
+
+The further arguments are the consumer's settings.
+"""
 
 import sys
 from collections.abc import Callable
@@ -6,8 +9,8 @@ from collections.abc import Callable
 from confluent_input import create_consumer, list_next_offsets, read_batches
 from confluent_kafka import OFFSET_BEGINNING, KafkaException, Message, Producer
 
-bootstrap_server, input_topic, output_topic, group = sys.argv[1:]
-consumer = create_consumer(bootstrap_server, group)
+bootstrap_server, input_topic, output_topic, group, *entries = sys.argv[1:]
+consumer = create_consumer(bootstrap_server, group, entries)
 producer = Producer({"bootstrap.servers": bootstrap_server, "transactional.id": group})
 
 
