@@ -98,8 +98,11 @@ class Traffic:
         attempt = self._attempt
 
         def on_response(reply: Reply | None) -> None:
+            if reply is None:
+                return
+            self._record_share_state(context.api_name, context.request.body, reply.body)
             is_dropped = isinstance(reply, FaultyResponse) and bool(reply.reason)
-            if reply is not None and not is_dropped and attempt == self._running_attempt:
+            if not is_dropped and attempt == self._running_attempt:
                 record_response(reply.body)
 
         return on_response
@@ -118,9 +121,7 @@ class Traffic:
             case "OffsetCommit":
                 return partial(self._record_commit, request)
             case "ShareFetch":
-                return partial(self._record_share_fetch, request)
-            case "ShareAcknowledge":
-                return partial(self._record_share_acknowledgements, request, error_field="error_code")
+                return self._record_share_fetch
         return lambda _: None
 
     def _record_batches(self, request: Any) -> dict[_WirePartition, SentBatch]:
@@ -167,9 +168,15 @@ class Traffic:
             if partition in results and not results[partition].error_code:
                 self._committed_offsets[partition] = commit.committed_offset
 
-    def _record_share_fetch(self, request: Any, response: Any) -> None:
-        self.share_lock_s = max(self.share_lock_s, response.acquisition_lock_timeout_ms / 1000)
-        self._record_share_acknowledgements(request, response, error_field="acknowledge_error_code")
+    def _record_share_state(self, api: str, request: Any, response: Any) -> None:
+        """Record locks and acknowledgements, which hold at the broker even if the application gets no response."""
+        if api == "ShareFetch":
+            self.share_lock_s = max(self.share_lock_s, response.acquisition_lock_timeout_ms / 1000)
+            self._record_share_acknowledgements(request, response, error_field="acknowledge_error_code")
+        elif api == "ShareAcknowledge":
+            self._record_share_acknowledgements(request, response, error_field="error_code")
+
+    def _record_share_fetch(self, response: Any) -> None:
         for partition, result in self._iter_partitions(response.responses):
             self.fetched[partition].update(map(_list_share_offsets, result.acquired_records))
 

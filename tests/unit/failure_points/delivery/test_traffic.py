@@ -1,5 +1,7 @@
 """What the requests and responses at the proxies add to a ledger."""
 
+from functools import partial
+
 import pytest
 
 from kafkaproto import messages
@@ -99,7 +101,10 @@ def test_commit_is_early_beyond_the_acknowledged_or_at_the_last_record(
 @pytest.mark.parametrize(
     ("types", "error_code", "offsets"), [([1], 0, {4, 5, 6}), ([1, 2, 3], 0, {4, 6}), ([1], 6, set())]
 )
-def test_share_consumer_finishes_a_record_by_accepting_or_rejecting_it(traffic, types, error_code, offsets):
+@pytest.mark.parametrize("build_reply", [Reply, partial(FaultyResponse, reason="a fault")], ids=["sent", "dropped"])
+def test_share_consumer_finishes_a_record_by_accepting_or_rejecting_it(
+    traffic, build_reply, types, error_code, offsets
+):
     batch = share_acknowledge_request.AcknowledgementBatch(first_offset=4, last_offset=6, acknowledge_types=types)
     partition = share_acknowledge_request.AcknowledgePartition(acknowledgement_batches=[batch])
     requested = share_acknowledge_request.AcknowledgeTopic(topic_id=TOPIC_ID, partitions=[partition])
@@ -107,6 +112,14 @@ def test_share_consumer_finishes_a_record_by_accepting_or_rejecting_it(traffic, 
     results = share_acknowledge_response.ShareAcknowledgeTopicResponse(topic_id=TOPIC_ID, partitions=[result])
 
     respond = send(traffic, messages.ShareAcknowledgeRequest(topics=[requested]))
-    respond(Reply(messages.ShareAcknowledgeResponse(responses=[results]), 1))
+    respond(build_reply(messages.ShareAcknowledgeResponse(responses=[results]), 1))
 
     assert traffic.share_acknowledged["orders", 0] == offsets
+
+
+def test_share_lock_is_known_from_a_dropped_response(traffic):
+    response = messages.ShareFetchResponse(acquisition_lock_timeout_ms=30_000)
+
+    send(traffic, messages.ShareFetchRequest())(FaultyResponse(response, 1, reason="a fault"))
+
+    assert traffic.share_lock_s == 30
