@@ -259,6 +259,9 @@ failure-points: setup ## how clients handle every fault, into docs/reference/cli
 delivery-test: setup ## the verdicts on 16 producers and relays, into docs/reference/delivery.md (needs Go; about half an hour)
 	$(BIN)/python -m tests.clients.delivery
 
+client-defects-test: setup ## every-fault finds the released defects of three clients (needs Go, and Node 22 or micromamba)
+	$(BIN)/python -m tests.clients.client_defects
+
 wireshark-test: setup ## more than 10,000 random messages in tshark, compared with the codec (ROUNDS=20, KAFKAPROTO_SEED=n)
 	$(LONG) $(BIN)/pytest -q -rA tests/interop/test_wireshark.py
 

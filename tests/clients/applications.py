@@ -7,6 +7,7 @@ for Go in ``programs/go/delivery``.
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
 import subprocess
@@ -17,7 +18,13 @@ from typing import Literal, NamedTuple
 
 from kafkaproto.kraft.binaries.distribution import KafkaDistribution
 from kafkaproto.kraft.binaries.java import find_java
-from tests.clients.installation import DRIVERS_DIRECTORY, install_python_packages, read_pinned_version
+from tests.clients.installation import (
+    DRIVERS_DIRECTORY,
+    install_node_packages,
+    install_python_packages,
+    read_pinned_version,
+)
+from tests.clients.node_runtime import find_node, install_node
 from tests.releases import NEWEST
 
 _SOURCES_DIRECTORY = DRIVERS_DIRECTORY / "delivery"
@@ -37,7 +44,9 @@ class Library(NamedTuple):
 
     name: str
     version: str
-    language: Literal["Python", "Java", "Go"]
+    language: Literal["Python", "Java", "Go", "Node"]
+    manifest: str = ""
+    """For Go, a module file in ``programs`` that replaces ``go.mod``, since that can pin only one version."""
 
 
 JAVA = Library("Java", NEWEST, "Java")
@@ -55,9 +64,9 @@ class Application(NamedTuple):
     client: Library
     kind: Kind
     program: str
-    """A Python file, a Java class or a Go package."""
+    """A Python or JavaScript file, a Java class or a Go package."""
     settings: str
-    """A label, such as "default" or "safe". The program takes it as its last argument, unless it is "transactional"."""
+    """A label, such as "default" or "safe". The program gets it as its last argument, unless it is "transactional"."""
     settings_text: str
     """The settings for a table, in Markdown."""
     exactly_once: bool
@@ -80,6 +89,8 @@ class Application(NamedTuple):
                 return [str(find_java()), *_JVM_OPTIONS, "-cp", classpath, self.program]
             case "Go":
                 return [str(installed / self.program)]
+            case "Node":
+                return [str(find_node(directory)), str(installed / self.program)]
 
 
 APPLICATIONS: Sequence[Application] = (
@@ -129,7 +140,9 @@ def install_applications(directory: Path, applications: Sequence[Application] = 
             case "Java":
                 _compile_java(programs, library.version, target)
             case "Go":
-                _compile_go(programs, target)
+                _compile_go(programs, library, target)
+            case "Node":
+                _install_node_programs(programs, library, target, install_node(directory.resolve()))
 
 
 def _locate_library(library: Library, directory: Path) -> Path:
@@ -146,7 +159,18 @@ def _compile_java(classes: Sequence[str], version: str, target: Path) -> None:
     subprocess.run([javac, "-cp", target / "*", "-d", target, *sources], check=True)
 
 
-def _compile_go(packages: Sequence[str], target: Path) -> None:
+def _compile_go(packages: Sequence[str], library: Library, target: Path) -> None:
     target.mkdir(parents=True, exist_ok=True)
     paths = [f"./delivery/{package}" for package in packages]
-    subprocess.run(["go", "build", "-o", target, *paths], cwd=DRIVERS_DIRECTORY / "go", check=True)
+    options = [f"-modfile={DRIVERS_DIRECTORY / library.manifest}"] if library.manifest else []
+    subprocess.run(["go", "build", *options, "-o", target, *paths], cwd=DRIVERS_DIRECTORY / "go", check=True)
+
+
+def _install_node_programs(files: Sequence[str], library: Library, target: Path, node: Path) -> None:
+    target.mkdir(parents=True, exist_ok=True)
+    # Node resolves packages next to the program, so each version needs a copy.
+    for name in files:
+        shutil.copyfile(_SOURCES_DIRECTORY / name, target / name)
+    manifest = {"private": True, "dependencies": {library.name: library.version}}
+    (target / "package.json").write_text(json.dumps(manifest), "utf-8")
+    install_node_packages(target, node)

@@ -46,8 +46,7 @@ def run_every_fault(application: Application, directory: Path, *options: str) ->
         f"--timeout={TIMEOUT_S}",
         "--format=json",
     ]
-    # For a producer, the table tells duplicates from a retry apart from those of a rerun.
-    if application.exactly_once or application.kind == "producer":
+    if application.exactly_once:
         command.append("--exactly-once")
     command += [*options, "--", *application.build_command(directory)]
     result = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
@@ -58,6 +57,9 @@ def run_every_fault(application: Application, directory: Path, *options: str) ->
 
 def run_trial(application: Application, directory: Path) -> Trial:
     """Run all cases of an application, and then the wrong ones again."""
+    if application.kind == "producer":
+        # The table tells duplicates from a retry apart from those of a rerun.
+        application = application._replace(exactly_once=True)
     start_time = time.monotonic()
     report = run_every_fault(application, directory)
     seconds = time.monotonic() - start_time
@@ -83,24 +85,37 @@ def _load_trials(directory: Path) -> Sequence[Trial]:
     return [Trial(**json.loads(path.read_text("utf-8"))) for path in paths if path.exists()]
 
 
+def parse_selection(
+    parser: argparse.ArgumentParser, default_directory: Path, applications: Sequence[Application]
+) -> tuple[Path, list[Application]]:
+    """Add ``--directory`` and ``--only`` to a parser, and return what the command line selects with them."""
+    parser.add_argument("--directory", type=Path, default=default_directory, help="for programs and results")
+    parser.add_argument("--only", metavar="REGEX", default="", help="run only the applications whose names match")
+    options = parser.parse_args()
+    try:
+        selected = [application for application in applications if re.search(options.only, application.name)]
+    except re.error as error:
+        parser.error(f"--only: invalid regular expression: {error}")
+    if not selected:
+        parser.error(f"--only: matches none of {', '.join(application.name for application in applications)}")
+    return options.directory, selected
+
+
 def main() -> None:
     """Run the selected applications. The page is updated once the directory has a result for each of them."""
     parser = argparse.ArgumentParser(prog="python -m tests.clients.delivery", description=__doc__)
-    parser.add_argument("--directory", type=Path, default=Path("build/delivery"), help="for programs and results")
-    parser.add_argument("--only", metavar="REGEX", default="", help="run only the applications whose names match")
-    options = parser.parse_args()
-    applications = [application for application in APPLICATIONS if re.search(options.only, application.name)]
-    install_applications(options.directory, applications)
+    directory, applications = parse_selection(parser, Path("build/delivery"), APPLICATIONS)
+    install_applications(directory, applications)
 
     surprises = []
     for application in applications:
-        trial = run_trial(application, options.directory)
-        (options.directory / f"{application.name}.json").write_text(json.dumps(trial._asdict()), "utf-8")
+        trial = run_trial(application, directory)
+        (directory / f"{application.name}.json").write_text(json.dumps(trial._asdict()), "utf-8")
         wrong_count = sum(not case["right"] for case in trial.cases)
         print(f"{application.name}: {wrong_count} of {len(trial.cases)} wrong, in {trial.seconds:.0f} s", flush=True)
         surprises += list_surprises(trial)
 
-    trials = _load_trials(options.directory)
+    trials = _load_trials(directory)
     if len(trials) == len(APPLICATIONS):
         update_page(trials)
     if surprises:

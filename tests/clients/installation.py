@@ -14,18 +14,18 @@ _PYTHON_PACKAGES = ("confluent-kafka==2.16.0", "kafka-python==3.0.13", "aiokafka
 _MANIFESTS = {"Go": "go/go.mod", "Node": "node/package.json", "Rust": "rust/Cargo.toml"}
 
 
-def read_pinned_version(package: str, language: str) -> str:
-    """Return the version of a library that ``install`` installs."""
+def read_pinned_version(package: str, language: str, manifest: str | None = None) -> str:
+    """Return the version of a library that ``install`` installs, or that another manifest in ``programs`` pins."""
     # Matches pip's `name==1.2`, Go's `name v1.2`, npm's `"name": "1.2"` and Cargo's `name = { version = "1.2"`.
-    match = re.search(rf"{re.escape(package)}\W+(?:version = \W*)?v?([\d.]+)", _read_manifest(language))
+    match = re.search(rf"{re.escape(package)}\W+(?:version = \W*)?v?([\d.]+)", _read_manifest(language, manifest))
     assert match is not None, package
     return match[1]
 
 
-def _read_manifest(language: str) -> str:
+def _read_manifest(language: str, manifest: str | None) -> str:
     if language == "Python":
         return "\n".join(_PYTHON_PACKAGES)
-    return (DRIVERS_DIRECTORY / _MANIFESTS[language]).read_text("utf-8")
+    return (DRIVERS_DIRECTORY / (manifest or _MANIFESTS[language])).read_text("utf-8")
 
 
 def install_python_packages(directory: Path, requirements: Sequence[str]) -> None:
@@ -33,6 +33,15 @@ def install_python_packages(directory: Path, requirements: Sequence[str]) -> Non
     pip = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
     if not directory.exists():
         subprocess.run([*pip, "--target", str(directory), *requirements], check=True)
+
+
+def install_node_packages(directory: Path, node: Path | None = None) -> None:
+    """Install the dependencies of a directory's ``package.json``, with that ``node`` or the one on ``PATH``."""
+    environment = dict(os.environ)
+    if node is not None:
+        environment["PATH"] = os.pathsep.join([str(node.parent), *os.get_exec_path()])
+    command = ["npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--loglevel", "error"]
+    subprocess.run(command, cwd=directory, env=environment, check=True)
 
 
 def install(directory: Path) -> Mapping[str, str]:
@@ -45,11 +54,7 @@ def install(directory: Path) -> Mapping[str, str]:
     node_directory.mkdir(exist_ok=True)
     for file in (DRIVERS_DIRECTORY / "node").iterdir():
         (node_directory / file.name).write_bytes(file.read_bytes())
-    subprocess.run(
-        ["npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--loglevel", "error"],
-        cwd=node_directory,
-        check=True,
-    )
+    install_node_packages(node_directory)
     subprocess.run(["go", "build", "-o", str(directory / "go-clients"), "."], cwd=DRIVERS_DIRECTORY / "go", check=True)
     cargo_environment = {**os.environ, "CARGO_TARGET_DIR": str(directory / "rust")}
     subprocess.run(
