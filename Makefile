@@ -253,6 +253,9 @@ clients-test: setup ## clients in five languages at the mock, as docs/reference/
 suites-test: setup ## the integration suites of kafka-python and franz-go, with --real-brokers, its proxy and real Kafka (needs Go)
 	$(BIN)/python -u -m tests.clients.suites
 
+relay-test: setup ## all default cases on a correct relay, plain and transactional, also on a busy machine
+	$(BIN)/python -m tests.clients.correct_relay
+
 failure-points: setup ## how clients handle every fault, into docs/reference/client-fault-results.md (needs Go, Node and Rust)
 	$(BIN)/python -m tests.clients.failure_points
 

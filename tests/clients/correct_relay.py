@@ -1,0 +1,88 @@
+"""Runs all default cases of ``every-fault --real-brokers`` on a correct relay, and fails if any case is wrong.
+
+The plain and the transactional relay run three times each, the last time on a busy machine.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import re
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, nullcontext
+from typing import NamedTuple
+
+from mockcontroller import every_fault
+from mockcontroller.failure_points.case_runs import BaselineFailedError
+from tests.clients.relay_defects import PLAIN, TRANSACTIONAL, Mode
+
+BROKER_COUNT = 2
+"""The fewest with which the default cases move leaders and coordinators."""
+BUSY_PROCESSES_PER_CORE = 2
+_BUSY_LOOP = "import os, sys\nwhile os.getppid() == int(sys.argv[1]): pass"
+"""It ends by itself if its parent is killed."""
+
+
+class Run(NamedTuple):
+    """One pass through all default cases."""
+
+    name: str
+    mode: Mode
+    is_busy: bool
+
+
+RUNS = [
+    Run(f"{mode.name}-{label}", mode, is_busy=label == "busy")
+    for mode in (PLAIN, TRANSACTIONAL)
+    for label in ("1", "2", "busy")
+]
+
+
+@contextmanager
+def occupy_cores() -> Iterator[None]:
+    """Keep every core busy during the block."""
+    with ExitStack() as stack:
+        for _ in range(BUSY_PROCESSES_PER_CORE * (os.cpu_count() or 1)):
+            process = stack.enter_context(subprocess.Popen([sys.executable, "-c", _BUSY_LOOP, str(os.getpid())]))
+            stack.callback(process.kill)
+        yield
+
+
+def check_run(run: Run) -> bool:
+    """Run all default cases, print the result, and return whether the relay has passed."""
+    try:
+        with occupy_cores() if run.is_busy else nullcontext():
+            report = every_fault(run.mode.build_command(), real_brokers=BROKER_COUNT, **run.mode.options)
+    except BaselineFailedError as error:
+        print(f"{run.name}: no verdict: {error}", flush=True)
+        return False
+    untriggered_count = sum(not result.is_counted for result in report.results)
+    totals = f"{len(report.wrong)} of {len(report.results)} wrong, {untriggered_count} not met"
+    print(f"{run.name}: {totals}, in {report.seconds:.0f} s", flush=True)
+    if report.wrong:
+        print(report, flush=True)
+    return not report.wrong
+
+
+def main() -> None:
+    """Carry out the selected runs, also after one has failed."""
+    names = ", ".join(run.name for run in RUNS)
+    parser = argparse.ArgumentParser(prog="python -m tests.clients.correct_relay", description=__doc__)
+    parser.add_argument("--only", metavar="REGEX", default="", help=f"only the runs whose names match: {names}")
+    options = parser.parse_args()
+    try:
+        runs = [run for run in RUNS if re.search(options.only, run.name)]
+    except re.error as error:
+        parser.error(f"--only {options.only}: invalid regular expression: {error}")
+    if not runs:
+        parser.error(f"--only {options.only}: matches none of {names}")
+
+    failed_names = [run.name for run in runs if not check_run(run)]
+    if failed_names:
+        raise SystemExit(f"the correct relay did not pass in {', '.join(failed_names)}")
+
+
+if __name__ == "__main__":
+    main()

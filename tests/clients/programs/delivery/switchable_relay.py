@@ -1,0 +1,268 @@
+"""Copies a topic with confluent-kafka. It is correct unless --defect switches on a known mistake.
+
+It writes one record at a time, so that a run without faults has exactly one Produce request for each.
+"""
+
+import argparse
+import enum
+import time
+from collections.abc import Callable
+
+from confluent_input import list_next_offsets
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Message, Producer, TopicPartition
+
+POLL_TIMEOUT_S = 0.2
+SHORT_FLUSH_TIMEOUT_S = 4
+WORK_S = {"fast": 0.0, "slow": 0.55}
+"""The time for each record. At the slow speed, 20 records span two auto-commits of the default interval, 5 s."""
+
+
+class Defect(enum.StrEnum):
+    COMMIT_FIRST = "commit-first"
+    """Commits a record before it writes it."""
+    AUTO_COMMIT = "auto-commit"
+    """Leaves the commits to the client, which commits whatever was polled."""
+    HIDDEN_AUTO_COMMIT = "hidden-auto-commit"
+    """Commits after each write, but leaves auto-commit on."""
+    UNCHECKED_FLUSH = "unchecked-flush"
+    """Flushes with a timeout, and ignores that a record remains."""
+    IGNORED_ERRORS = "ignored-errors"
+    """Never looks at the result of a write."""
+    UNCHECKED_LAST_WRITE = "unchecked-last-write"
+    """Checks each write before the next one, and so never the last."""
+    RETRY_AT_END = "retry-at-end"
+    """Turns off the client's retries, and repeats a failed write after all later records."""
+    NO_ACKS = "no-acks"
+    """Writes with acks=0."""
+    NO_IDEMPOTENCE = "no-idempotence"
+    """Lets the client retry without sequence numbers."""
+    ABORT_WITHOUT_REWIND = "abort-without-rewind"
+    """Goes on with the next record after it aborts a transaction."""
+    OFFSETS_OUTSIDE_TRANSACTION = "offsets-outside-transaction"
+    """Commits with the consumer, after the transaction."""
+
+
+TRANSACTION_DEFECTS = (Defect.ABORT_WITHOUT_REWIND, Defect.OFFSETS_OUTSIDE_TRANSACTION)
+UNSAFE_PRODUCER_SETTINGS = {
+    Defect.RETRY_AT_END: {"retries": 0},
+    Defect.NO_ACKS: {"acks": 0},
+    Defect.NO_IDEMPOTENCE: {"enable.idempotence": False},
+}
+
+
+class Input:
+    """The consumer, and how far it has read."""
+
+    def __init__(self, options: argparse.Namespace) -> None:
+        self.consumer = Consumer(
+            {
+                "bootstrap.servers": options.bootstrap_server,
+                "group.id": options.group,
+                "auto.offset.reset": "earliest",
+                "isolation.level": "read_committed",
+                "enable.auto.commit": options.defect in (Defect.AUTO_COMMIT, Defect.HIDDEN_AUTO_COMMIT),
+                "enable.partition.eof": True,
+                # The client reports a partition's end only after an empty response.
+                "fetch.wait.max.ms": 100,
+            }
+        )
+        self._partitions_at_end: set[int] = set()
+
+    def subscribe(self, topic: str) -> None:
+        self.consumer.subscribe([topic], on_assign=lambda *_: self._partitions_at_end.clear())
+
+    @property
+    def is_caught_up(self) -> bool:
+        assigned = {partition.partition for partition in self.consumer.assignment()}
+        return bool(assigned) and assigned <= self._partitions_at_end
+
+    def poll(self) -> Message | None:
+        message = self.consumer.poll(POLL_TIMEOUT_S)
+        if message is None:
+            return None
+        if message.error() is None:
+            self._partitions_at_end.discard(message.partition())
+            return message
+        if message.error().code() != KafkaError._PARTITION_EOF:
+            raise KafkaException(message.error())
+        self._partitions_at_end.add(message.partition())
+        return None
+
+    def commit(self, offsets: list[TopicPartition]) -> None:
+        check_partitions(self.consumer.commit(offsets=offsets, asynchronous=False))
+
+    def rewind(self) -> None:
+        """Seek back to the committed offsets."""
+        self._partitions_at_end.clear()
+        committed = self.consumer.committed(self.consumer.assignment())
+        check_partitions(committed)
+        for partition in committed:
+            if partition.offset < 0:
+                partition.offset = OFFSET_BEGINNING
+            self.consumer.seek(partition)
+
+
+class PlainRelay:
+    """Writes a record, checks the result, and then commits. It exits on any error, and so delivers at least once."""
+
+    def __init__(self, source: Input, options: argparse.Namespace) -> None:
+        self._source = source
+        self._topic = options.output_topic
+        self._defect = options.defect
+        settings = UNSAFE_PRODUCER_SETTINGS.get(self._defect, {"enable.idempotence": True})
+        self._producer = create_producer(options.bootstrap_server, settings)
+        self._uncommitted: list[Message] = []
+        self._failed_writes: list[Message] = []
+
+    def copy(self, message: Message) -> None:
+        match self._defect:
+            case Defect.COMMIT_FIRST:
+                self._source.commit(list_next_offsets([message]))
+                self._write(message)
+                self._check_writes()
+            case Defect.AUTO_COMMIT:
+                self._write(message)
+                self._check_writes()
+            case Defect.IGNORED_ERRORS:
+                self._write(message)
+                self._source.commit(list_next_offsets([message]))
+            case Defect.UNCHECKED_LAST_WRITE:
+                self._check_writes()
+                self._commit_backlog()
+                self._write(message)
+                self._uncommitted.append(message)
+            case Defect.RETRY_AT_END:
+                self._write(message)
+                self._uncommitted.append(message)
+                if not self._failed_writes:
+                    self._commit_backlog()
+            case _:
+                self._write(message)
+                self._check_writes()
+                self._source.commit(list_next_offsets([message]))
+
+    def finish_backlog(self) -> None:
+        """Do what a defect has put off until no input is left."""
+        if self._defect is Defect.RETRY_AT_END:
+            retries, self._failed_writes = self._failed_writes, []
+            for message in retries:
+                self._write(message)
+            self._check_writes()
+        self._commit_backlog()
+
+    def _write(self, message: Message) -> None:
+        self._producer.produce(self._topic, key=message.key(), value=message.value(), on_delivery=self._record_result)
+        if self._defect is Defect.UNCHECKED_FLUSH:
+            self._producer.flush(SHORT_FLUSH_TIMEOUT_S)
+        else:
+            self._producer.flush()
+
+    def _record_result(self, error: KafkaError | None, message: Message) -> None:
+        if error is not None:
+            self._failed_writes.append(message)
+
+    def _check_writes(self) -> None:
+        if self._failed_writes:
+            raise KafkaException(self._failed_writes[0].error())
+
+    def _commit_backlog(self) -> None:
+        if self._uncommitted:
+            self._source.commit(list_next_offsets(self._uncommitted))
+            self._uncommitted.clear()
+
+
+class TransactionalRelay:
+    """Writes a record and its offset in one transaction, and so delivers exactly once."""
+
+    def __init__(self, source: Input, options: argparse.Namespace) -> None:
+        self._source = source
+        self._topic = options.output_topic
+        self._defect = options.defect
+        self._producer = create_producer(options.bootstrap_server, {"transactional.id": options.group})
+        call_with_retries(self._producer.init_transactions)
+
+    def copy(self, message: Message) -> None:
+        try:
+            self._copy_in_transaction(message)
+        except KafkaException as exception:
+            if not exception.args[0].txn_requires_abort():
+                raise
+            call_with_retries(self._producer.abort_transaction)
+            if self._defect is not Defect.ABORT_WITHOUT_REWIND:
+                self._source.rewind()
+
+    def finish_backlog(self) -> None:
+        """Do nothing, since each transaction ends before the next poll."""
+
+    def _copy_in_transaction(self, message: Message) -> None:
+        offsets = list_next_offsets([message])
+        self._producer.begin_transaction()
+        self._producer.produce(self._topic, key=message.key(), value=message.value())
+        # Otherwise the write would race with the offsets, and an abort could discard it unsent.
+        self._producer.flush()
+        if self._defect is Defect.OFFSETS_OUTSIDE_TRANSACTION:
+            call_with_retries(self._producer.commit_transaction)
+            self._source.commit(offsets)
+        else:
+            group_metadata = self._source.consumer.consumer_group_metadata()
+            call_with_retries(self._producer.send_offsets_to_transaction, offsets, group_metadata)
+            call_with_retries(self._producer.commit_transaction)
+
+
+def create_producer(bootstrap_server: str, settings: dict[str, object]) -> Producer:
+    # With the default strategy, librdkafka 2.16 can hang after a lost connection; see docs/dev/client-tests.md.
+    return Producer({"bootstrap.servers": bootstrap_server, "metadata.recovery.strategy": "none", **settings})
+
+
+def check_partitions(partitions: list[TopicPartition]) -> None:
+    for partition in partitions:
+        if partition.error is not None:
+            raise KafkaException(partition.error)
+
+
+def call_with_retries(call: Callable[..., None], *arguments: object) -> None:
+    while True:
+        try:
+            return call(*arguments)
+        except KafkaException as exception:
+            if not exception.args[0].retriable():
+                raise
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__)
+    for name in ("bootstrap_server", "input_topic", "output_topic", "group"):
+        parser.add_argument(name)
+    parser.add_argument("--defect", type=Defect, choices=list(Defect))
+    parser.add_argument("--speed", choices=WORK_S, default="fast")
+    parser.add_argument("--transactional", action="store_true")
+    options = parser.parse_args()
+    if options.defect is not None and options.transactional != (options.defect in TRANSACTION_DEFECTS):
+        relation = "conflicts with" if options.transactional else "requires"
+        parser.error(f"--defect {options.defect}: {relation} --transactional")
+    return options
+
+
+def main() -> None:
+    options = parse_options()
+    source = Input(options)
+    relay_class = TransactionalRelay if options.transactional else PlainRelay
+    try:
+        # This comes first, because it ends the open transaction of an earlier run, which blocks reading the offsets.
+        relay = relay_class(source, options)
+        source.subscribe(options.input_topic)
+        while True:
+            message = source.poll()
+            if message is not None:
+                relay.copy(message)
+                time.sleep(WORK_S[options.speed])
+            elif source.is_caught_up:
+                relay.finish_backlog()
+                # The only end condition: everything else also works in a loop that goes on.
+                return
+    finally:
+        source.consumer.close()
+
+
+if __name__ == "__main__":
+    main()

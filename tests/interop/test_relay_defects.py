@@ -1,0 +1,58 @@
+"""The default cases find each known defect of a relay. `make relay-test` runs all of them on the correct relay."""
+
+from unittest.mock import Mock
+
+import pytest
+
+from mockcontroller import every_fault
+from mockcontroller.failure_points.delivery import trial
+from mockcontroller.failure_points.delivery.cases import select_cases
+from mockcontroller.failure_points.settings import NUMBERED_COUNT
+from tests.clients.relay_defects import DEFECTS, MODES, SPEEDS
+from tests.releases import NEWEST
+
+pytestmark = [pytest.mark.interop, pytest.mark.extended, pytest.mark.timeout(600)]
+
+
+@pytest.fixture(autouse=True)
+def kafka(kafka_tools):
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
+
+
+@pytest.fixture
+def list_default_cases(monkeypatch):
+    """A function that returns the cases that the last trial would have chosen from its baseline without --faults."""
+    spy = Mock(wraps=select_cases)
+    monkeypatch.setattr(trial, "select_cases", spy)
+
+    def list_cases():
+        _faults, *other_arguments = spy.call_args.args
+        return select_cases(None, *other_arguments, **spy.call_args.kwargs).cases
+
+    return list_cases
+
+
+@pytest.mark.parametrize("defect", DEFECTS, ids=lambda defect: defect.switch)
+@pytest.mark.parametrize("speed", SPEEDS)
+def test_default_case_finds_the_defect(defect, speed, list_default_cases):
+    command = defect.mode.build_command(switch=defect.switch, speed=speed)
+
+    report = every_fault(command, real_brokers=1, faults=defect.case, **defect.mode.options)
+
+    print(report)
+    assert [(result.name, result.outcome) for result in report.wrong] == [(defect.case, defect.outcome)]
+    (result,) = report.results
+    assert result.wrong == result.tries
+    # This also compares the parameters that the name omits, such as the delay of a crash.
+    assert result.case in list_default_cases()
+    assert sum(point.api == "Produce" for point in report.points) == NUMBERED_COUNT
+
+
+@pytest.mark.parametrize("mode", MODES, ids=lambda mode: mode.name)
+def test_same_cases_pass_without_the_defects(mode):
+    cases = sorted({defect.case for defect in DEFECTS if defect.mode is mode})
+
+    report = every_fault(mode.build_command(), real_brokers=1, faults=",".join(cases), **mode.options)
+
+    print(report)
+    assert sorted(result.name for result in report.results if result.right and result.is_counted) == cases
