@@ -5,6 +5,7 @@ import re
 import pytest
 
 from mockcontroller import every_fault
+from tests.clients.relay_defects import TRANSACTIONAL
 from tests.interop.delivery_commands import RELAY, TRANSACTIONAL_RELAY, build_command, find_warning, list_verdicts
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
@@ -53,6 +54,15 @@ def test_relay_that_exits_with_0_at_a_rebalance_runs_again_before_it_is_judged()
     (result,) = report.results
     assert (result.shown, result.delivery.ended_early) == ("ok", True), report
     assert "it exited with 0, and its last output was: stopped by" in find_warning(report, "ended early")
+
+
+def test_restart_after_a_move_of_the_coordinator_does_not_wait_for_the_old_member():
+    # The timeout is below the session timeout.
+    report = every_fault(
+        TRANSACTIONAL.build_command(), real_brokers=2, faults="move@OffsetFetch#1", repeat=5, timeout=30
+    )
+
+    assert list_verdicts(report) == {"move@OffsetFetch#1": "ok"}, report
 
 
 def test_share_consumer_gets_broker_errors_and_moves_at_both_apis():

@@ -75,7 +75,7 @@ async def remove_members(client: DirectClient, requests: Sequence[ReceivedReques
 
     was_member = False
     for group in _collect_ids(requests, {"JoinGroup"}, "group_id"):
-        was_member |= await _remove_classic_members(client, group)
+        was_member |= await _remove_classic_members(client, group, requests)
     for heartbeat in heartbeats.values():
         was_member |= await _leave_by_heartbeat(client, heartbeat)
     return was_member
@@ -100,17 +100,22 @@ def _collect_ids(requests: Sequence[ReceivedRequest], apis: Collection[str], fie
     return set(filter(None, (getattr(request.body, field) for request in requests if request.api in apis)))
 
 
-async def _remove_classic_members(client: DirectClient, group: str) -> bool:
+async def _remove_classic_members(client: DirectClient, group: str, requests: Sequence[ReceivedRequest]) -> bool:
     coordinator_id = await client.cluster.leadership.find_coordinator(group=group)
     ask = partial(client.request, coordinator_id, accept=_ALREADY_GONE)
     description = await ask(DescribeGroupsRequest(groups=[group]), DescribeGroupsResponse)
+    # Just after a move, the coordinator may not describe the newest members, but it does remove them.
+    joins: list[Any] = [request.body for request in requests if request.api in ("JoinGroup", "SyncGroup")]
+    known = [*description.groups[0].members, *(join for join in joins if join.group_id == group and join.member_id)]
+    instance_ids = {member.member_id: getattr(member, "group_instance_id", None) for member in known}
     members = [
-        MemberIdentity(member_id=member.member_id, group_instance_id=member.group_instance_id)
-        for member in description.groups[0].members
+        MemberIdentity(member_id=member_id, group_instance_id=instance_id)
+        for member_id, instance_id in instance_ids.items()
     ]
-    if members:
-        await ask(LeaveGroupRequest(group_id=group, members=members), LeaveGroupResponse)
-    return bool(members)
+    if not members:
+        return False
+    response = await ask(LeaveGroupRequest(group_id=group, members=members), LeaveGroupResponse)
+    return any(not member.error_code for member in response.members)
 
 
 async def _leave_by_heartbeat(client: DirectClient, heartbeat: Any) -> bool:
