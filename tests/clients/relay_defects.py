@@ -50,21 +50,21 @@ class Defect(NamedTuple):
 
 DEFECTS = (
     Defect("commit-first", PLAIN, "crash=before@Produce#1", Outcome.LOST),
-    # slow-auto-commit: at the slow speed, writes follow the first commit, as in a correct relay.
+    # At the slow speed, writes follow the first commit, as in a correct relay.
     Defect("auto-commit", PLAIN, "crash=before@Produce#1", Outcome.LOST),
     Defect("hidden-auto-commit", PLAIN, "crash=before@Produce#1", Outcome.LOST),
-    # discarded-loss: the relay gives up its last write and commits, so it can exit with 0 before the crash.
+    # The relay gives up its last write and commits, so it can exit with 0 before the crash.
     Defect("unchecked-flush", PLAIN, "crash=before@Produce#20", Outcome.LOST),
-    # refused-write: the client overcomes every other error by itself.
+    # The client overcomes every other error by itself.
     Defect("ignored-errors", PLAIN, "rejected-write@Produce#1", Outcome.LOST),
-    # last-request: the relay handles the failure of any earlier write.
+    # The relay handles the failure of any earlier write.
     Defect("unchecked-last-write", PLAIN, "rejected-write@Produce#20", Outcome.LOST),
-    # order: no record is lost or duplicated.
+    # No record is lost or duplicated.
     Defect("retry-at-end", ORDERED, "drop=before@Produce#1", Outcome.REORDERED),
     Defect("no-acks", PLAIN, "drop=before@Produce#1", Outcome.LOST),
     Defect("no-idempotence", IDEMPOTENT, "drop=after@Produce#1", Outcome.DUPLICATED),
-    # abort-without-rewind-passes: a restart or a rebalance would reset the position.
+    # A restart or a rebalance would reset the position.
     Defect("abort-without-rewind", TRANSACTIONAL, "error=ILLEGAL_GENERATION@TxnOffsetCommit#1", Outcome.LOST),
-    # evicted-member: the transaction commits, and the group then rejects the offsets.
+    # The transaction commits, and the group then rejects the offsets.
     Defect("offsets-outside-transaction", TRANSACTIONAL, "rebalance@Produce#1", Outcome.DUPLICATED),
 )

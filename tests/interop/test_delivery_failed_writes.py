@@ -40,6 +40,14 @@ def test_ignored_rejection_without_input_is_wrong_if_it_is_named():
     assert list_verdicts(report)[REJECTION] == "lost 3/3", report
 
 
+def test_loss_counts_although_the_application_exits_before_its_crash():
+    (result,) = every_fault(
+        [*UNCHECKED_PRODUCER, "4"], real_brokers=1, faults="crash=before delay=30@Produce#1"
+    ).results
+
+    assert (result.shown, result.delivery.triggered) == ("lost 3/3", False)
+
+
 def test_relay_that_commits_past_a_rejected_write_loses_it():
     (result,) = every_fault([*RELAY, "--failed-write=ignore"], real_brokers=1, faults=REJECTION).results
 

@@ -9,14 +9,8 @@ from mockcontroller.failure_points.delivery import trial
 from mockcontroller.failure_points.delivery.cases import select_cases
 from mockcontroller.failure_points.settings import NUMBERED_COUNT
 from tests.clients.relay_defects import DEFECTS, MODES, SPEEDS
-from tests.releases import NEWEST
 
-pytestmark = [pytest.mark.interop, pytest.mark.extended, pytest.mark.timeout(600)]
-
-
-@pytest.fixture(autouse=True)
-def kafka(kafka_tools):
-    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
+pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka"), pytest.mark.timeout(600)]
 
 
 @pytest.fixture

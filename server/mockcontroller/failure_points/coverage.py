@@ -31,7 +31,7 @@ class Coverage(NamedTuple):
             parts.append(f"{format_count(self.output, 'record')} in {', '.join(self.judged_topics)}")
         else:
             parts.append(format_count(self.output, "printed line"))
-        lines = [f"covered: {'; '.join(parts)}"]
+        lines = [f"covered, counted without faults: {'; '.join(parts)}"]
         if self.other_topics:
             lines.append(f"not judged: {format_names('topic', self.other_topics, limit=len(self.other_topics))}")
         return [*lines, f"not tried: {'; '.join(self.not_tried)}"]

@@ -56,13 +56,13 @@ def _warn_of_late_commit(ledger: Ledger) -> Iterator[str]:
     apis = [request.api for request in ledger.requests]
     if "OffsetCommit" not in apis:
         return
-    problem = "offsets are committed only at the end, so the cases can miss a commit that comes too early"
+    problem = "offsets are committed only at the end, so the cases can miss an early commit"
     if "Produce" not in apis:
         if apis.count("OffsetCommit") == 1:
             yield f"{problem}; with auto-commit, lower auto.commit.interval.ms or give more --input"
     elif "Produce" not in apis[apis.index("OffsetCommit") :]:
         yield (
-            f"{problem}; if it commits on a timer of {AUTO_COMMIT_WAIT_S:g} s or more, hold a write for longer with "
+            f"{problem} on a timer of {AUTO_COMMIT_WAIT_S:g} s or more; if there is one, hold a write for longer with "
             "--faults 'crash=before delay=SECONDS@Produce'"
         )
 

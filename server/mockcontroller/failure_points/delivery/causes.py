@@ -50,6 +50,11 @@ def _explain_loss(case: Case, ledger: Ledger) -> str:
     was_restarted = len(ledger.attempts) > 1
     if 0 in ledger.acks:
         return "with acks=0 the producer does not learn that a request failed; set acks=all"
+    if has_fault(case, REJECTED_WRITE) and not _aborted(ledger):
+        return (
+            "it goes on after a send has failed for good, or commits the offset in any case; exit with an error and "
+            "without that commit, or write the record to another topic"
+        )
     if was_restarted and not ledger.has_output_topic:
         return "offsets are committed before the lines are printed and flushed; flush each line, and commit afterwards"
     if was_restarted and "OffsetCommit" in ledger.apis:
@@ -59,8 +64,6 @@ def _explain_loss(case: Case, ledger: Ledger) -> str:
         )
     if _aborted(ledger):
         return "it goes on after an aborted transaction; seek back to the committed offsets first"
-    if has_fault(case, REJECTED_WRITE):
-        return "it goes on after a send has failed for good; exit with an error, or write the record to another topic"
     if has_fault(case, REBALANCE):
         return "it discards records when it loses its partitions, but keeps their offsets; resume at the committed ones"
     if any(injection.point.api in ("Produce", "InitProducerId") for injection in case):

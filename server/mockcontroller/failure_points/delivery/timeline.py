@@ -79,6 +79,8 @@ def _describe_outcome(request: ReceivedRequest) -> str:
         return "no response"
     if getattr(request.body, "acks", None) == 0 and not _has_error(request):
         return "sent with acks=0"
+    if not getattr(request.body, "committed", True) and not _has_error(request):
+        return "aborted"
     return request.completion.outcome if _has_error(request) else "ok"
 
 

@@ -114,7 +114,10 @@ def test_each_report_says_what_it_covers(tmp_path):
     write_junit(report, tmp_path / "junit.xml", "relay")
 
     lines = [
-        "covered: 20 input records, 19 fetched; 4 records acknowledged; 2 records in {output_topic}",
+        (
+            "covered, counted without faults: 20 input records, 19 fetched; 4 records acknowledged; "
+            "2 records in {output_topic}"
+        ),
         f"not judged: topic {MARKUP}",
         "not tried: move; rebalance",
     ]
