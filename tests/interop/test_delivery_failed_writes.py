@@ -48,6 +48,15 @@ def test_loss_counts_although_the_application_exits_before_its_crash():
     assert (result.shown, result.delivery.triggered) == ("lost 3/3", False)
 
 
+def test_relay_that_gives_up_a_held_write_needs_no_restart_and_is_then_crashed_at_once():
+    relay = [*RELAY, "--producer=message.timeout.ms=3000"]
+
+    (result,) = every_fault(relay, real_brokers=1, restarts=0, faults="crash=before delay=30@Produce#1").results
+
+    assert result.shown == "ok"
+    assert "the application is killed" in result.delivery.timeline
+
+
 def test_relay_that_commits_past_a_rejected_write_loses_it():
     (result,) = every_fault([*RELAY, "--failed-write=ignore"], real_brokers=1, faults=REJECTION).results
 

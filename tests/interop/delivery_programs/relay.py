@@ -11,13 +11,14 @@ parser = argparse.ArgumentParser(description=__doc__)
 for name in ("servers", "source", "target", "group"):
     parser.add_argument(name)
 parser.add_argument("--consumer", action="append", default=[], metavar="NAME=VALUE")
+parser.add_argument("--producer", action="append", default=[], metavar="NAME=VALUE")
 parser.add_argument("--idle-timeout", type=float, default=-1, metavar="SECONDS")
 parser.add_argument("--failed-write", choices=["exit", "ignore", "dead-letter", "repeat-at-end"], default="exit")
 parser.add_argument("--failed-commit", choices=["continue", "stop"], default="continue")
 options = parser.parse_args()
 
 consumer = create_consumer(options.servers, options.group, options.consumer)
-producer = Producer({"bootstrap.servers": options.servers})
+producer = Producer({"bootstrap.servers": options.servers, **dict(entry.split("=") for entry in options.producer)})
 postponed = []
 
 

@@ -175,7 +175,8 @@ class ApplicationRunner:
         while True:
             attempt = await self._attempt(arguments, faults)
             attempts.append(attempt)
-            if attempt.has_crashed:
+            # An error during the hold takes the place of the crash that would have followed.
+            if attempt.has_crashed or (faults.has_left_hold and attempt.result.exit):
                 continue
             if attempt.result.exit in (0, None) or not restarts:
                 return attempts

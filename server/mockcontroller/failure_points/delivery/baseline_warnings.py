@@ -96,7 +96,8 @@ def _hardly_depends_on_input(account: Account) -> bool:
     # A banner may be long, but it does not quote the input.
     lines = ValueSearch(account.output)
     searched = inputs[:_SEARCHED_INPUT_COUNT]
-    return sum(entry.value in lines or entry.key in lines for entry in searched) < _MIN_VISIBLE_SHARE * len(searched)
+    visible_count = sum(lines.contains(entry.value) or lines.contains(entry.key) for entry in searched)
+    return visible_count < _MIN_VISIBLE_SHARE * len(searched)
 
 
 def _warn_of_input(ledger: Ledger, *, exactly_once: bool) -> Iterator[str]:

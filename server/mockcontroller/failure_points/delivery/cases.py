@@ -115,25 +115,21 @@ def sample_requests(baseline: Sequence[Sequence[ReceivedRequest]]) -> list[Basel
     return samples
 
 
-def commits_separately(apis: set[str]) -> bool:
-    """Whether an application with these requests may commit offsets outside a transaction.
-
-    A consumer without any commit may have ended before its first auto-commit.
-    """
-    return "OffsetCommit" in apis or (bool(apis & CONSUMER_APIS) and "TxnOffsetCommit" not in apis)
-
-
 def _wait_for_auto_commit(cases: list[Case], apis: set[str]) -> list[Case]:
     """Delay a crash before a Produce request until an auto-commit has had the time to overtake its records.
 
     In a long-running application that happens all the time, but a short input would rarely show the loss. The order of
     the baseline's requests does not reveal an auto-commit, since it depends on the application's speed.
     """
-    if not commits_separately(apis):
+    if not apis & CONSUMER_APIS:
         return cases
+    # Even this application may have auto-commit on, and have ended before the first. One hold shows that.
+    commits_in_transactions = "TxnOffsetCommit" in apis and "OffsetCommit" not in apis
 
     def delay(injection: Injection) -> Injection:
         if injection.fault != CRASH_BEFORE or injection.point.api != "Produce":
+            return injection
+        if commits_in_transactions and injection.point.nth > 1:
             return injection
         return injection._replace(words={**injection.words, "delay": AUTO_COMMIT_WAIT_S})
 

@@ -81,10 +81,15 @@ async def remove_members(client: DirectClient, requests: Sequence[ReceivedReques
     return was_member
 
 
-async def read_committed_offsets(client: DirectClient, requests: Sequence[ReceivedRequest]) -> dict[Partition, int]:
-    """Return the offsets of the groups that these requests commit for. Of several groups, the lowest counts."""
+def collect_committing_groups(requests: Sequence[ReceivedRequest]) -> set[str]:
+    """Return the groups for which these requests commit offsets."""
+    return _collect_ids(requests, {"OffsetCommit", "TxnOffsetCommit"}, "group_id")
+
+
+async def read_committed_offsets(client: DirectClient, groups: Collection[str]) -> dict[Partition, int]:
+    """Return the offsets of the groups. If several have one for a partition, the lowest counts."""
     offsets: dict[Partition, int] = {}
-    for group in _collect_ids(requests, {"OffsetCommit", "TxnOffsetCommit"}, "group_id"):
+    for group in groups:
         coordinator_id = await client.cluster.leadership.find_coordinator(group=group)
         request = OffsetFetchRequest(groups=[OffsetFetchRequestGroup(group_id=group, topics=None)], require_stable=True)
         response = await client.request(coordinator_id, request, OffsetFetchResponse, [ErrorCode.GROUP_ID_NOT_FOUND])

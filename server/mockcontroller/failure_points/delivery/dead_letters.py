@@ -5,6 +5,7 @@ A dead letter must contain the record that was to be written, or its input. A me
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Sequence
 
@@ -37,26 +38,46 @@ class DeadLetters:
         """Return those of the ``missing`` texts that have a dead letter. ``expected`` is the complete output."""
         if not self.topics or not missing:
             return Counter()
+        inputs = [entry for _, entry in self._ledger.inputs]
         # A value may vary outside its compared part, so this run's own writes are searched for too.
-        candidates = [*expected, *(entry for write in self._ledger.writes for entry in write.entries)]
-        contained = {entry.text for entry in candidates if entry.text in missing and self._has_gained(entry.value)}
+        outputs = [*expected, *(entry for write in self._ledger.writes for entry in write.entries)]
+        input_values = _match_inputs_by_key(inputs, expected)
+        contained = {
+            entry.text
+            for entry in outputs
+            if entry.text in missing
+            and (self._has_gained(entry.value) or self._has_gained(input_values.get(entry.key)))
+        }
         found = missing & (self._gained_texts | Counter(contained))
-        if found != missing and self._count_outputs_of_gained_inputs(expected) >= missing.total():
+        if found != missing and self._estimate_outputs(inputs, expected) >= missing.total():
             return missing
         return found
 
-    def _count_outputs_of_gained_inputs(self, expected: Sequence[Entry]) -> int:
-        """Estimate how many outputs the inputs in the dead letters stand for.
+    def _estimate_outputs(self, inputs: Sequence[Entry], expected: Sequence[Entry]) -> int:
+        """Estimate how many outputs the inputs in the dead letters stand for, where no key links the two.
 
-        Only the application knows which output an input has. An input that is copied as it is needs no estimate.
+        Any input counts here, so it must be unmistakable. An application that only copies needs no estimate.
         """
-        inputs = [entry for _, entry in self._ledger.inputs]
-        if not inputs:
+        contents = {(entry.key, entry.value) for entry in inputs}
+        if not inputs or all((entry.key, entry.value) in contents for entry in expected):
             return 0
-        transformed_values = {entry.value for entry in inputs} - {entry.value for entry in expected}
-        outputs_per_input = max(len(expected) // len(inputs), 1)
-        return sum(map(self._has_gained, transformed_values)) * outputs_per_input
+        gained_count = sum(self._has_gained(value, is_strict=True) for value in {entry.value for entry in inputs})
+        return gained_count * max(len(expected) // len(inputs), 1)
 
-    def _has_gained(self, value: bytes | None) -> bool:
+    def _has_gained(self, value: bytes | None, *, is_strict: bool = False) -> bool:
         """Whether a topic has the value only with the fault. An audit topic has it in any case."""
-        return any(value in actual and value not in usual for actual, usual in self._searches)
+        return any(
+            actual.contains(value, is_strict=is_strict) and not usual.contains(value)
+            for actual, usual in self._searches
+        )
+
+
+def _match_inputs_by_key(inputs: Sequence[Entry], outputs: Sequence[Entry]) -> dict[bytes | None, bytes | None]:
+    """Return the inputs' values by key, for each key that has one input and at most its share of the outputs."""
+    input_counts = Counter(entry.key for entry in inputs)
+    output_counts = Counter(entry.key for entry in outputs)
+    return {
+        entry.key: entry.value
+        for entry in inputs
+        if input_counts[entry.key] == 1 and output_counts[entry.key] <= math.ceil(len(outputs) / len(inputs))
+    }

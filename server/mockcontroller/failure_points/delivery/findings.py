@@ -46,7 +46,7 @@ class Findings(NamedTuple):
         if self.diverted_count:
             yield f"{self.diverted_count:,} written to {grown_topics} instead"
         elif self.grown_topics and others.lost:
-            yield f"the further records in {grown_topics} contain neither the missing ones nor their input"
+            yield f"neither these records nor their inputs were recognized among the further records in {grown_topics}"
 
 
 def find_unstored(account: Account) -> Findings:
@@ -105,9 +105,14 @@ def _find_shortfall(topic: str, account: Account, baseline: Baseline, dead_lette
     first = baseline.first.list_entries(topic)
     second = baseline.second.list_entries(topic)
     missing = (count_texts(first) & count_texts(second)) - count_texts(entries)
-    diverted = dead_letters.find(missing, first)
-    lost = (missing - diverted) & count_texts(account.list_abandoned(topic))
     missing_count = max(missing.total(), min(len(first), len(second)) - len(entries))
+    abandoned = count_texts(account.list_abandoned(topic))
+    if len(first) == len(second):
+        # Where the content varies between runs, as with a time, the number still shows that records are missing.
+        unstored = sorted(abandoned.keys() - count_texts(entries).keys() - missing.keys())
+        missing.update(unstored[: missing_count - missing.total()])
+    diverted = dead_letters.find(missing, first)
+    lost = (missing - diverted) & abandoned
     return _Shortfall(lost, diverted, has_unexplained=missing_count > lost.total() + diverted.total())
 
 

@@ -69,8 +69,9 @@ def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
 
 def _has_ended_early(ledger: Ledger, baseline: Baseline) -> bool:
     reference = baseline.first.ledger
-    if ledger.has_failed_write and not any(reference.committed.values()):
-        # Its offsets never advance, so they do not show that it has left the failed write to a further run.
+    can_resume = any(reference.committed.values()) and reference.groups == baseline.second.ledger.groups
+    if ledger.has_failed_write and not can_resume:
+        # Each of its processes starts over, so the offsets do not show that it has left that write to a further run.
         return False
     has_unread_topic = not reference.fetched.keys() <= ledger.logs.keys()
     return ledger.has_unread_records or has_unread_topic

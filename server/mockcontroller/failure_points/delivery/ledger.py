@@ -117,6 +117,8 @@ class Ledger:
     fetched: Mapping[str, Collection[Position]]
     """By topic, the records in the responses that the application got."""
     writes: Sequence[Write]
+    groups: Collection[str]
+    """The groups for which it has committed offsets."""
     committed: Mapping[str, Collection[Position]]
     """By topic, the records that the application's groups would not get again."""
     logs: Mapping[str, TopicLog]

@@ -11,7 +11,7 @@ import trio
 from kafkaproto.constants import COORDINATOR_TOPICS
 from kafkaproto.records import BatchError, iter_batches
 from mockcontroller.failure_points.client_under_test import INPUT_TOPIC, OUTPUT_TOPIC
-from mockcontroller.failure_points.delivery.coordinators import read_committed_offsets
+from mockcontroller.failure_points.delivery.coordinators import collect_committing_groups, read_committed_offsets
 from mockcontroller.failure_points.delivery.ledger import (
     NO_OFFSET,
     Attempt,
@@ -62,7 +62,8 @@ class LedgerBuilder:
         if 0 in collect_acks(requests):
             await self._topics.wait_until_quiet(self._find_topics(written_names), _UNACKNOWLEDGED_QUIET_S)
         logs = await self._read_logs(written_names)
-        offsets = await read_committed_offsets(self._client, requests)
+        groups = collect_committing_groups(requests)
+        offsets = await read_committed_offsets(self._client, groups)
         writes = [self._decode_write(batch) for batch in self.traffic.sent]
         lines = None
         if not self._application.has_output_topic:
@@ -73,6 +74,7 @@ class LedgerBuilder:
             faults=faults,
             fetched=self._collect_fetched(),
             writes=writes,
+            groups=set(map(rename, groups)),
             committed={rename(name): set(self._iter_committed(name, log, offsets)) for name, log in logs.items()},
             logs={rename(name): log for name, log in logs.items()},
             unreadable={rename(name): reason for name, reason in self._unreadable.items()},

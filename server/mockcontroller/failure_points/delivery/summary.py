@@ -7,10 +7,12 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from kafkaupgrade.text.wording import format_list, format_names
+from mockcontroller.failure_points.broker_apis import CONSUMER_APIS
 from mockcontroller.failure_points.client_under_test import OUTPUT_TOPIC
 from mockcontroller.failure_points.coverage import Coverage
 from mockcontroller.failure_points.delivery.baseline_warnings import list_baseline_warnings
-from mockcontroller.failure_points.delivery.cases import APIS_WITH_LAST_REQUEST, CaseSelection, commits_separately
+from mockcontroller.failure_points.delivery.cases import APIS_WITH_LAST_REQUEST, CaseSelection
+from mockcontroller.failure_points.delivery.triggers import get_crash_delay
 from mockcontroller.failure_points.points import BROKER_CRASH, MOVE, REBALANCE, Case, format_case, number_requests
 from mockcontroller.failure_points.report import Outcome, Report, Result
 
@@ -67,8 +69,8 @@ class Summary:
     def _list_warnings(self, results: Sequence[Result]) -> Iterator[str]:
         if self._other_topics:
             yield (
-                f"the records in {format_names('topic', sorted(self._other_topics))} were not judged, except that "
-                f"their writes were checked; to judge a topic, let {OUTPUT_TOPIC} name it"
+                f"the records in {format_names('topic', sorted(self._other_topics))} were not judged, beyond "
+                f"acknowledged and abandoned writes; to judge a topic, let {OUTPUT_TOPIC} name it"
             )
         for text, remark in self._first_remarks.items():
             names = format_list(list(dict.fromkeys(self._case_names[text])), _MAX_NAMED_CASES)
@@ -90,7 +92,9 @@ class Summary:
             yield from self._list_omitted_faults(selection)
         else:
             yield "the cases that --faults omits"
-        if commits_separately(baseline.apis) and not baseline.has_output_topic:
+        if hold_s := max(get_crash_delay(injection) for case in selection.cases for injection in case):
+            yield f"an auto-commit interval of {hold_s:g} s or more"
+        if baseline.apis & CONSUMER_APIS and not baseline.has_output_topic:
             yield "an auto-commit while a line is not yet printed"
         if not baseline.settings.ordered:
             yield "the order of records (--ordered)" if baseline.has_output_topic else "the order of lines"

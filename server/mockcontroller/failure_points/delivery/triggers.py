@@ -99,6 +99,8 @@ class CaseFaults:
         """Held while a fault changes the cluster."""
         self.has_crashed = False
         """Whether a fault has killed the current attempt."""
+        self.has_left_hold = False
+        """Whether the current attempt has ended while a crash held its request."""
         self._obstacles: list[str] = []
         self._has_shortened_hold = False
 
@@ -128,6 +130,7 @@ class CaseFaults:
     def watch_attempt(self) -> Iterator[trio.CancelScope]:
         """Yield the scope for the process that runs during the block, which a crash or the timeout cancels."""
         self.has_crashed = False
+        self.has_left_hold = False
         self._attempt_scope = trio.CancelScope(relative_deadline=self._timeout)
         self._attempt_end = trio.Event()
         self._traffic.begin_attempt()
@@ -177,7 +180,9 @@ class CaseFaults:
                         self._has_shortened_hold = True
                         break
                     await trio.sleep(POLL_S)
-            if not attempt_end.is_set():
+            if attempt_end.is_set():
+                self.has_left_hold = True
+            else:
                 self._crash()
             await attempt_end.wait()
         fault.release()

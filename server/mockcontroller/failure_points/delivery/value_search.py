@@ -4,24 +4,32 @@ from __future__ import annotations
 
 import base64
 import json
-from collections.abc import Iterable
+from collections.abc import Sequence
 
 from mockcontroller.failure_points.delivery.ledger import Entry
 
 
 class ValueSearch:
-    """The values and header values of some records. ``value in search`` tells whether one of them contains it."""
+    """The values and header values of some records."""
 
-    def __init__(self, entries: Iterable[Entry]) -> None:
-        self._values: set[bytes] = set()
-        for entry in entries:
-            self._values.update(filter(None, [entry.value, *(value for _, value in entry.headers)]))
-        self._text = b"\n".join([b"", *sorted(self._values), b""])
+    def __init__(self, entries: Sequence[Entry]) -> None:
+        self._values = {entry.value for entry in entries if entry.value}
+        header_values = {value for entry in entries for _, value in entry.headers if value}
+        self._text = b"\n".join([b"", *sorted(self._values | header_values), b""])
 
-    def __contains__(self, value: bytes | None) -> bool:
+    def contains(self, value: bytes | None, *, is_strict: bool = False) -> bool:
+        """Whether one of them contains the value.
+
+        With ``is_strict``, a number in a text or header needs quotes, since it may be an offset or a count otherwise.
+        """
         if not value:
             return False
-        return value in self._values or any(map(self._has_word, _list_encodings(value)))
+        if value in self._values:
+            return True
+        words = _list_encodings(value)
+        if is_strict and value.isdigit():
+            words = words - {value} | {b'"%b"' % value, b"'%b'" % value}
+        return any(map(self._has_word, words))
 
     def _has_word(self, word: bytes) -> bool:
         """Whether the word occurs other than inside a longer one, as 1 does in 12."""

@@ -75,8 +75,10 @@ def test_pair_may_crash_the_application_at_a_retry():
         pytest.param(["Fetch", "Produce", "OffsetCommit"], [6.0, 0], id="commit at the end"),
         pytest.param(["Fetch", "OffsetCommit", "Produce"], [6.0, 0], id="earlier commit"),
         pytest.param(["JoinGroup", "Produce"], [6.0, 0], id="exit before the first auto-commit"),
-        pytest.param(["JoinGroup", "Produce", "TxnOffsetCommit"], [0, 0], id="transaction"),
-        pytest.param(["Produce", "TxnOffsetCommit", "OffsetCommit"], [6.0, 0], id="commit beside a transaction"),
+        pytest.param(["Produce", "Produce", "TxnOffsetCommit"], [6.0, 0, 0, 0], id="transaction"),
+        pytest.param(
+            ["Produce", "Produce", "TxnOffsetCommit", "OffsetCommit"], [6.0, 0] * 2, id="commit beside a transaction"
+        ),
         pytest.param(["Produce"], [0, 0], id="no commit"),
     ],
 )

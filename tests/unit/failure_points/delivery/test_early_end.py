@@ -74,3 +74,12 @@ def test_exit_at_a_rebalance_is_mentioned():
 
     assert result.right
     assert remark.detail == "it exited with 1, and its last output was: UNKNOWN_MEMBER_ID"
+
+
+def test_application_with_a_new_group_in_each_process_is_not_excused_for_a_failed_write():
+    options = {"inputs": "abc", "committed_count": 2}
+    first, second = (build_run("abc", groups={group}, **options) for group in "xy")
+    run = build_run("bc", writes=[build_write("a", WriteState.UNACKNOWLEDGED)], **options)
+
+    assert needs_rerun(CASE, run, build_baseline(first, first))
+    assert not needs_rerun(CASE, run, build_baseline(first, second))

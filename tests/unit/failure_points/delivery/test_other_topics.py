@@ -5,10 +5,11 @@ import json
 
 import pytest
 
+from mockcontroller.failure_points.client_under_test import INPUT_TOPIC
 from mockcontroller.failure_points.delivery.judge import judge_run
 from mockcontroller.failure_points.delivery.ledger import WriteState
 
-from .runs import CRASHED, RELAY, build_baseline, build_case, build_run, build_write
+from .runs import CRASHED, RELAY, build_baseline, build_case, build_log, build_run, build_write
 
 CASE = build_case("rejected-write@Produce#1")
 INPUTS = ["1", '{"id": "ä"}', "3"]
@@ -56,6 +57,32 @@ def test_other_records_in_another_topic_hide_no_loss(letters, options, lost_coun
     assert (result.shown, result.delivery.lost) == ("lost 1/1", lost_count)
 
 
+@pytest.mark.parametrize(
+    ("output_keys", "letter", "is_right"),
+    [
+        ("1234", "4", True),
+        ("1234", "cannot write 4", True),
+        ("1234", '{"attempts": 1}', False),
+        ("1111", "4", True),
+        ("1111", '{"record": "4"}', True),
+        ("1111", '{"attempts": 1}', False),
+    ],
+)
+def test_number_inside_a_text_stands_only_for_the_input_with_the_missing_key(output_keys, letter, is_right):
+    def build_keyed_log(values, keys):
+        log = build_log(values)
+        return log._replace(entries=[entry._replace(key=keys[entry.offset].encode()) for entry in log.entries])
+
+    def build_doubling_run(values, **fields):
+        run = build_run(build_keyed_log(values, output_keys), **fields)
+        run.logs[INPUT_TOPIC] = build_keyed_log("1234", "1234")
+        return run
+
+    run = build_doubling_run("246", topics={"dead": [letter]}, writes=[build_write("8", WriteState.UNACKNOWLEDGED)])
+
+    assert judge_run(CASE, run, build_baseline(build_doubling_run("2468"))).result.right == is_right
+
+
 def judge_second_output(values, *attempts, second="xy"):
     failed = build_write("y", WriteState.UNACKNOWLEDGED, topic="invoices")
     run = build_run("ab", *attempts, topics={"invoices": values}, writes=[failed])
@@ -63,8 +90,9 @@ def judge_second_output(values, *attempts, second="xy"):
     return judge_run(CASE, run, baseline)
 
 
-def test_abandoned_write_to_a_second_output_is_lost():
-    assert judge_second_output("x").result.difference == ["1 lost: topic=invoices y"]
+@pytest.mark.parametrize("second", ["xy", "vw"], ids=["constant", "varying"])
+def test_abandoned_write_to_a_second_output_is_lost(second):
+    assert judge_second_output("x", second=second).result.difference == ["1 lost: topic=invoices y"]
 
 
 def test_repeated_write_to_a_second_output_is_right():
@@ -73,7 +101,7 @@ def test_repeated_write_to_a_second_output_is_right():
     assert (result.shown, remarks) == ("ok", [])
 
 
-@pytest.mark.parametrize(("attempts", "second"), [([CRASHED, RELAY], "xy"), ([RELAY], "vw")])
+@pytest.mark.parametrize(("attempts", "second"), [([CRASHED, RELAY], "xy"), ([RELAY], "uvw")])
 def test_other_shortfall_of_a_second_output_gets_a_warning(attempts, second):
     result, (remark,) = judge_second_output("x", *attempts, second=second)
 

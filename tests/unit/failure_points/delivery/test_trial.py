@@ -81,6 +81,7 @@ def test_loss_before_a_delayed_crash_is_not_discarded():
     report, holds = run_trial(CRASH, *[replace(LOSSY, faults=FaultLog(crash_count=1))] * 3)
 
     assert (report.results[0].shown, holds) == ("lost 3/3", [Hold.UNTIL_COMMIT] * 3)
+    assert "an auto-commit interval of 6 s or more" in report.coverage.not_tried
 
 
 def test_harmless_commit_is_followed_by_a_whole_hold_and_a_missed_crash_by_none():
