@@ -14,6 +14,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from mockcontroller.failure_points.points import NO_FAULT
 from tests.clients.applications import FRANZ_GO, SARAMA, Application, Library, install_applications
 from tests.clients.delivery import parse_selection, run_every_fault
 from tests.clients.delivery_page import format_case
@@ -82,7 +83,10 @@ def list_surprises(defect: Defect, application: Application, report: dict[str, A
     revealing_cases = [case for case in report["cases"] if _matches(case, defect.revealing_cases)]
     if has_defect and all(case["right"] for case in revealing_cases):
         yield f"the defect was not found: no case {defect.revealing_cases} is wrong"
-    if not has_defect and not all(case["delivery"]["triggered"] for case in revealing_cases):
+    # A report lists the runs without faults only if they are wrong.
+    has_run = bool(revealing_cases) or defect.revealing_cases.startswith(NO_FAULT)
+    has_triggered = has_run and all(case["delivery"]["triggered"] for case in revealing_cases)
+    if not has_defect and not has_triggered:
         yield f"{defect.revealing_cases} did not trigger, so the pass says nothing about the defect"
 
     outcomes = defect.outcomes if has_defect else {}

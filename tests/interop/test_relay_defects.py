@@ -43,10 +43,11 @@ def test_default_case_finds_the_defect(defect, speed, list_default_cases):
 
 
 @pytest.mark.parametrize("mode", MODES, ids=lambda mode: mode.name)
-def test_same_cases_pass_without_the_defects(mode):
+@pytest.mark.parametrize("speed", SPEEDS)
+def test_same_cases_pass_without_the_defects(mode, speed):
     cases = sorted({defect.case for defect in DEFECTS if defect.mode is mode})
 
-    report = every_fault(mode.build_command(), real_brokers=1, faults=",".join(cases), **mode.options)
+    report = every_fault(mode.build_command(speed=speed), real_brokers=1, faults=",".join(cases), **mode.options)
 
     print(report)
     assert sorted(result.name for result in report.results if result.right and result.is_counted) == cases

@@ -49,7 +49,8 @@ class DeadLetters:
             and (self._has_gained(entry.value) or self._has_gained(input_values.get(entry.key)))
         }
         found = missing & (self._gained_texts | Counter(contained))
-        if found != missing and self._estimate_outputs(inputs, expected) >= missing.total():
+        keeps_keys = all(entry.key in input_values for entry in expected)
+        if found != missing and not keeps_keys and self._estimate_outputs(inputs, expected) >= missing.total():
             return missing
         return found
 
@@ -58,10 +59,10 @@ class DeadLetters:
 
         Any input counts here, so it must be unmistakable. An application that only copies needs no estimate.
         """
-        contents = {(entry.key, entry.value) for entry in inputs}
-        if not inputs or all((entry.key, entry.value) in contents for entry in expected):
+        input_values = Counter(entry.value for entry in inputs)
+        if not inputs or Counter(entry.value for entry in expected) <= input_values:
             return 0
-        gained_count = sum(self._has_gained(value, is_strict=True) for value in {entry.value for entry in inputs})
+        gained_count = sum(self._has_gained(value, is_strict=True) for value in input_values)
         return gained_count * max(len(expected) // len(inputs), 1)
 
     def _has_gained(self, value: bytes | None, *, is_strict: bool = False) -> bool:

@@ -46,7 +46,10 @@ class Findings(NamedTuple):
         if self.diverted_count:
             yield f"{self.diverted_count:,} written to {grown_topics} instead"
         elif self.grown_topics and others.lost:
-            yield f"neither these records nor their inputs were recognized among the further records in {grown_topics}"
+            yield (
+                f"neither these records nor their inputs were recognized in {grown_topics}; if they are there, use "
+                "distinctive values with --input"
+            )
 
 
 def find_unstored(account: Account) -> Findings:
@@ -107,13 +110,15 @@ def _find_shortfall(topic: str, account: Account, baseline: Baseline, dead_lette
     missing = (count_texts(first) & count_texts(second)) - count_texts(entries)
     missing_count = max(missing.total(), min(len(first), len(second)) - len(entries))
     abandoned = count_texts(account.list_abandoned(topic))
+    # After an aborted transaction, an application writes other records in place of the abandoned ones.
+    unstored = set() if "EndTxn" in account.ledger.apis else abandoned.keys() - count_texts(entries).keys()
     if len(first) == len(second):
         # Where the content varies between runs, as with a time, the number still shows that records are missing.
-        unstored = sorted(abandoned.keys() - count_texts(entries).keys() - missing.keys())
-        missing.update(unstored[: missing_count - missing.total()])
+        missing.update(sorted(unstored - missing.keys())[: missing_count - missing.total()])
     diverted = dead_letters.find(missing, first)
     lost = (missing - diverted) & abandoned
-    return _Shortfall(lost, diverted, has_unexplained=missing_count > lost.total() + diverted.total())
+    has_unexplained = missing_count > lost.total() + diverted.total() or not unstored <= missing.keys()
+    return _Shortfall(lost, diverted, has_unexplained)
 
 
 def _add_topic(topic: str, text: str) -> str:

@@ -69,7 +69,8 @@ def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
 
 def _has_ended_early(ledger: Ledger, baseline: Baseline) -> bool:
     reference = baseline.first.ledger
-    can_resume = any(reference.committed.values()) and reference.groups == baseline.second.ledger.groups
+    keeps_group = any(group in baseline.second.ledger.groups for group in reference.groups)
+    can_resume = keeps_group and any(reference.committed.values())
     if ledger.has_failed_write and not can_resume:
         # Each of its processes starts over, so the offsets do not show that it has left that write to a further run.
         return False
@@ -135,7 +136,7 @@ def _list_remarks(case: Case, account: Account, findings: Findings) -> Iterator[
         topics = format_names("topic", findings.grown_topics)
         yield Remark(f"missing records do not count as lost, since their values or inputs are in {topics}")
     for topic in findings.incomplete_topics:
-        yield Remark(f"topic {topic} is not judged, but lacks records that it has without faults")
+        yield Remark(f"topic {topic} is not judged, but lacks records that were sent or that it has without faults")
     for topic in sorted({record.write.topic for record in account.select(RecordState.CLEANED, RecordState.DELETED)}):
         yield Remark(f"acknowledged records of topic {topic} were not checked, since they were deleted or compacted")
     for topic, reason in ledger.unreadable.items():

@@ -81,5 +81,5 @@ def test_application_with_a_new_group_in_each_process_is_not_excused_for_a_faile
     first, second = (build_run("abc", groups={group}, **options) for group in "xy")
     run = build_run("bc", writes=[build_write("a", WriteState.UNACKNOWLEDGED)], **options)
 
-    assert needs_rerun(CASE, run, build_baseline(first, first))
+    assert needs_rerun(CASE, run, build_baseline(first, build_run("abc", groups={"x", "y"}, **options)))
     assert not needs_rerun(CASE, run, build_baseline(first, second))

@@ -9,7 +9,7 @@ from mockcontroller.failure_points.client_under_test import INPUT_TOPIC
 from mockcontroller.failure_points.delivery.judge import judge_run
 from mockcontroller.failure_points.delivery.ledger import WriteState
 
-from .runs import CRASHED, RELAY, build_baseline, build_case, build_log, build_run, build_write
+from .runs import CRASHED, RELAY, build_attempt, build_baseline, build_case, build_log, build_run, build_write
 
 CASE = build_case("rejected-write@Produce#1")
 INPUTS = ["1", '{"id": "ä"}', "3"]
@@ -63,6 +63,9 @@ def test_other_records_in_another_topic_hide_no_loss(letters, options, lost_coun
         ("1234", "4", True),
         ("1234", "cannot write 4", True),
         ("1234", '{"attempts": 1}', False),
+        ("1234", '{"attempts": "1"}', False),
+        ("1234", "3", False),
+        ("2468", "4", True),
         ("1111", "4", True),
         ("1111", '{"record": "4"}', True),
         ("1111", '{"attempts": 1}', False),
@@ -101,9 +104,17 @@ def test_repeated_write_to_a_second_output_is_right():
     assert (result.shown, remarks) == ("ok", [])
 
 
-@pytest.mark.parametrize(("attempts", "second"), [([CRASHED, RELAY], "xy"), ([RELAY], "uvw")])
-def test_other_shortfall_of_a_second_output_gets_a_warning(attempts, second):
-    result, (remark,) = judge_second_output("x", *attempts, second=second)
+@pytest.mark.parametrize(
+    ("values", "attempts", "second"),
+    [
+        pytest.param("x", [CRASHED, RELAY], "xy", id="crash"),
+        pytest.param("x", [RELAY], "uvw", id="varying number"),
+        pytest.param("x", [build_attempt("EndTxn")], "vw", id="transaction"),
+        pytest.param("xx", [RELAY], "vw", id="hidden by a duplicate"),
+    ],
+)
+def test_other_shortfall_of_a_second_output_gets_a_warning(values, attempts, second):
+    result, (remark,) = judge_second_output(values, *attempts, second=second)
 
     assert result.right
     assert "topic invoices is not judged, but lacks records" in remark.text
