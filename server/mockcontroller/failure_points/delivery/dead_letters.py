@@ -19,7 +19,7 @@ class DeadLetters:
 
     def __init__(self, account: Account, reference: Account) -> None:
         self._ledger = account.ledger
-        self._gained_texts: Counter[str] = Counter()
+        self._gained: list[Entry] = []
         self._searches: list[tuple[ValueSearch, ValueSearch]] = []
         self.topics: list[str] = []
         """The topics that have more records than without faults, after a failed write."""
@@ -32,15 +32,16 @@ class DeadLetters:
                 self.topics.append(topic)
                 self._searches.append((ValueSearch(entries), ValueSearch(usual_entries)))
                 usual_texts = count_texts(usual_entries)
-                self._gained_texts.update(entry.text for entry in entries if entry.text not in usual_texts)
+                self._gained.extend(entry for entry in entries if entry.text not in usual_texts)
 
-    def find(self, missing: Counter[str], expected: Sequence[Entry]) -> Counter[str]:
-        """Return those of the ``missing`` texts that have a dead letter. ``expected`` is the complete output."""
+    def find(self, topic: str, missing: Counter[str], expected: Sequence[Entry]) -> Counter[str]:
+        """Return those of a topic's ``missing`` texts that have a dead letter. ``expected`` is its complete content."""
         if not self.topics or not missing:
             return Counter()
         inputs = [entry for _, entry in self._ledger.inputs]
         # A value may vary outside its compared part, so this run's own writes are searched for too.
-        outputs = [*expected, *(entry for write in self._ledger.writes for entry in write.entries)]
+        writes = [write for write in self._ledger.writes if write.topic == topic]
+        outputs = [*expected, *(entry for write in writes for entry in write.entries)]
         input_values = _match_inputs_by_key(inputs, expected)
         contained = {
             entry.text
@@ -48,7 +49,10 @@ class DeadLetters:
             if entry.text in missing
             and (self._has_gained(entry.value) or self._has_gained(input_values.get(entry.key)))
         }
-        found = missing & (self._gained_texts | Counter(contained))
+        # With --compare key, an error message has the text of the record that it is about.
+        output_values = {entry.value for entry in outputs if entry.text in missing}
+        copies = count_texts(entry for entry in self._gained if entry.value in output_values)
+        found = missing & (copies | Counter(contained))
         keeps_keys = all(entry.key in input_values for entry in expected)
         if found != missing and not keeps_keys and self._estimate_outputs(inputs, expected) >= missing.total():
             return missing

@@ -65,7 +65,7 @@ def compare_with_baseline(account: Account, baseline: Baseline) -> Findings:
     difference = OutputDifference.of(account.output, expected)
     unstored = find_unstored(account).unstored
     dead_letters = DeadLetters(account, baseline.first)
-    diverted = dead_letters.find(difference.lost, expected)
+    diverted = dead_letters.find(OUTPUT_TOPIC, difference.lost, expected)
     lost = difference.lost - diverted
 
     incomplete_topics = []
@@ -115,7 +115,7 @@ def _find_shortfall(topic: str, account: Account, baseline: Baseline, dead_lette
     if len(first) == len(second):
         # Where the content varies between runs, as with a time, the number still shows that records are missing.
         missing.update(sorted(unstored - missing.keys())[: missing_count - missing.total()])
-    diverted = dead_letters.find(missing, first)
+    diverted = dead_letters.find(topic, missing, first)
     lost = (missing - diverted) & abandoned
     has_unexplained = missing_count > lost.total() + diverted.total() or not unstored <= missing.keys()
     return _Shortfall(lost, diverted, has_unexplained)

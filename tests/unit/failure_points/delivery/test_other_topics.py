@@ -86,6 +86,14 @@ def test_number_inside_a_text_stands_only_for_the_input_with_the_missing_key(out
     assert judge_run(CASE, run, build_baseline(build_doubling_run("2468"))).result.right == is_right
 
 
+def test_error_message_with_the_compared_key_is_no_dead_letter():
+    run = build_run("b", topics={"dead": "a"}, writes=[build_write("a", WriteState.UNACKNOWLEDGED)])
+    for entries in (run.logs["dead"].entries, run.writes[0].entries):
+        entries[0] = entries[0]._replace(value=b"rejected")
+
+    assert judge_run(CASE, run, build_baseline(build_run("ab"))).result.shown == "lost 1/1"
+
+
 def judge_second_output(values, *attempts, second="xy"):
     failed = build_write("y", WriteState.UNACKNOWLEDGED, topic="invoices")
     run = build_run("ab", *attempts, topics={"invoices": values}, writes=[failed])
