@@ -259,7 +259,7 @@ relay-test: setup ## all default cases on a correct relay, plain and transaction
 failure-points: setup ## how clients handle every fault, into docs/reference/client-fault-results.md (needs Go, Node and Rust)
 	$(BIN)/python -m tests.clients.failure_points
 
-delivery-test: setup ## the verdicts on 16 producers and relays, into docs/reference/delivery.md (needs Go; about half an hour)
+delivery-test: setup ## the verdicts on 16 producers and relays, into docs/reference/delivery.md (needs Go; about 45 minutes)
 	$(BIN)/python -m tests.clients.delivery
 
 client-defects-test: setup ## every-fault finds the released defects of three clients (needs Go, and Node 22 or micromamba)
