@@ -1,6 +1,6 @@
 """Prepares the coordinators for an attempt, reads its offsets, and ends the sessions and transactions that it leaves.
 
-Kafka would end both by their timeouts, of 45 and 60 seconds by default. Ending them at once only saves that wait.
+Kafka would end a session after 45 seconds by default, and a transaction after 60. Ending them only saves that wait.
 """
 
 from __future__ import annotations
