@@ -25,7 +25,8 @@ _SEARCHED_INPUT_COUNT = 100
 def list_baseline_warnings(baseline: Baseline) -> Iterator[str]:
     """Yield a sentence for each warning."""
     account = baseline.first
-    yield from _warn_of_writes(account)
+    # Both runs have the same output, but a write may fail in only one.
+    yield from dict.fromkeys([*_warn_of_writes(account), *_warn_of_writes(baseline.second)])
     yield from _warn_of_late_commit(account.ledger)
     yield from _warn_of_output(account)
     yield from _warn_of_input(account.ledger, exactly_once=baseline.settings.exactly_once)

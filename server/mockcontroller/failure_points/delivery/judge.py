@@ -43,7 +43,11 @@ def judge_run(case: Case, ledger: Ledger, baseline: Baseline) -> Verdict:
     before_rerun = ledger.before_rerun
     if before_rerun is not None and before_rerun.result.exit != 0 and outcome is not Outcome.LOST:
         # The further run only had to show whether the failure hides a loss.
-        return judge_run(case, before_rerun, baseline)
+        verdict = judge_run(case, before_rerun, baseline)
+        if ledger.result.exit == 0:
+            return verdict
+        gap = Remark("the missing records were not checked, since a further run without faults failed or hung too")
+        return verdict._replace(remarks=[*verdict.remarks, gap])
 
     remarks = list(_list_remarks(case, account, findings))
     is_wrong = _is_wrong(outcome, case, ledger, findings, exactly_once=baseline.settings.exactly_once)

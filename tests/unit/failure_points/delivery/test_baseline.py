@@ -74,3 +74,11 @@ def test_exactly_once_warns_of_uncommitted_input(level, exactly_once, count):
     warnings = list_warnings(run, exactly_once=exactly_once)
 
     assert ["read_uncommitted" in warning for warning in warnings] == [True] * count
+
+
+def test_failed_write_of_the_second_run_gets_a_warning_too():
+    second = build_run("a", writes=[build_write("x", WriteState.UNACKNOWLEDGED, topic="audit")])
+
+    (warning,) = list_warnings(build_run("a"), second=second)
+
+    assert "topic audit lacks 1 record" in warning

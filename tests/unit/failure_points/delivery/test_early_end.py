@@ -83,3 +83,12 @@ def test_application_with_a_new_group_in_each_process_is_not_excused_for_a_faile
 
     assert needs_rerun(CASE, run, build_baseline(first, build_run("abc", groups={"x", "y"}, **options)))
     assert not needs_rerun(CASE, run, build_baseline(first, second))
+
+
+@pytest.mark.parametrize("exit_code", [1, None])
+def test_further_run_that_fails_too_leaves_the_missing_records_unchecked(exit_code):
+    run = build_run("", FAILED, build_attempt("Fetch", exit_code=exit_code), before_rerun=build_run("", FAILED))
+
+    _, (remark,) = judge_run(build_case("drop=before times=always@Produce#1"), run, BASELINE)
+
+    assert "missing records were not checked" in remark.text
