@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import socket
 import sys
@@ -12,11 +13,13 @@ import trio
 
 from kafkaproto.protocol.addresses import PORT_MAX, Address
 from mockcontroller.listener.server import OpenListener, open_listeners
-from mockcontroller.options.listener_config import ListenerConfig
+from mockcontroller.options.listener_config import ListenerConfig, loopback_of
 
 _ANY_PORT = 0
 _PORTS_TRIED = 1000
 """How many ports after its predecessor's port a node tries before it gives up."""
+_LOOPBACK_HOSTS = ("127.0.0.1", "::1")
+_MISSING_ADDRESS_ERRORS = (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT)
 
 
 class ListenError(OSError):
@@ -81,13 +84,34 @@ async def _open_in_range(config: ListenerConfig, first_port: int, last_port: int
     while True:
         try:
             sockets, bound_port = await open_listeners(config.listen._replace(port=port))
+            if config.binds_both_loopbacks:
+                await _add_loopbacks(sockets, bound_port)
         except OSError as error:
-            if port >= last_port:
+            if port < last_port:
+                port += 1
+            elif isinstance(error, ListenError):
+                raise
+            else:
                 raise ListenError(config.listen, error) from error
-            port += 1
         else:
             bound_address = config.listen._replace(port=bound_port)
             return OpenListener(config._replace(listen=bound_address), sockets)
+
+
+async def _add_loopbacks(listeners: list[trio.SocketListener], port: int) -> None:
+    """Add a listener for each loopback address that they lack. Raises `ListenError` after closing them all."""
+    bound_hosts = {loopback_of(Address(*listener.socket.getsockname()[:2])).host for listener in listeners}
+    for address in (Address(host, port) for host in _LOOPBACK_HOSTS if host not in bound_hosts):
+        try:
+            added, _ = await open_listeners(address)
+        except OSError as error:
+            # On a machine without IPv6, no other server can have that address either.
+            if error.errno in _MISSING_ADDRESS_ERRORS:
+                continue
+            for listener in listeners:
+                await listener.aclose()
+            raise ListenError(address, error) from error
+        listeners += added
 
 
 def _describe_bind_error(error: OSError) -> str:

@@ -29,6 +29,8 @@ class ListenerConfig(NamedTuple):
     """The name of a ``SecurityProtocol``."""
     settings: Mapping[str, str] = MappingProxyType({})
     """Kafka's ``ssl.*`` and ``sasl.*`` settings that apply to this listener, without a listener prefix."""
+    binds_both_loopbacks: bool = False
+    """Whether it also binds its port on 127.0.0.1 and ::1, so that no client of localhost reaches another server."""
 
     @property
     def advertised(self) -> Address:
