@@ -20,12 +20,18 @@ class Mode(NamedTuple):
     options: Mapping[str, Any]
     is_transactional: bool = False
 
+    def as_service(self) -> Mode:
+        """Return this mode for a relay that runs until it is stopped."""
+        return self._replace(name=f"{self.name}-service", options={**self.options, "service": True})
+
     def build_command(self, *, switch: str | None = None, speed: str = "fast") -> list[str]:
         """Return the command with its placeholders. Without a ``switch``, the relay is correct."""
         command = [sys.executable, str(_PROGRAM), "{bootstrap_server}", "{input_topic}", "{output_topic}", "{group}"]
         command.append(f"--speed={speed}")
         if self.is_transactional:
             command.append("--transactional")
+        if self.options.get("service"):
+            command.append("--service")
         if switch is not None:
             command.append(f"--defect={switch}")
         return command

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import USAGE
 from kafkaproto.tools.runner import print_error
+from kafkaupgrade.text.wording import format_count
 from mockcontroller.command.every_fault_parser import NAME, build_parser
 from mockcontroller.options.table import check
 
@@ -52,7 +53,7 @@ def main(argv: Sequence[str]) -> int:
     # Imported late, since --help does not need them.
     from kafkaproto.kraft.log_reading.errors import DirectoryError
     from mockcontroller.failure_points.case_runs import BaselineFailedError
-    from mockcontroller.failure_points.client_under_test import Command
+    from mockcontroller.failure_points.commands import build_client, build_output_command, build_setup
     from mockcontroller.failure_points.every_fault import SETTINGS, add_broker_listener, mock_options
     from mockcontroller.failure_points.redaction import Redactor
     from mockcontroller.failure_points.runner import run_every_fault
@@ -61,9 +62,11 @@ def main(argv: Sequence[str]) -> int:
 
     settings = Settings(**{name: option_values.pop(name) for name in SETTINGS})
     try:
-        client_under_test = Command(command, keeps_stdout=settings.compare_output)
-        setup = _parse_setup(option_values.pop("setup"))
-        clients = [client_under_test] if setup is None else [client_under_test, setup]
+        setup_text = option_values.pop("setup")
+        given_options = mock_options(option_values)
+        client_under_test = build_client(command, settings, given_options)
+        setup = None if setup_text is None else build_setup(setup_text, client_under_test, settings, given_options)
+        clients = list(filter(None, (client_under_test, setup, build_output_command(settings))))
         options = mock_options(add_broker_listener(option_values, clients))
         check(options)
         redactor = Redactor(options, _collect_arguments(clients))
@@ -100,17 +103,6 @@ def _split_at_dashes(argv: Sequence[str]) -> tuple[Sequence[str], Sequence[str]]
     """Return the arguments before ``--``, and the command after it. Without ``--`` the command is empty."""
     position = argv.index("--") if "--" in argv else len(argv)
     return argv[:position], argv[position + 1 :]
-
-
-def _parse_setup(text: str | None) -> Command | None:
-    from mockcontroller.failure_points.client_under_test import Command
-
-    if text is None:
-        return None
-    try:
-        return Command(shlex.split(text))
-    except ValueError as error:
-        raise ValueError(f"--setup: {error}") from None
 
 
 def _collect_arguments(clients: Iterable[Command]) -> list[str]:
@@ -160,7 +152,8 @@ def _show_progress(repeat: int, *, announces: bool) -> Iterator[Callable[[Progre
 
     def announce(progress: Progress) -> None:
         if not progress.done and announces and progress.total * repeat > 1:
-            print_error(NAME, f"{progress.total:,} cases, at least {progress.total * repeat:,} runs of the command")
+            cases = format_count(progress.total, "case")
+            print_error(NAME, f"{cases}, at least {progress.total * repeat:,} runs of the command")
 
     if not sys.stderr.isatty():
         yield announce

@@ -8,7 +8,7 @@ from kafkaproto.text_files import MAX_FILE_BYTES
 from kafkaproto.tools.arguments import OneLineParser
 from mockcontroller.command.arguments import add_options
 from mockcontroller.command.process import PROGRAM
-from mockcontroller.options.table import GROUPS
+from mockcontroller.options.table import GROUPS, OPTIONS, Option
 
 COMMAND = "every-fault"
 NAME = f"{PROGRAM} {COMMAND}"
@@ -21,18 +21,30 @@ _DEFAULT_TEXTS = {
     "default_replication_factor": "1, or with --real-brokers their number, up to 3",
 }
 """How ``--help`` describes the defaults that differ from those of a plain mock."""
+_APPLICATION_HELP = {
+    "real_brokers": "run the command on this many real brokers, which need Java, and judge its records",
+    "broker_listen": "address of the first broker; with --real-brokers, a fixed port replaces {bootstrap_server}",
+}
+"""The mock's options that come first, since an application needs them, and what they mean here."""
+
+_USAGE = f"""{NAME} --real-brokers N [--service] [options] -- APPLICATION ...
+       {NAME} [options] -- ADMIN_CLIENT ... {{bootstrap_controller}} ..."""
 
 _DESCRIPTION = """\
-Runs an admin client against a mock of three controllers: first without faults, then once for each fault at
-each of its requests, each time in a fresh cluster. The faults are a leader change, a leader crash, a connection
-dropped before or after the change, and a follower's rejection; broker-errors in --faults adds errors such as
-NOT_COORDINATOR. It reports where the command failed although the change was made, succeeded although it was not,
-stopped halfway, or hung.
+Runs a command without faults, then once for each case, and reports where it goes wrong. It has two modes.
 
-With --real-brokers it runs a producer, a consumer or an application that is both, and reports where records were
-lost, duplicated or unexpected, and where it failed or hung. The faults are a lost request, a lost response, a
-retriable error, a move of the leader or coordinator, a crash of the application, a rejected write, a rebalance and an
-aborted transaction. The command must end by itself.
+An application runs on real brokers. The report shows where it loses or duplicates records, fails or hangs, after a
+crash, a deployment, a rebalance, a rejected write, a lost request or response, or a move of a leader.
+  mock-controller every-fault --real-brokers 2 --service --broker-listen 127.0.0.1:9092 --input-topic orders -- \\
+      java -jar billing.jar
+  mock-controller every-fault --real-brokers 2 -- \\
+      python relay.py {bootstrap_server} {input_topic} {output_topic} {group}
+
+An admin client runs on a new mock of three controllers for each case. The report shows where it fails although the
+change was made, succeeds although it was not, stops halfway, or hangs, after a leader change, a leader crash, a
+dropped connection or a follower's rejection.
+  mock-controller every-fault --register 9990=4.0 -- \\
+      kafka-cluster unregister-controller --bootstrap-controller {bootstrap_controller} --id 9990
 
 placeholders in the command:
   {bootstrap_controller}  the addresses of all controllers
@@ -40,17 +52,12 @@ placeholders in the command:
   {client_properties}     a file for --command-config, with --tls auto
   {directory:ID}          the directory id of that voter
   {input_topic}           with --real-brokers, a new topic with 20 numbered records, or those of --input
-  {output_topic}          with --real-brokers, a new topic to judge; without it, the printed lines are judged
+  {output_topic}          with --real-brokers, a new topic to judge; without any other output, printed lines are
   {group}                 with --real-brokers, a new name for a group or a transactional id
+  {work_dir}              with --real-brokers, a new directory, which lasts through the restarts of a run
 """
 
 _EPILOG = """\
-examples:
-  mock-controller every-fault --register 9990=4.0 -- \\
-      kafka-cluster unregister-controller --bootstrap-controller {bootstrap_controller} --id 9990
-  mock-controller every-fault --real-brokers 2 -- \\
-      python relay.py {bootstrap_server} {input_topic} {output_topic} {group}
-
 exit codes: 0 all cases passed, 1 a case failed, 2 invalid options, or the command fails without any fault.
 With --real-brokers, 2 also means that no fault triggered, or that the cluster failed.
 """
@@ -60,16 +67,54 @@ def build_parser() -> argparse.ArgumentParser:
     """Build the argument parser."""
     parser = OneLineParser(
         prog=NAME,
-        usage=f"{NAME} [options] -- COMMAND ... {{bootstrap_controller}} ...",
+        usage=_USAGE,
         description=_DESCRIPTION,
         epilog=_EPILOG,
         allow_abbrev=False,
     )
+    _add_application_options(parser)
+    _add_record_options(parser)
+    _add_admin_options(parser)
     _add_case_options(parser)
-    _add_delivery_options(parser)
     _add_report_options(parser)
     _add_mock_options(parser)
     return parser
+
+
+def _add_application_options(parser: argparse.ArgumentParser) -> None:
+    group = parser.add_argument_group("applications, with --real-brokers")
+    add_options(group, [_adapt(OPTIONS[name])._replace(help=text) for name, text in _APPLICATION_HELP.items()])
+    group.add_argument(
+        "--service",
+        action="store_true",
+        help="the command does not exit by itself; stop it with SIGTERM once it has processed its input",
+    )
+    group.add_argument(
+        "--input-topic",
+        metavar="NAME",
+        action="append",
+        help="create and fill this topic for each run; repeatable; default: {input_topic}",
+    )
+    group.add_argument(
+        "--output-topic",
+        metavar="NAME",
+        action="append",
+        help="create this topic for each run, and judge it; repeatable; default: {output_topic}, or else for a service "
+        "or with fixed names, each written topic on which the runs without faults agree",
+    )
+    group.add_argument(
+        "--output-command",
+        metavar="COMMAND",
+        help="judge what this command prints, a line for each record in a file or a database; it takes the same "
+        "placeholders, and must print the same before each run; default: none",
+    )
+    group.add_argument(
+        "--quiet-time",
+        metavar="SECONDS",
+        type=float,
+        help="how long a service must have read and written nothing before it is stopped; default: derived from the "
+        "pauses of its first run",
+    )
 
 
 def _add_case_options(parser: argparse.ArgumentParser) -> None:
@@ -77,26 +122,23 @@ def _add_case_options(parser: argparse.ArgumentParser) -> None:
     from mockcontroller.failure_points.settings import Settings
 
     defaults = Settings._field_defaults
-    group = parser.add_argument_group("cases")
+    group = parser.add_argument_group("cases, in both modes")
     group.add_argument(
         "--faults",
         metavar="FAULT,...",
         help="faults to inject, with the parameters of --fault; FAULT@REQUEST limits one to a request, "
-        "as in elect@UnregisterController#1, and + combines two; with --real-brokers there are also move, "
-        "crash[=before|after], 'crash=before delay=SECONDS', rejected-write, rebalance and the slow broker-crash; "
+        "as in elect@UnregisterController#1, and + combines two; broker-errors stands for errors such as "
+        "NOT_COORDINATOR; with --real-brokers there are also move, "
+        "crash[=before|after], 'crash=before delay=SECONDS', rejected-write, rebalance and the slow broker-crash, "
+        "and with --service 'sigterm [delay=SECONDS]'; a service gets only a few default cases, unless this is 'all'; "
         f"default: {DEFAULT_FAULTS}, or with --real-brokers {','.join(DEFAULT_DELIVERY_FAULTS)}",
     )
     group.add_argument(
         "--setup",
         metavar="COMMAND",
         help="run this command once, without faults, and start every run with its changes; it takes "
-        "the same placeholders, and is split into arguments as by a shell; if it names a topic or the group of a "
-        "run, it runs before each; default: none",
-    )
-    group.add_argument(
-        "--compare-output",
-        action="store_true",
-        help="also compare standard output with that of the runs without faults",
+        "the same placeholders, and is split into arguments as by a shell; with fixed names, {work_dir} or "
+        "--output-command, or if it names a topic or the group of a run, it runs before each; default: none",
     )
     group.add_argument(
         "--pairs",
@@ -118,22 +160,16 @@ def _add_case_options(parser: argparse.ArgumentParser) -> None:
         metavar="SECONDS",
         type=float,
         default=defaults["timeout"],
-        help="seconds after which a command counts as hung; Kafka's tools time out after 60; default: %(default)g",
-    )
-    group.add_argument(
-        "--jobs",
-        metavar="N",
-        type=int,
-        default=defaults["jobs"],
-        help="commands to run in parallel; use 1 if they interfere with each other; default: the number of CPUs",
+        help="seconds after which a command counts as hung, or a service without progress; Kafka's tools time out "
+        "after 60; default: %(default)g",
     )
 
 
-def _add_delivery_options(parser: argparse.ArgumentParser) -> None:
+def _add_record_options(parser: argparse.ArgumentParser) -> None:
     from mockcontroller.failure_points.settings import RECORD_PARTS, Settings
 
     defaults = Settings._field_defaults
-    group = parser.add_argument_group("records, with --real-brokers")
+    group = parser.add_argument_group("records of an application")
     group.add_argument(
         "--exactly-once",
         action="store_true",
@@ -142,13 +178,13 @@ def _add_delivery_options(parser: argparse.ArgumentParser) -> None:
     group.add_argument(
         "--ordered",
         action="store_true",
-        help="a changed order within a key of {output_topic} is wrong, judged by each record's first occurrence",
+        help="a changed order within a key of an output topic is wrong, judged by each record's first occurrence",
     )
     group.add_argument(
         "--input",
         metavar="FILE",
-        help="fill {input_topic} with the lines of this file that are not blank, each with its line number as the key; "
-        f"at most {MAX_FILE_BYTES // 2**20} MiB; default: the numbers 1 to 20",
+        help="fill each input topic with the lines of this file that are not blank, each with its line number as the "
+        f"key; at most {MAX_FILE_BYTES // 2**20} MiB; default: the numbers 1 to 20",
     )
     group.add_argument(
         "--keys",
@@ -166,8 +202,9 @@ def _add_delivery_options(parser: argparse.ArgumentParser) -> None:
         "--compare",
         choices=RECORD_PARTS,
         default=defaults["compare"],
-        help="the part of each output record to compare, where record is key and value; headers, timestamps and "
-        "partitions are not compared; default: %(default)s",
+        help="the part of each output record to compare, where record is key and value; last compares only each "
+        "key's last value, as an aggregation needs; headers, timestamps and partitions are not compared; "
+        "default: %(default)s",
     )
     group.add_argument(
         "--compare-pattern",
@@ -181,6 +218,25 @@ def _add_delivery_options(parser: argparse.ArgumentParser) -> None:
         type=int,
         default=defaults["restarts"],
         help="how often a command that exits with an error runs again, as under a supervisor; default: %(default)s",
+    )
+
+
+def _add_admin_options(parser: argparse.ArgumentParser) -> None:
+    from mockcontroller.failure_points.settings import Settings
+
+    defaults = Settings._field_defaults
+    group = parser.add_argument_group("admin clients, without --real-brokers")
+    group.add_argument(
+        "--compare-output",
+        action="store_true",
+        help="also compare standard output with that of the runs without faults",
+    )
+    group.add_argument(
+        "--jobs",
+        metavar="N",
+        type=int,
+        default=defaults["jobs"],
+        help="commands to run in parallel; use 1 if they interfere with each other; default: the number of CPUs",
     )
 
 
@@ -198,10 +254,10 @@ def _add_mock_options(parser: argparse.ArgumentParser) -> None:
     from mockcontroller.failure_points.every_fault import USABLE
 
     for heading, options in GROUPS.items():
-        usable = [
-            option._replace(otherwise=_DEFAULT_TEXTS.get(option.name, option.otherwise))
-            for option in options
-            if option.name in USABLE
-        ]
+        usable = [option for option in options if option.name in USABLE and option.name not in _APPLICATION_HELP]
         if usable:
-            add_options(parser.add_argument_group(heading), usable)
+            add_options(parser.add_argument_group(heading), list(map(_adapt, usable)))
+
+
+def _adapt(option: Option) -> Option:
+    return option._replace(otherwise=_DEFAULT_TEXTS.get(option.name, option.otherwise))

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from mockcontroller.failure_points.report import Outcome, Result
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.client_under_test import ClientResult
+    from mockcontroller.failure_points.client_process import ClientResult
 
 _RUNS_OF_FAILING_CASE = 3
 """Runs of a case that fails or does not trigger. Some clients pick a node at random, and fail only sometimes."""

@@ -11,7 +11,8 @@ from mockcontroller.failure_points.output_comparison import normalize_output
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
-    from mockcontroller.failure_points.client_under_test import AnyCluster, ClientResult, ClientUnderTest
+    from mockcontroller.failure_points.client_process import ClientResult
+    from mockcontroller.failure_points.client_under_test import AnyCluster, ClientUnderTest
     from mockcontroller.node.cluster import Cluster
 
 

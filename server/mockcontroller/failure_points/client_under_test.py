@@ -6,12 +6,10 @@ import asyncio
 import inspect
 import os
 import re
-import subprocess
-import tempfile
 import traceback
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import IO, TYPE_CHECKING, Any, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 import trio
 
@@ -19,7 +17,7 @@ from kafkaproto.event_loops import is_asyncio_running
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
-from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, kill_session
+from mockcontroller.failure_points.client_process import OUTPUT_BYTES, ClientProcess, ClientResult
 
 if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
@@ -35,11 +33,11 @@ _PLACEHOLDER = re.compile(
 INPUT_TOPIC = "{input_topic}"
 OUTPUT_TOPIC = "{output_topic}"
 GROUP = "{group}"
-RUN_PLACEHOLDER = re.compile("|".join(map(re.escape, (INPUT_TOPIC, OUTPUT_TOPIC, GROUP))))
+WORK_DIR = "{work_dir}"
+# ${work_dir} is a common variable in shell scripts.
+RUN_PLACEHOLDER = re.compile(r"\{(?:input_topic|output_topic|group)\}|(?<!\$)\{work_dir\}")
 """Matches the placeholders whose values are new in each run. Only a run with real brokers replaces them."""
 
-_OUTPUT_BYTES = 20_000
-"""How much of the end of a command's output is kept."""
 _DISCONNECT_TIMEOUT_S = 1.0
 
 # The errors of an async function that runs in the wrong library.
@@ -49,17 +47,6 @@ _NEEDS_TRIO = re.compile("must be called from async context|Task got bad yield|r
 
 class AsyncLibraryError(Exception):
     """An async function was run in trio but needs asyncio, or the reverse. The caller retries on a new cluster."""
-
-
-class ClientResult(NamedTuple):
-    """The result of one run. ``exit`` is 0 for success, and ``None`` after a timeout.
-
-    ``value`` is what ``--compare-output`` compares: a command's standard output, or a function's return value.
-    """
-
-    exit: int | None
-    output: str = ""
-    value: object = None
 
 
 class ClientUnderTest(Protocol):
@@ -94,16 +81,18 @@ class Command:
     # An idle process needs no CPU, but it still takes memory.
     most_waiting = 6 * usual_jobs
 
-    def __init__(self, words: Sequence[str], *, keeps_stdout: bool = False) -> None:
-        """Check the command line ``words``. Raises `OptionError` if it has no placeholder for a cluster address."""
+    def __init__(self, words: Sequence[str], *, keeps_stdout: bool = False, needs_address: bool = True) -> None:
+        """Take the command line. Raises `OptionError` if it ``needs_address`` and has no such placeholder."""
         self.words = words
         self._keeps_stdout = keeps_stdout
         placeholders = {match["name"] for argument in words for match in _PLACEHOLDER.finditer(argument)}
-        if placeholders.isdisjoint(ADDRESSES):
+        if needs_address and placeholders.isdisjoint(ADDRESSES):
             raise OptionError(
                 "the command must contain {bootstrap_controller} or {bootstrap_server}; otherwise it would run "
-                "repeatedly against some other cluster"
+                "repeatedly against some other cluster; with --real-brokers, --broker-listen can give its fixed address"
             )
+        if not words:
+            raise OptionError("the command is empty")
         self.wants_broker = "bootstrap_server" in placeholders
         self.run_placeholders = {placeholder for word in words for placeholder in RUN_PLACEHOLDER.findall(word)}
 
@@ -113,8 +102,7 @@ class Command:
 
     async def run(self, cluster: AsyncMockCluster, seconds: float) -> ClientResult:
         """Run the command in its own process group, which ends with it. Raises `OptionError` if it cannot start."""
-        scope = trio.CancelScope(relative_deadline=seconds)
-        result = await run_process(self.resolve(cluster), scope, keeps_stdout=self._keeps_stdout)
+        result = await ClientProcess(seconds).run(self.resolve(cluster), keeps_stdout=self._keeps_stdout)
         await _wait_until_disconnected(cluster)
         return result
 
@@ -122,35 +110,6 @@ class Command:
         """Return the arguments with the values of that cluster in place of the placeholders."""
         resolve = partial(_resolve_placeholder, cluster)
         return [_PLACEHOLDER.sub(resolve, argument) for argument in self.words]
-
-
-async def run_process(arguments: Sequence[str], scope: trio.CancelScope, *, keeps_stdout: bool) -> ClientResult:
-    """Run a process in its own session until it exits or ``scope`` is cancelled, and then kill what is left.
-
-    Raises `OptionError` if it cannot start.
-    """
-    with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as separate_stdout:
-        # A shared file keeps both streams in order. A comparison needs stdout alone, without retry warnings.
-        stdout = separate_stdout if keeps_stdout else output
-        try:
-            process = await trio.lowlevel.open_process(
-                arguments, stdin=subprocess.DEVNULL, stdout=stdout, stderr=output, **IN_NEW_GROUP
-            )
-        except OSError as error:
-            raise OptionError(f"{arguments[0]}: {error.strerror}") from None
-
-        try:
-            with scope:
-                await process.wait()
-        finally:
-            kill_session(process)
-            with trio.CancelScope(shield=True):
-                await process.wait()
-
-        exit_code = None if scope.cancelled_caught else process.returncode
-        separate_stdout.seek(0)
-        stdout_text = separate_stdout.read().decode("utf-8", "replace")
-        return ClientResult(exit_code, output=stdout_text[-_OUTPUT_BYTES:] + _read_tail(output), value=stdout_text)
 
 
 class Function:
@@ -219,7 +178,7 @@ class Function:
 
 def _describe_failure(error: BaseException) -> ClientResult:
     stack_trace = "".join(traceback.format_exception(error))
-    return ClientResult(exit=1, output=stack_trace[-_OUTPUT_BYTES:])
+    return ClientResult(exit=1, output=stack_trace[-OUTPUT_BYTES:])
 
 
 def _resolve_placeholder(cluster: AsyncMockCluster, match: re.Match[str]) -> str:
@@ -249,9 +208,3 @@ async def _wait_until_disconnected(cluster: AsyncMockCluster) -> None:
     with trio.move_on_after(_DISCONNECT_TIMEOUT_S):
         for node in cluster.cluster.nodes.values():
             await node.server.wait_until_disconnected()
-
-
-def _read_tail(output: IO[bytes]) -> str:
-    size = output.seek(0, os.SEEK_END)
-    output.seek(max(0, size - _OUTPUT_BYTES))
-    return output.read().decode("utf-8", "replace")

@@ -17,18 +17,23 @@ class Coverage(NamedTuple):
     """The written records whose acknowledgement reached the application, in all topics."""
     output: int
     judged_topics: Sequence[str]
-    """The topics of the output. There is none if printed lines are judged."""
+    """The topics of the output. There is none if only lines are judged."""
     other_topics: Sequence[str]
     """The other topics that any run has written to."""
     not_tried: Sequence[str]
+    has_output_command: bool = False
+    """Whether the lines of ``--output-command`` are judged."""
 
     def describe(self) -> list[str]:
         """Return the lines with which a report ends."""
         parts = [f"{format_count(self.input, 'input record')}, {self.fetched} fetched" if self.input else "no input"]
         if self.acknowledged:
             parts.append(f"{format_count(self.acknowledged, 'record')} acknowledged")
-        if self.judged_topics:
-            parts.append(f"{format_count(self.output, 'record')} in {', '.join(self.judged_topics)}")
+        outputs = list(self.judged_topics)
+        if self.has_output_command:
+            outputs.append("the lines of --output-command")
+        if outputs:
+            parts.append(f"{format_count(self.output, 'record')} in {', '.join(outputs)}")
         else:
             parts.append(format_count(self.output, "printed line"))
         lines = [f"covered, counted without faults: {'; '.join(parts)}"]

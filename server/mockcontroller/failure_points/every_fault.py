@@ -11,7 +11,7 @@ assert not report.wrong, report
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from os import PathLike, fspath
+from os import PathLike
 from typing import TYPE_CHECKING, Any, Unpack
 
 import trio
@@ -20,10 +20,17 @@ from kafkaproto.event_loops import require_trio
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.case_runs import BaselineFailedError
 from mockcontroller.failure_points.client_under_test import ClientUnderTest, Command, Function
+from mockcontroller.failure_points.commands import (
+    build_client,
+    build_output_command,
+    build_setup,
+    has_fixed_address,
+    read_words,
+)
 from mockcontroller.failure_points.redaction import Redactor
 from mockcontroller.failure_points.rerun_commands import format_arguments, format_rerun_commands
 from mockcontroller.failure_points.runner import run_every_fault
-from mockcontroller.failure_points.settings import Settings
+from mockcontroller.failure_points.settings import REPEATED_SETTINGS, Settings
 from mockcontroller.options.scenario import with_scenario
 from mockcontroller.options.table import CLIENT_OPTIONS, OPTIONS, Option, Scope, default_of
 
@@ -51,6 +58,11 @@ if TYPE_CHECKING:
         ordered: bool
         keys: int
         key_separator: str
+        service: bool
+        quiet_time: float
+        input_topic: str | Sequence[str]
+        output_topic: str | Sequence[str]
+        output_command: str | Sequence[str]
 
 
 TYPICAL_IDS = (3000, 3001, 3002)
@@ -85,8 +97,8 @@ def every_fault(function: Callable[[Any], object] | Sequence[str], **options: Un
     changes. ``compare_output`` also judges the function's return value.
 
     In place of ``function`` or ``setup``, a list of arguments is a command, with the placeholders of the command line.
-    ``real_brokers`` needs a command, and makes this judge its records. ``exactly_once``, ``input``, ``compare``,
-    ``compare_pattern``, ``restarts``, ``ordered``, ``keys`` and ``key_separator`` then apply.
+    ``real_brokers`` needs a command, and makes this judge its records. The command line's options for applications
+    then apply, such as ``service``, ``input_topic``, ``output_command`` and ``exactly_once``.
 
     Raises `OptionError`, a ValueError, for a bad option, and `BaselineFailedError` if the function fails without any
     fault. With real brokers it raises that too if no case is wrong, but no fault triggered or the cluster failed.
@@ -114,11 +126,18 @@ async def aevery_fault(
     for name in SETTINGS:
         if remaining_options.get(name) is not None:
             runner_options[name] = remaining_options.pop(name)
+    for name in REPEATED_SETTINGS:
+        if isinstance(runner_options.get(name), str):
+            runner_options[name] = [runner_options[name]]
     settings = Settings(**runner_options)
     setup = remaining_options.pop("setup", None)
-    client = _build_client("function", function, keeps_stdout=settings.compare_output)
-    setup_client = None if setup is None else _build_client("setup", setup)
-    commands = [command for command in (client, setup_client) if isinstance(command, Command)]
+    given_options = mock_options(remaining_options)
+    client = _build_client("function", function, lambda words: build_client(words, settings, given_options))
+    setup_client = None
+    if setup is not None:
+        setup_client = _build_client("setup", setup, lambda words: build_setup(words, client, settings, given_options))
+    clients = (client, setup_client, build_output_command(settings))
+    commands = [command for command in clients if isinstance(command, Command)]
     cluster_options = mock_options(add_broker_listener(remaining_options, commands))
     report = await run_every_fault(client, cluster_options, settings, setup=setup_client)
 
@@ -133,17 +152,20 @@ async def aevery_fault(
     return report
 
 
-def _build_client(name: str, value: object, *, keeps_stdout: bool = False) -> ClientUnderTest:
+def _build_client(name: str, value: object, build_command: Callable[[list[str]], Command]) -> ClientUnderTest:
     if callable(value):
         return Function(value)
-    if isinstance(value, list | tuple) and all(isinstance(word, str | PathLike) for word in value):
-        return Command([fspath(word) for word in value], keeps_stdout=keeps_stdout)
+    if (words := read_words(value)) is not None:
+        return build_command(words)
     raise OptionError(f"{name}: expected a function that takes the mock, or a command as a list of strings")
 
 
 def add_broker_listener(options: Mapping[str, Any], commands: Sequence[Command]) -> dict[str, Any]:
     """Return the options with a broker listener on any port, if a command needs one and they have none."""
-    if any(command.wants_broker for command in commands):
+    relies_on_address = has_fixed_address(with_scenario(options)) and not all(
+        command.wants_broker for command in commands
+    )
+    if any(command.wants_broker for command in commands) and not relies_on_address:
         return {"broker_listen": "127.0.0.1:0", **options}
     return dict(options)
 

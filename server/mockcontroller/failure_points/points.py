@@ -45,11 +45,15 @@ REJECTED_WRITE = "rejected-write"
 """A Produce request fails with an error that no client retries."""
 REBALANCE = "rebalance"
 """Before a request is handled, the application is removed from its group."""
+SIGTERM = "sigterm"
+"""While a request is held, a service is stopped as by a deployment. It then starts again."""
+_SIGTERM_HOLD_S = 10.0
+"""Longer than the time for which services commonly flush before they give up."""
 NO_FAULT = "no-fault"
 """Nothing is injected. A loss in the baseline is reported under this name, so that it can be repeated like any case."""
 ABORTABLE_ERROR = "error=ILLEGAL_GENERATION"
 """At TxnOffsetCommit, this makes a producer abort its transaction, as a rebalance does."""
-DELIVERY_FAULTS = (MOVE, CRASH, CRASH_BEFORE, CRASH_AFTER, BROKER_CRASH, REJECTED_WRITE, REBALANCE, NO_FAULT)
+DELIVERY_FAULTS = (MOVE, CRASH, CRASH_BEFORE, CRASH_AFTER, BROKER_CRASH, REJECTED_WRITE, REBALANCE, SIGTERM, NO_FAULT)
 """The faults that need real brokers. The runner carries them out, since the mock has no such actions."""
 DEFAULT_DELIVERY_FAULTS = (
     "drop=before",
@@ -62,8 +66,10 @@ DEFAULT_DELIVERY_FAULTS = (
     f"{ABORTABLE_ERROR}@TxnOffsetCommit",
 )
 """The default of ``--faults`` with real brokers. It omits `BROKER_CRASH`, which is slow."""
+ALL_FAULTS = "all"
+"""The value of ``--faults`` that gives a service every default case, and not only a few."""
 
-_DELAYED_CRASH = re.compile(rf"{CRASH_BEFORE}\s+delay=(?P<seconds>\S*)")
+_DELAYED_STOP = re.compile(rf"(?P<action>{CRASH_BEFORE}|{SIGTERM})\s+delay=(?P<seconds>\S*)")
 _POINT = re.compile(r"(?P<api>\w+)(?:#(?P<nth>[1-9]\d{0,5}))?")
 
 
@@ -97,7 +103,7 @@ class Injection(NamedTuple):
 
     @property
     def action(self) -> str:
-        """The fault without the delay of a crash, to compare it with `DELIVERY_FAULTS`."""
+        """The fault without the delay of a crash or SIGTERM, to compare it with `DELIVERY_FAULTS`."""
         return _find_action(self.fault)
 
     @property
@@ -109,9 +115,13 @@ class Injection(NamedTuple):
     @property
     def is_permanent(self) -> bool:
         """Whether the fault is permanent, so that failing without a change is correct."""
+        return self.is_fatal_error or self.never_ends
+
+    @property
+    def is_fatal_error(self) -> bool:
+        """Whether the fault is an error that clients do not retry."""
         error = self.words.get("error")
-        is_fatal_error = error is not None and not ErrorCode[error].retriable
-        return is_fatal_error or self.never_ends
+        return self.fault == REJECTED_WRITE or (error is not None and not ErrorCode[error].retriable)
 
     @property
     def never_ends(self) -> bool:
@@ -172,8 +182,8 @@ class FaultSpec(NamedTuple):
     def parse(cls, text: str) -> FaultSpec:
         """Parse ``FAULT``, ``FAULT@API`` or ``FAULT@API#N``."""
         fault, separator, point_text = text.strip().partition("@")
-        if delayed_crash := _DELAYED_CRASH.fullmatch(fault):
-            _parse_delay(delayed_crash)
+        if delayed_stop := _DELAYED_STOP.fullmatch(fault):
+            _parse_delay(delayed_stop)
         elif fault not in (BROKER_ERRORS, *DELIVERY_FAULTS):
             _check_action(fault, text)
         if not separator:
@@ -195,8 +205,10 @@ class FaultSpec(NamedTuple):
                 continue
             for fault in self._expand(request):
                 parameters: dict[str, Any] = {"api": point.api, "skip": point.nth - 1}
-                if delayed_crash := _DELAYED_CRASH.fullmatch(fault):
-                    parameters["delay"] = _parse_delay(delayed_crash)
+                if delayed_stop := _DELAYED_STOP.fullmatch(fault):
+                    parameters["delay"] = _parse_delay(delayed_stop)
+                elif fault == SIGTERM:
+                    parameters["delay"] = _SIGTERM_HOLD_S
                 elif fault not in DELIVERY_FAULTS:
                     parameters |= parse_fault(fault)
                 if parameters.get("error") == "NOT_CONTROLLER":
@@ -215,7 +227,7 @@ class FaultSpec(NamedTuple):
             return [_BROKER_FAULTS[api] if request.is_routed else _UNROUTED_FAULT]
         if self.fault == MOVE:
             return [MOVE] if api in ROUTED_APIS and request.is_routed else []
-        if self.fault in (REJECTED_WRITE, REBALANCE, NO_FAULT) and self.api is None:
+        if _find_action(self.fault) in (REJECTED_WRITE, REBALANCE, SIGTERM, NO_FAULT) and self.api is None:
             return [self.fault] if api == "Produce" else []
         if self.fault == CRASH:
             return [CRASH_BEFORE, CRASH_AFTER]
@@ -234,14 +246,15 @@ class FaultSpec(NamedTuple):
 
 
 def _find_action(fault: str) -> str:
-    return CRASH_BEFORE if _DELAYED_CRASH.fullmatch(fault) else fault
+    delayed_stop = _DELAYED_STOP.fullmatch(fault)
+    return delayed_stop["action"] if delayed_stop else fault
 
 
-def _parse_delay(delayed_crash: re.Match[str]) -> float:
+def _parse_delay(delayed_stop: re.Match[str]) -> float:
     try:
-        return parse_seconds(delayed_crash["seconds"])
+        return parse_seconds(delayed_stop["seconds"])
     except ValueError as error:
-        raise OptionError(f"--faults {delayed_crash[0]}: delay: {error}") from None
+        raise OptionError(f"--faults {delayed_stop[0]}: delay: {error}") from None
 
 
 def _check_action(fault: str, text: str) -> None:
@@ -255,6 +268,10 @@ def _check_action(fault: str, text: str) -> None:
         raise OptionError(
             f"--faults {text}: expected {CRASH}, {CRASH_BEFORE} or {CRASH_AFTER}, or {CRASH_BEFORE} delay=SECONDS"
         )
+    if parameters.get("api") == SIGTERM or SIGTERM in parameters:
+        raise OptionError(f"--faults {text}: expected {SIGTERM} or {SIGTERM} delay=SECONDS")
+    if parameters.get("api") == ALL_FAULTS:
+        raise OptionError(f"--faults {text}: {ALL_FAULTS} must stand alone, and requires --real-brokers")
     if "api" in parameters:
         suggestion = suggest_name(parameters["api"], {*ACTIONS, BROKER_ERRORS, *DELIVERY_FAULTS})
         raise OptionError(f"--faults {text}: unknown fault {parameters['api']}{suggestion}")
@@ -265,6 +282,8 @@ def _check_action(fault: str, text: str) -> None:
 
 def check_faults(text: str, *, has_real_brokers: bool = False) -> None:
     """Raise `OptionError` if ``--faults`` is invalid."""
+    if text == ALL_FAULTS and has_real_brokers:
+        return
     for name in list_fault_names(text):
         if _find_action(name) in DELIVERY_FAULTS and not has_real_brokers:
             raise OptionError(f"--faults {name}: requires --real-brokers")
@@ -273,6 +292,11 @@ def check_faults(text: str, *, has_real_brokers: bool = False) -> None:
 def list_fault_names(text: str) -> list[str]:
     """Return the faults of ``--faults`` without their requests. Raises `OptionError` if it is invalid."""
     return [spec.fault for specs in _parse_faults(text) for spec in specs]
+
+
+def list_actions(text: str) -> list[str]:
+    """Return the `Injection.action` of each fault of ``--faults``. Raises `OptionError` if it is invalid."""
+    return list(map(_find_action, list_fault_names(text)))
 
 
 def _parse_faults(text: str) -> list[list[FaultSpec]]:

@@ -96,6 +96,8 @@ class Delivery(NamedTuple):
     """Whether all faults took effect. A wrong run counts even if they did not."""
     ended_early: bool = False
     """Whether the application left input unread, and so ran once more without faults."""
+    stalled: bool = False
+    """Whether a service stayed alive without progress, and so was restarted."""
 
 
 class Result(NamedTuple):
@@ -333,6 +335,8 @@ class Report(NamedTuple):
 def describe_result(one: Result) -> str:
     """Describe a result in one sentence."""
     sentence = MEANINGS[one.outcome]
+    if one.outcome is Outcome.HUNG and one.delivery is not None and one.delivery.stalled:
+        sentence = "it stayed alive without progress"
     if one.offline:
         return f"{sentence}, but {OFFLINE_MEANING}: {_abbreviate(one.offline)}"
     if has_fault(one.case, NO_FAULT):

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING
 from rich.table import Table
 from rich.text import Text
 
+from mockcontroller.failure_points.points import SIGTERM
+
 if TYPE_CHECKING:
     from rich.console import Console
 
@@ -22,7 +24,8 @@ def print_tables(report: Report, console: Console) -> None:
     for result in report.results:
         if len(result.case) == 1:
             (injection,) = result.case
-            results_by_cell = special if has_real_brokers and injection.reaches_application else general
+            is_special = injection.reaches_application or injection.action == SIGTERM
+            results_by_cell = special if has_real_brokers and is_special else general
             results_by_cell[injection.point, injection.fault] = result
     if general:
         console.print(_build_table(_merge_error_columns(general) if has_real_brokers else general))

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from os import PathLike
 from typing import TYPE_CHECKING
 
+from mockcontroller.failure_points.settings import REPEATED_SETTINGS
 from mockcontroller.options.table import OPTIONS, YES_OR_NO, flag
 
 if TYPE_CHECKING:
@@ -44,9 +45,9 @@ def format_arguments(keywords: Mapping[str, object]) -> Iterator[str]:
             continue
         elif isinstance(value, str | PathLike) or not isinstance(value, Iterable):
             yield from (flag(name), str(value))
-        elif name == "setup":
+        elif name in ("setup", "output_command"):
             yield from (flag(name), shlex.join(map(str, value)))
-        elif option is not None and option.type.form == "repeated":
+        elif name in REPEATED_SETTINGS or (option is not None and option.type.form == "repeated"):
             for element in value:
                 yield from (flag(name), str(element))
         else:

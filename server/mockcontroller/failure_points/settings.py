@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
+import math
 import re
+import sys
+from collections.abc import Sequence
 from os import PathLike
 from typing import NamedTuple
 
+from kafkaproto.constants import COORDINATOR_TOPICS
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.points import check_faults
+from mockcontroller.failure_points.points import ALL_FAULTS, SIGTERM, check_faults, list_actions
+from mockcontroller.options.configs import check_topic_name
 from mockcontroller.options.table import flag
 
-RECORD_PARTS = ("record", "key", "value")
-"""The choices of ``--compare``. A record is its key and its value."""
+LAST = "last"
+RECORD_PARTS = ("record", "key", "value", LAST)
+"""The choices of ``--compare``. A record is its key and its value, and `LAST` is each key's last value."""
 NUMBERED_COUNT = 20
 """The size of the default input: enough for several batches, and few enough to commit after each record."""
 
@@ -24,7 +30,13 @@ _ONLY_WITH_REAL_BROKERS = (
     "ordered",
     "keys",
     "key_separator",
+    "service",
+    "quiet_time",
+    "input_topic",
+    "output_topic",
+    "output_command",
 )
+REPEATED_SETTINGS = ("input_topic", "output_topic")
 
 
 class Settings(NamedTuple):
@@ -58,6 +70,26 @@ class Settings(NamedTuple):
     """The number of different keys in the default input."""
     key_separator: str | None = None
     """The text between the key and the value in each line of the input file."""
+    service: bool = False
+    """Whether the application runs until it is stopped."""
+    quiet_time: float | None = None
+    """The seconds without reads and writes after which a service is done. By default, its first run shows that."""
+    input_topic: Sequence[str] | None = None
+    """The fixed names of the topics that get the input."""
+    output_topic: Sequence[str] | None = None
+    """The fixed names of the topics that are judged."""
+    output_command: str | Sequence[str] | None = None
+    """The command that prints the output. A string is split as by a shell."""
+
+    @property
+    def named_faults(self) -> str | None:
+        """The value of ``--faults``, unless it leaves the choice of faults to the runner."""
+        return None if self.faults == ALL_FAULTS else self.faults
+
+    @property
+    def compares_last(self) -> bool:
+        """Whether only the last value of each key is compared."""
+        return self.compare == LAST
 
     def check(self, *, has_real_brokers: bool = False) -> None:
         """Raise `OptionError` if a setting is invalid, or would have no effect."""
@@ -69,6 +101,8 @@ class Settings(NamedTuple):
         if has_real_brokers:
             self._check_with_real_brokers()
             self._check_keys()
+            self._check_service()
+            self._check_topics()
             return
         for name in _ONLY_WITH_REAL_BROKERS:
             if getattr(self, name) != self._field_defaults[name]:
@@ -91,6 +125,8 @@ class Settings(NamedTuple):
     def _check_keys(self) -> None:
         if self.ordered and self.compare == "key":
             raise OptionError("--ordered: with --compare key, all records of a key are equal; use --compare-pattern")
+        if self.ordered and self.compares_last:
+            raise OptionError("--ordered: with --compare last, only one record of each key is judged")
         if self.keys is not None:
             if self.input is not None:
                 raise OptionError("--keys: applies only to the default input; with --input, use --key-separator")
@@ -101,3 +137,30 @@ class Settings(NamedTuple):
                 raise OptionError("--key-separator requires --input")
             if not self.key_separator:
                 raise OptionError("--key-separator: expected at least one character")
+
+    def _check_service(self) -> None:
+        if self.service and sys.platform == "win32":
+            raise OptionError("--service: needs SIGTERM, which Windows lacks")
+        if not self.service and self.named_faults is not None and SIGTERM in list_actions(self.named_faults):
+            raise OptionError(f"--faults {SIGTERM}: requires --service")
+        if self.quiet_time is not None:
+            if not self.service:
+                raise OptionError("--quiet-time requires --service")
+            if type(self.quiet_time) not in (int, float) or not 0 < self.quiet_time < math.inf:
+                raise OptionError("--quiet-time: expected a number of seconds above 0")
+
+    def _check_topics(self) -> None:
+        options_by_topic: dict[str, str] = {}
+        for setting in REPEATED_SETTINGS:
+            option = flag(setting)
+            names = getattr(self, setting) or ()
+            if not isinstance(names, list | tuple) or not all(isinstance(name, str) for name in names):
+                raise OptionError(f"{option}: expected a name or a list of names")
+            for name in names:
+                if problem := check_topic_name(name):
+                    raise OptionError(f"{option}: {problem}")
+                if name in COORDINATOR_TOPICS:
+                    raise OptionError(f"{option} {name}: is an internal topic of Kafka")
+                if name in options_by_topic:
+                    raise OptionError(f"{option} {name}: is already an {options_by_topic[name]}")
+                options_by_topic[name] = option

@@ -1,4 +1,4 @@
-"""Starts a process in its own process group, and kills it with its descendants. Windows has no such groups."""
+"""Starts a process in its own process group, and ends it with its descendants. Windows has no such groups."""
 
 from __future__ import annotations
 
@@ -40,6 +40,36 @@ def kill_session(leader: subprocess.Popen[bytes] | trio.Process) -> None:
             with suppress(ProcessLookupError, PermissionError):
                 os.kill(pid, signal.SIGKILL)
         killed_pids |= pids
+
+
+def terminate_session(leader: trio.Process) -> None:
+    """Send SIGTERM to the leader and its descendants, since a shell does not pass it on."""
+    with suppress(ProcessLookupError, PermissionError):
+        if sys.platform == "win32":
+            leader.terminate()
+        elif sys.platform != "linux":
+            os.killpg(leader.pid, signal.SIGTERM)
+    for pid in sorted(_list_session(leader.pid)):
+        with suppress(ProcessLookupError, PermissionError):
+            os.kill(pid, signal.SIGTERM)
+
+
+def has_descendants(leader: trio.Process) -> bool:
+    """Whether a leader that has exited has left running processes."""
+    if sys.platform != "linux" and hasattr(os, "killpg"):
+        with suppress(ProcessLookupError, PermissionError):
+            os.killpg(leader.pid, 0)
+            return True
+    return any(map(_is_running, _list_session(leader.pid)))
+
+
+def _is_running(pid: int) -> bool:
+    """An orphan that has exited remains as a zombie if no init process reaps it, as in many containers."""
+    try:
+        _, _, fields = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b") ")
+    except OSError:
+        return False
+    return not fields.startswith(b"Z")
 
 
 def _list_session(session_id: int) -> set[int]:

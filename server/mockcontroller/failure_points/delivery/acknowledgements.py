@@ -6,8 +6,7 @@ import enum
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from mockcontroller.failure_points.client_under_test import OUTPUT_TOPIC
-from mockcontroller.failure_points.delivery.ledger import Entry, Ledger, Write, WriteState
+from mockcontroller.failure_points.delivery.ledger import LINES, Entry, Ledger, Write, WriteState
 
 
 class RecordState(enum.Enum):
@@ -41,8 +40,16 @@ class Account:
         # A broker stores a retried batch once, and acknowledges it with the same offset each time.
         self.records = list({(record.write.topic_id, record.entry): record for record in acknowledged}.values())
         self.retried_count = len(acknowledged) - len(self.records)
-        self.output = self.list_entries(OUTPUT_TOPIC) if ledger.lines is None else ledger.lines
-        """The records or lines that are compared between runs."""
+        self.outputs = {
+            source: ledger.lines if source == LINES else self.list_entries(source) for source in ledger.outputs.sources
+        }
+        """The records or lines that are compared between runs, by their source."""
+        self.output = [
+            entry._replace(text=ledger.outputs.label(source, entry.text))
+            for source, entries in self.outputs.items()
+            for entry in entries
+        ]
+        """All of those, with texts that tell their topics apart."""
 
     def select(self, *states: RecordState) -> list[AcknowledgedRecord]:
         """Return the records in these states."""

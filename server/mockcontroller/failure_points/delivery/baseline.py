@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.broker_apis import READ_APIS
-from mockcontroller.failure_points.case_runs import BaselineFailedError
 from mockcontroller.failure_points.delivery.acknowledgements import Account
-from mockcontroller.failure_points.delivery.ordering import check_order_is_comparable
-from mockcontroller.failure_points.delivery.output import OutputDifference, format_examples
+from mockcontroller.failure_points.delivery.last_values import (
+    compare_last_values,
+    have_equal_last_values,
+    list_last_values,
+)
+from mockcontroller.failure_points.delivery.ledger import LINES, Entry, Ledger
+from mockcontroller.failure_points.delivery.output import OutputDifference
+from mockcontroller.failure_points.delivery.output_choice import choose_outputs
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.delivery.ledger import Ledger
     from mockcontroller.failure_points.settings import Settings
 
 
@@ -19,47 +25,45 @@ class Baseline:
     """The accounts of both runs, and the settings that say what another run must have in common with them."""
 
     def __init__(self, first: Ledger, second: Ledger, settings: Settings) -> None:
-        self.first = Account(first)
-        self.second = Account(second)
-        self.ledgers = (first, second)
         self.settings = settings
-        self.has_output_topic = first.has_output_topic
+        self.varying_topics: list[str] = []
+        """The topics that would be judged, if the runs agreed on them."""
+        self.outputs = first.outputs
+        if self.outputs.is_undecided:
+            self.outputs, self.varying_topics = choose_outputs(Account(first), Account(second), settings)
+        self.ledgers = (replace(first, outputs=self.outputs), replace(second, outputs=self.outputs))
+        self.first, self.second = map(Account, self.ledgers)
+        self.has_output_topic = bool(self.outputs.topics)
         self.apis = first.apis | second.apis
         self.reads_input = bool(self.apis & READ_APIS)
 
-    def check(self) -> None:
-        """Raise `BaselineFailedError` if the runs are no reference, because they have no output or differ."""
-        if not self.first.ledger.requests:
-            raise BaselineFailedError("it sent no request to the brokers")
-        if not self.first.output and not self.second.output:
-            raise BaselineFailedError(self._explain_missing_output())
-        difference = OutputDifference.of(self.second.output, self.first.output)
-        if any(difference):
-            raise BaselineFailedError(self._explain_difference(difference))
-        if self.settings.ordered:
-            check_order_is_comparable(self.first.output, self.second.output)
-
-    def _explain_missing_output(self) -> str:
-        if self.has_output_topic:
-            problem = "without any fault it commits no record to {output_topic}"
-        else:
-            problem = (
-                "without any fault it prints no line to compare; let it print one for each record, or write to "
-                "{output_topic}, and check --compare-pattern"
-            )
-        if "ShareFetch" in self.apis:
-            return f"{problem}; let --setup give {{group}} the group config share.auto.offset.reset=earliest"
-        if self.reads_input:
-            return f"{problem}; the input is there before it starts, so it needs auto.offset.reset=earliest"
-        return problem
-
-    def _explain_difference(self, difference: OutputDifference) -> str:
-        only_first = format_examples(difference.lost) or "nothing"
-        only_second = format_examples(difference.unexpected + difference.duplicated) or "nothing"
-        remedy = "compare only a part of each line with --compare-pattern REGEX"
-        if self.has_output_topic:
-            remedy = "use --compare key or --compare value, or select a part of the value with --compare-pattern REGEX"
-        return (
-            f"without any fault, two runs had different output: only the first has {only_first}; only the second has "
-            f"{only_second}. If a part varies, such as a time, {remedy}"
+    @property
+    def record_count(self) -> int:
+        """The number of compared records and lines."""
+        return sum(
+            len(list_last_values(entries) if self._compares_last(source) else entries)
+            for source, entries in self.first.outputs.items()
         )
+
+    def compare(self, account: Account) -> dict[str, OutputDifference]:
+        """Return how each output of a run differs from that of the first."""
+        return {
+            source: self._compare(source, account.outputs[source], expected, account.ledger)
+            for source, expected in self.first.outputs.items()
+        }
+
+    def differs_only_in_earlier_values(self, account: Account) -> bool:
+        """Whether ``--compare last`` would find no difference in a run that differs."""
+        sources = [source for source, difference in self.compare(account).items() if any(difference)]
+        pairs = [(self.first.outputs[source], account.outputs[source]) for source in sources]
+        return bool(pairs) and all(have_equal_last_values(*pair) for pair in pairs)
+
+    def _compares_last(self, source: str) -> bool:
+        return self.settings.compares_last and source != LINES
+
+    def _compare(
+        self, source: str, actual: Sequence[Entry], expected: Sequence[Entry], ledger: Ledger
+    ) -> OutputDifference:
+        if self._compares_last(source):
+            return compare_last_values(actual, expected, has_refetched=ledger.has_refetched)
+        return OutputDifference.of(actual, expected)

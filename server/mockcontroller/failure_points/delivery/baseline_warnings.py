@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from kafkaupgrade.text.wording import format_count
 from mockcontroller.failure_points.delivery.cases import AUTO_COMMIT_WAIT_S
+from mockcontroller.failure_points.delivery.last_values import find_obstacle, have_equal_last_values
 from mockcontroller.failure_points.delivery.ledger import count_texts
 from mockcontroller.failure_points.delivery.topic_reader import READ_COMMITTED
 from mockcontroller.failure_points.delivery.topics import ACKS_ALL
@@ -28,7 +29,14 @@ def list_baseline_warnings(baseline: Baseline) -> Iterator[str]:
     # Both runs have the same output, but a write may fail in only one.
     yield from dict.fromkeys([*_warn_of_writes(account), *_warn_of_writes(baseline.second)])
     yield from _warn_of_late_commit(account.ledger)
-    yield from _warn_of_output(account)
+    yield from _warn_of_topics(baseline)
+    if baseline.settings.compares_last:
+        yield (
+            "only the last value of each key was judged, and no earlier value; numbers were taken for counts, so a "
+            "lower one is lost and a higher one duplicated, and a duplicate can hide a loss"
+        )
+    else:
+        yield from _warn_of_output(account)
     yield from _warn_of_input(account.ledger, exactly_once=baseline.settings.exactly_once)
 
 
@@ -68,6 +76,20 @@ def _warn_of_late_commit(ledger: Ledger) -> Iterator[str]:
         )
 
 
+def _warn_of_topics(baseline: Baseline) -> Iterator[str]:
+    for topic in baseline.varying_topics:
+        first = baseline.first.list_entries(topic)
+        reason = "the runs without faults do not agree on it; --output-topic shows how they differ"
+        if baseline.settings.compares_last:
+            reason = find_obstacle(first) or reason
+        elif have_equal_last_values(first, baseline.second.list_entries(topic)):
+            reason = "the runs without faults agree only on its last values; --compare last judges those"
+        yield f"topic {topic} is not judged, since {reason}"
+    for topic in baseline.outputs.topics:
+        if not baseline.first.outputs[topic]:
+            yield f"without any fault, topic {topic} gets no record, so no case can show a loss there"
+
+
 def _warn_of_output(account: Account) -> Iterator[str]:
     output_count = len(account.output)
     repeated_count = output_count - len(count_texts(account.output))
@@ -82,7 +104,7 @@ def _warn_of_output(account: Account) -> Iterator[str]:
         yield (
             f"the judged output hardly depends on the input, with {output} for "
             f"{format_count(len(ledger.fetched_inputs), 'input record')}, so a loss can go unnoticed; if the results "
-            "go to a file or a database, print a line for each once it is stored there"
+            "go to a file or a database, show them with --output-command"
         )
 
 
@@ -92,7 +114,7 @@ def _hardly_depends_on_input(account: Account) -> bool:
         return False
     if len(account.output) < _MIN_VISIBLE_SHARE * len(inputs):
         return True
-    if account.ledger.has_output_topic or len(account.output) % len(inputs) == 0:
+    if not account.ledger.outputs.is_printed or len(account.output) % len(inputs) == 0:
         return False
     # A banner may be long, but it does not quote the input.
     lines = ValueSearch(account.output)

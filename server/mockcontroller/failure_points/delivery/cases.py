@@ -44,6 +44,8 @@ class CaseSelection(NamedTuple):
 
     cases: list[Case]
     warnings: list[str]
+    omitted_count: int = 0
+    """The number of further cases that ``--faults all`` would run."""
 
 
 def check_fault_names(text: str, replica_count: int) -> None:
@@ -59,11 +61,14 @@ def check_fault_names(text: str, replica_count: int) -> None:
 
 
 def select_cases(
-    text: str | None, baseline: Sequence[Sequence[ReceivedRequest]], plan: Plan, replica_count: int
+    text: str | None,
+    samples: Sequence[BaselineRequest],
+    plan: Plan,
+    replica_count: int,
+    defaults: Sequence[str] = DEFAULT_DELIVERY_FAULTS,
 ) -> CaseSelection:
-    """Return the cases of ``--faults``, given the requests of each run without faults. Raises `OptionError`."""
-    samples = sample_requests(baseline)
-    apis = {request.api for requests in baseline for request in requests}
+    """Return the cases of ``--faults``, or else of ``defaults``, at the sampled requests. Raises `OptionError`."""
+    apis = {sample.point.api for sample in samples}
 
     def select(spec: FaultSpec) -> list[BaselineRequest]:
         if spec.api is None:
@@ -80,7 +85,7 @@ def select_cases(
             _check_against_cluster(case, plan)
         return CaseSelection(_wait_for_auto_commit(cases, apis), warnings=[])
 
-    faults = list(DEFAULT_DELIVERY_FAULTS)
+    faults = list(defaults)
     if not apis & JOIN_APIS:
         faults.remove(REBALANCE)
     warnings = []

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.delivery.topics import ACKS_ALL
-from mockcontroller.failure_points.points import BROKER_CRASH, MOVE, REBALANCE, REJECTED_WRITE, has_fault
+from mockcontroller.failure_points.points import BROKER_CRASH, MOVE, REBALANCE, REJECTED_WRITE, SIGTERM, has_fault
 from mockcontroller.failure_points.report import Outcome
 
 if TYPE_CHECKING:
@@ -34,6 +34,8 @@ def find_usual_cause(outcome: Outcome, case: Case, ledger: Ledger, findings: Fin
         return _GENERAL_CAUSES[Outcome.UNEXPECTED] if has_changed_records else _explain_loss(case, ledger)
     if outcome is Outcome.DUPLICATED:
         return _explain_duplicates(case, ledger)
+    if outcome is Outcome.HUNG and ledger.stop is not None:
+        return "an error has ended its consumer but not its process, or it blocks without a timeout; exit on errors"
     return _GENERAL_CAUSES[outcome]
 
 
@@ -55,6 +57,13 @@ def _explain_loss(case: Case, ledger: Ledger) -> str:
             "it goes on after a send has failed for good, or commits the offset in any case; exit with an error and "
             "without that commit, or write the record to another topic"
         )
+    if has_fault(case, SIGTERM) and ledger.has_output_topic:
+        return (
+            "offsets are committed while a write is pending, at shutdown or by auto-commit; commit only what is "
+            "acknowledged, also when a flush times out"
+        )
+    if was_restarted and ledger.outputs.has_command:
+        return "offsets are committed before the records are stored; flush the file or commit to the database first"
     if was_restarted and not ledger.has_output_topic:
         return "offsets are committed before the lines are printed and flushed; flush each line, and commit afterwards"
     if was_restarted and "OffsetCommit" in ledger.apis:

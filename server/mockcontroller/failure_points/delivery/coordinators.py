@@ -1,4 +1,4 @@
-"""Prepares the coordinators for an attempt, reads its offsets, and ends the sessions and transactions that it leaves.
+"""Prepares the coordinators for an attempt, and ends the sessions and transactions that it leaves.
 
 Kafka would end a session after 45 seconds by default, and a transaction after 60. Ending them only saves that wait.
 """
@@ -9,7 +9,11 @@ from collections.abc import Collection, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+import trio
+
 from kafkaproto.messages import (
+    DeleteGroupsRequest,
+    DeleteGroupsResponse,
     DescribeGroupsRequest,
     DescribeGroupsResponse,
     DescribeTransactionsRequest,
@@ -18,20 +22,18 @@ from kafkaproto.messages import (
     InitProducerIdResponse,
     LeaveGroupRequest,
     LeaveGroupResponse,
-    OffsetFetchRequest,
-    OffsetFetchResponse,
+    ListGroupsRequest,
+    ListGroupsResponse,
 )
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.leave_group_request import MemberIdentity
-from kafkaproto.messages.offset_fetch_request import OffsetFetchRequestGroup
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
 from mockcontroller.failure_points.broker_apis import GROUP_HEARTBEAT_APIS
+from mockcontroller.failure_points.delivery.direct_client import POLL_S, TIMEOUT_S, DirectClient
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
-    from mockcontroller.failure_points.delivery.direct_client import DirectClient
-    from mockcontroller.failure_points.delivery.traffic import Partition
 
 _LEAVE_EPOCH = -1
 _ALREADY_GONE = (
@@ -61,7 +63,7 @@ async def prepare_coordinators(client: DirectClient) -> None:
 async def end_sessions(client: DirectClient, requests: Sequence[ReceivedRequest]) -> None:
     """Remove the group members, and abort the open transactions, of the ended process that sent these requests."""
     await remove_members(client, requests)
-    for transactional_id in _collect_ids(requests, {"InitProducerId"}, "transactional_id"):
+    for transactional_id in collect_ids(requests, {"InitProducerId"}, "transactional_id"):
         await _abort_transaction(client, transactional_id)
 
 
@@ -74,34 +76,36 @@ async def remove_members(client: DirectClient, requests: Sequence[ReceivedReques
             heartbeats[body.group_id, body.member_id] = body
 
     was_member = False
-    for group in _collect_ids(requests, {"JoinGroup"}, "group_id"):
+    for group in collect_ids(requests, {"JoinGroup"}, "group_id"):
         was_member |= await _remove_classic_members(client, group, requests)
     for heartbeat in heartbeats.values():
         was_member |= await _leave_by_heartbeat(client, heartbeat)
     return was_member
 
 
-def collect_committing_groups(requests: Sequence[ReceivedRequest]) -> set[str]:
-    """Return the groups for which these requests commit offsets."""
-    return _collect_ids(requests, {"OffsetCommit", "TxnOffsetCommit"}, "group_id")
+async def delete_groups(client: DirectClient) -> None:
+    """Delete all groups with their offsets, so that an application with a fixed group starts anew."""
+    for broker_id in client.cluster.real_brokers:
+        for listed in (await client.request(broker_id, ListGroupsRequest(), ListGroupsResponse)).groups:
+            await _delete_group(client, listed.group_id)
 
 
-async def read_committed_offsets(client: DirectClient, groups: Collection[str]) -> dict[Partition, int]:
-    """Return the offsets of the groups. If several have one for a partition, the lowest counts."""
-    offsets: dict[Partition, int] = {}
-    for group in groups:
-        coordinator_id = await client.cluster.leadership.find_coordinator(group=group)
-        request = OffsetFetchRequest(groups=[OffsetFetchRequestGroup(group_id=group, topics=None)], require_stable=True)
-        response = await client.request(coordinator_id, request, OffsetFetchResponse, [ErrorCode.GROUP_ID_NOT_FOUND])
-        for topic in response.groups[0].topics:
-            name = topic.name or client.image.topics.get(topic.topic_id, "")
-            for result in topic.partitions:
-                partition = (name, result.partition_index)
-                offsets[partition] = min(result.committed_offset, offsets.get(partition, result.committed_offset))
-    return offsets
+async def _delete_group(client: DirectClient, group: str) -> None:
+    request = DeleteGroupsRequest(groups_names=[group])
+    accepted = [ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.NON_EMPTY_GROUP]
+    with trio.move_on_after(TIMEOUT_S):
+        while True:
+            coordinator_id = await client.cluster.leadership.find_coordinator(group=group)
+            response = await client.request(coordinator_id, request, DeleteGroupsResponse, accepted)
+            if response.results[0].error_code != ErrorCode.NON_EMPTY_GROUP:
+                return
+            await _remove_classic_members(client, group, requests=())
+            await trio.sleep(POLL_S)
+    raise TimeoutError(f"group {group} still has a member after {TIMEOUT_S:g} s; does another instance run?")
 
 
-def _collect_ids(requests: Sequence[ReceivedRequest], apis: Collection[str], field: str) -> set[str]:
+def collect_ids(requests: Sequence[ReceivedRequest], apis: Collection[str], field: str) -> set[str]:
+    """Return the values of a field in the requests of these APIs."""
     return set(filter(None, (getattr(request.body, field) for request in requests if request.api in apis)))
 
 

@@ -15,9 +15,9 @@ from mockcontroller.failure_points.delivery.value_search import ValueSearch
 
 
 class DeadLetters:
-    """What the other topics of a run have gained over those of ``reference``, a run without faults."""
+    """What some ``topics`` of a run have gained over those of ``reference``, a run without faults."""
 
-    def __init__(self, account: Account, reference: Account) -> None:
+    def __init__(self, account: Account, reference: Account, topics: Sequence[str]) -> None:
         self._ledger = account.ledger
         self._gained: list[Entry] = []
         self._searches: list[tuple[ValueSearch, ValueSearch]] = []
@@ -25,7 +25,7 @@ class DeadLetters:
         """The topics that have more records than without faults, after a failed write."""
         if not self._ledger.has_failed_write:
             return
-        for topic in self._ledger.other_topics:
+        for topic in topics:
             entries = account.list_entries(topic)
             usual_entries = reference.list_entries(topic)
             if len(entries) > len(usual_entries):

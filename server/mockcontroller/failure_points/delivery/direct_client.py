@@ -48,6 +48,11 @@ class DirectClient:
             raise ClusterStateError(f"the application has deleted the topic {name}")
         return topic
 
+    def find_topics(self, names: Collection[str]) -> list[Topic]:
+        """Return those that exist. The application may have deleted some."""
+        topics = map(self.image.topics.find, sorted(names))
+        return [topic for topic in topics if topic is not None]
+
     def find_leader(self, name: str, index: int) -> int:
         """Return the current leader of a partition."""
         return self.get_topic(name).partitions[index].leader

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
 from kafkaupgrade.text.wording import format_count, format_names
-from mockcontroller.failure_points.client_under_test import OUTPUT_TOPIC
 from mockcontroller.failure_points.delivery.acknowledgements import Account, RecordState
 from mockcontroller.failure_points.delivery.dead_letters import DeadLetters
-from mockcontroller.failure_points.delivery.ledger import count_texts
+from mockcontroller.failure_points.delivery.last_values import find_obstacle
+from mockcontroller.failure_points.delivery.ledger import Ledger, count_texts
 from mockcontroller.failure_points.delivery.ordering import describe_order_changes
 from mockcontroller.failure_points.delivery.output import OutputDifference, format_examples
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class Findings(NamedTuple):
-    """What is amiss with the records of a run. The text of a record outside the output begins with its topic."""
+    """What is amiss with the records of a run. A text begins with its topic, unless that is the only output."""
 
     difference: OutputDifference
     unstored: Counter[str]
@@ -55,41 +55,80 @@ class Findings(NamedTuple):
 def find_unstored(account: Account) -> Findings:
     """Return the findings that need no other run."""
     lost_records = account.select(RecordState.LOST)
-    unstored = Counter(_add_topic(record.write.topic, record.entry.text) for record in lost_records)
+    label = account.ledger.outputs.label
+    unstored = Counter(label(record.write.topic, record.entry.text) for record in lost_records)
     return Findings(OutputDifference(lost=unstored, duplicated=Counter(), unexpected=Counter()), unstored)
 
 
 def compare_with_baseline(account: Account, baseline: Baseline) -> Findings:
     """Return all findings of a run."""
-    expected = baseline.first.output
-    difference = OutputDifference.of(account.output, expected)
-    unstored = find_unstored(account).unstored
-    dead_letters = DeadLetters(account, baseline.first)
-    diverted = dead_letters.find(OUTPUT_TOPIC, difference.lost, expected)
-    lost = difference.lost - diverted
+    ledger = account.ledger
+    differences = baseline.compare(account)
+    # A topic that gets dead letters without faults too may be among the outputs.
+    grown_outputs = [topic for topic in ledger.outputs.topics if differences[topic].is_surplus]
+    dead_letters = DeadLetters(account, baseline.first, [*ledger.other_topics, *grown_outputs])
+    lost = {}
+    diverted: Counter[str] = Counter()
+    for source, difference in differences.items():
+        found = dead_letters.find(source, difference.lost, baseline.first.outputs[source])
+        lost[source] = difference.lost - found
+        diverted |= found
+    unexpected = {
+        source: difference.unexpected
+        for source, difference in differences.items()
+        if source not in dead_letters.topics or difference.unexpected.total() > diverted.total()
+    }
 
     incomplete_topics = []
-    for topic in baseline.first.ledger.other_topics:
+    for topic in _list_comparable_other_topics(account, baseline):
         shortfall = _find_shortfall(topic, account, baseline, dead_letters)
-        lost.update(_add_topic(topic, text) for text in shortfall.lost.elements())
+        lost[topic] = shortfall.lost
         diverted |= shortfall.diverted
         if shortfall.has_unexplained:
             incomplete_topics.append(topic)
 
-    # What the run after an early end repeats is no duplicate, since the application did not ask for that run.
-    before_rerun = account.ledger.before_rerun
-    own_account = account if before_rerun is None else Account(before_rerun)
-    copies = 1 if baseline.reads_input else len(own_account.ledger.attempts)
-    duplicated = OutputDifference.of(own_account.output, expected).duplicated
+    unstored = find_unstored(account).unstored
+    duplicated, has_avoidable_duplicates = _find_duplicates(account, baseline)
     return Findings(
-        OutputDifference(lost | unstored, duplicated, difference.unexpected),
+        OutputDifference(_merge(lost, ledger) | unstored, duplicated, _merge(unexpected, ledger)),
         unstored,
-        has_avoidable_duplicates=bool(OutputDifference.of(own_account.output, expected, copies=copies).duplicated),
-        order_changes=tuple(describe_order_changes(account.output, expected)) if baseline.settings.ordered else (),
+        has_avoidable_duplicates=has_avoidable_duplicates,
+        order_changes=tuple(_list_order_changes(account, baseline)),
         diverted_count=diverted.total(),
         grown_topics=tuple(dead_letters.topics),
         incomplete_topics=tuple(incomplete_topics),
     )
+
+
+def _find_duplicates(account: Account, baseline: Baseline) -> tuple[Counter[str], bool]:
+    """Return the duplicates, and whether any was avoidable."""
+    ledger = account.ledger
+    if ledger.before_rerun is not None and not ledger.has_stalled:
+        # What the run after an early end repeats is no duplicate, since the application did not ask for that run.
+        account = Account(ledger.before_rerun)
+    by_source = {source: difference.duplicated for source, difference in baseline.compare(account).items()}
+    duplicated = _merge(by_source, ledger)
+    if baseline.reads_input:
+        return duplicated, bool(duplicated)
+    beyond_restarts = OutputDifference.of(account.output, baseline.first.output, copies=len(account.ledger.attempts))
+    return duplicated, bool(beyond_restarts.duplicated)
+
+
+def _list_order_changes(account: Account, baseline: Baseline) -> Iterator[str]:
+    outputs = account.ledger.outputs
+    for topic in outputs.topics if baseline.settings.ordered else ():
+        for change in describe_order_changes(account.outputs[topic], baseline.first.outputs[topic]):
+            yield outputs.label(topic, change)
+
+
+def _list_comparable_other_topics(account: Account, baseline: Baseline) -> list[str]:
+    """Return the topics beside the output in which a missing record means anything."""
+    purged_topics = {record.write.topic for record in account.select(RecordState.DELETED)}
+    topics = [topic for topic in baseline.first.ledger.other_topics if topic not in purged_topics]
+    if baseline.settings.compares_last:
+        # A changelog has the intermediate values, which differ between runs.
+        return [topic for topic in topics if find_obstacle(baseline.first.list_entries(topic))]
+    return topics
 
 
 class _Shortfall(NamedTuple):
@@ -121,5 +160,6 @@ def _find_shortfall(topic: str, account: Account, baseline: Baseline, dead_lette
     return _Shortfall(lost, diverted, has_unexplained)
 
 
-def _add_topic(topic: str, text: str) -> str:
-    return text if topic == OUTPUT_TOPIC else f"topic={topic} {text}"
+def _merge(texts_by_source: Mapping[str, Counter[str]], ledger: Ledger) -> Counter[str]:
+    label = ledger.outputs.label
+    return Counter(label(source, text) for source, texts in texts_by_source.items() for text in texts.elements())

@@ -22,13 +22,14 @@ class InputRecord(NamedTuple):
     slot: int
 
 
-def load_input_records(settings: Settings) -> list[InputRecord]:
+def load_input_records(settings: Settings, topic_index: int = 0) -> list[InputRecord]:
     """Return a record for each line of ``--input`` that is not blank, or else numbered ones. Raises `OptionError`.
 
-    All runs share one timestamp, since an application may copy it into its output.
+    All runs share one timestamp, since an application may copy it into its output. The numbered values go on from
+    one input topic to the next, so that a merged output tells them apart. Their keys are the same, as a join needs.
     """
     if settings.input is None:
-        lines = [str(number) for number in range(1, NUMBERED_COUNT + 1)]
+        lines = [str(topic_index * NUMBERED_COUNT + number) for number in range(1, NUMBERED_COUNT + 1)]
     else:
         lines = _read_lines(settings.input)
     timestamp = int(time.time() * 1000)

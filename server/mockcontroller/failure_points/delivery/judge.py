@@ -2,30 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from kafkaupgrade.text.wording import format_names
 from mockcontroller.failure_points.broker_apis import CONSUMER_APIS
-from mockcontroller.failure_points.client_output import last_lines
 from mockcontroller.failure_points.delivery.acknowledgements import Account, RecordState
 from mockcontroller.failure_points.delivery.causes import find_usual_cause
 from mockcontroller.failure_points.delivery.findings import Findings, compare_with_baseline, find_unstored
+from mockcontroller.failure_points.delivery.ledger import StopReason
+from mockcontroller.failure_points.delivery.remarks import Remark, list_remarks
 from mockcontroller.failure_points.delivery.timeline import describe_timeline, list_nearby_requests
-from mockcontroller.failure_points.points import NO_FAULT, REBALANCE, REJECTED_WRITE, Case, Injection, Point, has_fault
+from mockcontroller.failure_points.points import NO_FAULT, REJECTED_WRITE, Case, Injection, Point, has_fault
 from mockcontroller.failure_points.report import MEANINGS, Delivery, Outcome, Result
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.client_under_test import ClientResult
     from mockcontroller.failure_points.delivery.baseline import Baseline
     from mockcontroller.failure_points.delivery.ledger import Ledger
-
-
-class Remark(NamedTuple):
-    """What a user must know about a run, beside its outcome. Runs with the same ``text`` share a warning."""
-
-    text: str
-    detail: str = ""
 
 
 class Verdict(NamedTuple):
@@ -41,7 +33,7 @@ def judge_run(case: Case, ledger: Ledger, baseline: Baseline) -> Verdict:
     findings = compare_with_baseline(account, baseline) if case else find_unstored(account)
     outcome = _classify(ledger, findings)
     before_rerun = ledger.before_rerun
-    if before_rerun is not None and before_rerun.result.exit != 0 and outcome is not Outcome.LOST:
+    if before_rerun is not None and before_rerun.result.exit and outcome is not Outcome.LOST:
         # The further run only had to show whether the failure hides a loss.
         verdict = judge_run(case, before_rerun, baseline)
         if ledger.result.exit == 0:
@@ -49,7 +41,7 @@ def judge_run(case: Case, ledger: Ledger, baseline: Baseline) -> Verdict:
         gap = Remark("the missing records were not checked, since a further run without faults failed or hung too")
         return verdict._replace(remarks=[*verdict.remarks, gap])
 
-    remarks = list(_list_remarks(case, account, findings))
+    remarks = list(list_remarks(case, account, findings))
     is_wrong = _is_wrong(outcome, case, ledger, findings, exactly_once=baseline.settings.exactly_once)
     if is_wrong and _may_have_told_caller(case, ledger, findings, baseline):
         is_wrong = False
@@ -57,17 +49,27 @@ def judge_run(case: Case, ledger: Ledger, baseline: Baseline) -> Verdict:
         remarks.append(Remark(f"after a write that failed for good, {MEANINGS[outcome]}", advice))
     if not is_wrong and not ledger.all_triggered:
         outcome = Outcome.NOT_MET
+    if is_wrong and case and baseline.differs_only_in_earlier_values(account):
+        remarks.append(Remark("the last values of all keys are right", "for an aggregation, use --compare last"))
+    if outcome is Outcome.DUPLICATED and baseline.settings.compares_last:
+        remarks.append(Remark("input was fetched again and processed twice, so a last value is higher"))
     result = _build_result(case or _locate_loss(account), ledger, findings, outcome, is_wrong=is_wrong)
     return Verdict(result, remarks)
 
 
 def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
-    """Whether records are missing, and only a further run can show if they are lost."""
+    """Whether only a further run can show if records are lost: some are missing, or a service has stalled."""
     exit_code = ledger.result.exit
-    if exit_code is None or not baseline.apis & CONSUMER_APIS:
+    if ledger.stop is not None:
+        if ledger.stop.reason is StopReason.STALLED:
+            return True
+        # Without complete offsets, a service may keep a position of its own, at which it resumes.
+        is_undecided = ledger.stop.reason is not StopReason.COMMITTED
+    elif exit_code is None or not baseline.apis & CONSUMER_APIS:
         return False
-    # Any other failure is wrong already.
-    is_undecided = _has_ended_early(ledger, baseline) if exit_code == 0 else _has_endless_fault(case, ledger)
+    else:
+        # Any other failure is wrong already.
+        is_undecided = _has_ended_early(ledger, baseline) if exit_code == 0 else _has_endless_fault(case, ledger)
     return is_undecided and bool(compare_with_baseline(Account(ledger), baseline).difference.lost)
 
 
@@ -92,6 +94,8 @@ def _classify(ledger: Ledger, findings: Findings) -> Outcome:
         return Outcome.FAILED
     if findings.difference.lost:
         return Outcome.LOST
+    if ledger.has_stalled and not ledger.faults.has_fatal_error:
+        return Outcome.HUNG
     if findings.difference.unexpected:
         return Outcome.UNEXPECTED
     if findings.order_changes:
@@ -118,7 +122,7 @@ def _has_endless_fault(case: Case, ledger: Ledger) -> bool:
 
 def _may_have_told_caller(case: Case, ledger: Ledger, findings: Findings, baseline: Baseline) -> bool:
     """Whether a default case has rejected a write of a command without input, whose caller still has the record."""
-    is_default_rejection = baseline.settings.faults is None and has_fault(case, REJECTED_WRITE)
+    is_default_rejection = baseline.settings.named_faults is None and has_fault(case, REJECTED_WRITE)
     return is_default_rejection and ledger.has_failed_write and not baseline.reads_input and not findings.unstored
 
 
@@ -126,30 +130,6 @@ def _locate_loss(account: Account) -> Case:
     """Return the case under which a run without faults is reported, at its first lost write."""
     nth = min((record.write.nth for record in account.select(RecordState.LOST)), default=1)
     return (Injection(NO_FAULT, Point("Produce", nth), words={}),)
-
-
-def _list_remarks(case: Case, account: Account, findings: Findings) -> Iterator[Remark]:
-    ledger = account.ledger
-    if ledger.before_rerun is not None:
-        text = "the application ended early, with input unread, and ran once more before it was judged"
-        yield Remark(text, _describe_exit(ledger.before_rerun.result))
-    failures = [attempt.result for attempt in ledger.attempts[:-1] if attempt.result.exit]
-    if failures and has_fault(case, REBALANCE):
-        yield Remark("a rebalance ended the application, and it was restarted", _describe_exit(failures[0]))
-    if findings.diverted_count:
-        topics = format_names("topic", findings.grown_topics)
-        yield Remark(f"missing records do not count as lost, since their values or inputs are in {topics}")
-    for topic in findings.incomplete_topics:
-        yield Remark(f"topic {topic} is not judged, but lacks records that were sent or that it has without faults")
-    for topic in sorted({record.write.topic for record in account.select(RecordState.CLEANED, RecordState.DELETED)}):
-        yield Remark(f"acknowledged records of topic {topic} were not checked, since they were deleted or compacted")
-    for topic, reason in ledger.unreadable.items():
-        yield Remark(f"records of topic {topic} were not checked, since they cannot be decoded", reason)
-
-
-def _describe_exit(result: ClientResult) -> str:
-    lines = last_lines(result.output)
-    return f"it exited with {result.exit}" + (f", and its last output was: {lines[-1]}" if lines else "")
 
 
 def _build_result(case: Case, ledger: Ledger, findings: Findings, outcome: Outcome, *, is_wrong: bool) -> Result:
@@ -165,15 +145,18 @@ def _build_result(case: Case, ledger: Ledger, findings: Findings, outcome: Outco
         reordered=len(findings.order_changes),
         diverted=findings.diverted_count,
         triggered=ledger.all_triggered,
-        ended_early=ledger.before_rerun is not None,
+        ended_early=ledger.before_rerun is not None and not ledger.has_stalled,
+        stalled=ledger.has_stalled,
     )
+    # The restart of a stalled service does not show why it has stalled.
+    described = (ledger.before_rerun or ledger) if ledger.has_stalled and outcome is Outcome.HUNG else ledger
     return Result(
         case,
         outcome,
         wrong=int(is_wrong),
         tries=1,
-        exit=ledger.result.exit,
-        output=ledger.result.output,
+        exit=None if outcome is Outcome.HUNG else ledger.result.exit,
+        output=described.result.output,
         requests=list_nearby_requests(case, ledger),
         difference=[*findings.describe(is_complete=ledger.result.exit == 0), *ledger.faults.obstacles],
         delivery=delivery,

@@ -13,17 +13,20 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
-from mockcontroller.failure_points.client_under_test import INPUT_TOPIC, OUTPUT_TOPIC
-
 if TYPE_CHECKING:
+    from decimal import Decimal
     from uuid import UUID
 
     from kafkaproto.records import Header
     from mockcontroller.exchange.received import ReceivedRequest
-    from mockcontroller.failure_points.client_under_test import ClientResult
+    from mockcontroller.failure_points.client_process import ClientResult
 
 NO_OFFSET = -1
+LINES = ""
+"""Stands for the compared lines where a topic is expected. No topic has this name."""
 
+Partition = tuple[str, int]
+"""A topic's name, and a partition's index."""
 Position = tuple[int, int]
 """A partition's index, and an offset in it."""
 
@@ -37,6 +40,8 @@ class Entry(NamedTuple):
     headers: tuple[Header, ...] = ()
     partition: int = 0
     offset: int = NO_OFFSET
+    number: Decimal | None = None
+    """With ``--compare last``, its compared value as a number, if it is one."""
 
     @property
     def position(self) -> Position:
@@ -86,12 +91,65 @@ class TopicLog(NamedTuple):
     """The positions inside the log that have neither a record nor a marker. Only compaction leaves those."""
 
 
+class Outputs(NamedTuple):
+    """What is compared between runs: topics, the lines of ``--output-command``, or else the printed lines."""
+
+    topics: Sequence[str] = ()
+    has_command: bool = False
+    is_undecided: bool = False
+    """Whether the runs without faults are yet to show the topics."""
+
+    @property
+    def is_printed(self) -> bool:
+        """Whether the printed lines are compared."""
+        return not self.topics and not self.has_command
+
+    @property
+    def sources(self) -> list[str]:
+        """The topics, and `LINES` if lines are compared."""
+        return [*self.topics, LINES] if self.has_command or self.is_printed else list(self.topics)
+
+    def label(self, source: str, text: str) -> str:
+        """Return a record's text, with its topic unless that is the only output."""
+        return text if source == LINES or self.sources == [source] else f"topic={source} {text}"
+
+
+class StopReason(enum.Enum):
+    """Why the runner has stopped a service. Each value completes a sentence in the timeline."""
+
+    COMMITTED = "its offsets leave nothing unread"
+    QUIET = "it has fetched all input and is quiet"
+    UNCOMMITTED = "it has fetched all input and does not commit the rest"
+    STALLED = "it makes no progress"
+    DEPLOYMENT = "of the deployment"
+
+
+class ServiceStop(NamedTuple):
+    """How the runner has stopped a service."""
+
+    reason: StopReason
+    unfinished: str = ""
+    """What a stalled service has not finished, as a clause."""
+    was_killed: bool = False
+    """Whether it did not exit in time after SIGTERM."""
+    busy_request_count: int | None = None
+    """The number of its requests until it last read, wrote or committed anything."""
+    startup_s: float = 0.0
+    commit_wait_s: float = 0.0
+    """How long it was idle with input that it had fetched and not committed."""
+    shutdown_s: float = 0.0
+
+
 class Attempt(NamedTuple):
-    """One process of the application. If a fault or the timeout has killed it, it has no exit code."""
+    """One process of the application. If a fault or the timeout has killed it, it has no exit code.
+
+    The exit code of a service after SIGTERM means nothing. It is replaced by 0 if the service was done, else by none.
+    """
 
     result: ClientResult
     has_crashed: bool
     requests: Sequence[ReceivedRequest]
+    stop: ServiceStop | None = None
 
 
 class FaultLog(NamedTuple):
@@ -105,6 +163,8 @@ class FaultLog(NamedTuple):
     """The reasons why faults had no effect."""
     has_shortened_hold: bool = False
     """Whether a commit has ended the hold before a crash."""
+    has_fatal_error: bool = False
+    """Whether the application has got an error that clients do not retry."""
 
 
 @dataclass(frozen=True)
@@ -125,10 +185,20 @@ class Ledger:
     """The topics of the command, and those that it has read or written, unless they are deleted or unreadable."""
     unreadable: Mapping[str, str]
     """By topic, why its records could not be decoded."""
-    lines: Sequence[Entry] | None
-    """The printed lines, if they are the output."""
+    lines: Sequence[Entry]
+    """The lines of ``--output-command``, or else the printed lines if they may be the output."""
+    input_topics: Collection[str]
+    outputs: Outputs
+    has_refetched: bool = False
+    """Whether it got a record twice, from the input or a topic between two stages."""
+    endless_topics: Collection[str] = ()
+    """The topics that a service goes on writing without input, as for a heartbeat."""
+    missing_topics: Collection[str] = ()
+    """The topics that it has asked for, and that do not exist."""
+    notes: Sequence[str] = ()
+    """Sentences about how the runner has adapted to the application."""
     before_rerun: Ledger | None = None
-    """If the application ran once more because it had ended early, the ledger until then."""
+    """If the application ran once more because it had ended early or stalled, the ledger until then."""
 
     @cached_property
     def requests(self) -> list[ReceivedRequest]:
@@ -158,19 +228,29 @@ class Ledger:
 
     @property
     def has_output_topic(self) -> bool:
-        """Whether the output is a topic, and not the printed lines."""
-        return self.lines is None
+        """Whether a topic is among the outputs."""
+        return bool(self.outputs.topics)
+
+    @property
+    def stop(self) -> ServiceStop | None:
+        """How the runner has stopped the last attempt, if it has."""
+        return self.attempts[-1].stop
+
+    @property
+    def has_stalled(self) -> bool:
+        """Whether a service stayed alive without finishing, and so ran once more."""
+        return self.before_rerun is not None and self.before_rerun.stop is not None
 
     @cached_property
     def other_topics(self) -> list[str]:
         """The written topics that are not the output."""
-        return sorted({write.topic for write in self.writes} - {OUTPUT_TOPIC})
+        return sorted({write.topic for write in self.writes}.difference(self.outputs.topics))
 
     @cached_property
     def inputs(self) -> list[tuple[str, Entry]]:
-        """The records of the input topic and of each topic that was only read, with their topics."""
-        read_only_topics = set(self.fetched).difference(self.other_topics, [OUTPUT_TOPIC])
-        topics = sorted(self.logs.keys() & {INPUT_TOPIC, *read_only_topics})
+        """The records of the input topics and of each topic that was only read, with their topics."""
+        read_only_topics = set(self.fetched).difference(self.other_topics, self.outputs.topics)
+        topics = sorted(self.logs.keys() & {*self.input_topics, *read_only_topics})
         return [(topic, entry) for topic in topics for entry in self.logs[topic].entries]
 
     @property
@@ -181,7 +261,7 @@ class Ledger:
     @property
     def has_unread_records(self) -> bool:
         """Whether its groups would get records in a further run, from the input or a topic between two stages."""
-        topics = self.logs.keys() & {INPUT_TOPIC, *self.fetched}
+        topics = self.logs.keys() & {*self.input_topics, *self.fetched}
         return any(len(self.committed.get(topic, ())) < len(self.logs[topic].entries) for topic in topics)
 
     @property

@@ -10,64 +10,59 @@ import trio
 
 from kafkaproto.constants import COORDINATOR_TOPICS
 from kafkaproto.records import BatchError, iter_batches
-from mockcontroller.failure_points.client_under_test import INPUT_TOPIC, OUTPUT_TOPIC
-from mockcontroller.failure_points.delivery.coordinators import collect_committing_groups, read_committed_offsets
+from mockcontroller.failure_points.delivery.group_offsets import collect_committing_groups, read_committed_offsets
 from mockcontroller.failure_points.delivery.ledger import (
     NO_OFFSET,
-    Attempt,
     Entry,
     FaultLog,
     Ledger,
+    Partition,
     Position,
     TopicLog,
     Write,
     collect_acks,
 )
-from mockcontroller.failure_points.delivery.output import OutputReader
 from mockcontroller.failure_points.delivery.topic_reader import EndOffsets, TopicReader
-from mockcontroller.failure_points.delivery.traffic import Partition, SentBatch, Traffic
+from mockcontroller.failure_points.delivery.traffic import SentBatch
 from mockcontroller.node.errors import ClusterStateError
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.topics import Topic
-    from mockcontroller.failure_points.delivery.application import Application
-    from mockcontroller.failure_points.delivery.direct_client import DirectClient
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.delivery.run_context import RunContext
 
 _UNACKNOWLEDGED_QUIET_S = 0.5
 """How long the topics must not grow after acks=0, for which no response tells that a record is stored."""
 
 
 class LedgerBuilder:
-    """Builds the ledgers of one run. ``names`` has the value of each placeholder. Raises as `DirectClient` does."""
+    """Builds the ledgers of one run. Raises as `DirectClient` does."""
 
-    def __init__(self, client: DirectClient, application: Application, names: Mapping[str, str]) -> None:
-        self.traffic = Traffic(lambda: client.image.topics)
-        self._client = client
-        self._application = application
-        self._names = names
-        self._topics = TopicReader(client)
-        self._reader = OutputReader(application.settings, names)
+    def __init__(self, run: RunContext) -> None:
+        self._run = run
+        self._traffic = run.traffic
+        self._client = run.client
+        self._topics = TopicReader(run.client)
+        self._reader = run.workspace.reader
         self._start_time = trio.current_time()
         self._earlier_offsets: EndOffsets = {}
         self._unreadable: dict[str, str] = {}
 
     async def exclude_existing_records(self, topic_names: Collection[str]) -> None:
         """Note where these topics end. They outlast a run, so an earlier run's records would hide a loss."""
-        self._earlier_offsets = await self._topics.list_end_offsets(self._find_topics(topic_names))
+        self._earlier_offsets = await self._topics.list_end_offsets(self._client.find_topics(topic_names))
 
-    async def build(self, attempts: Sequence[Attempt], faults: FaultLog, before_rerun: Ledger | None = None) -> Ledger:
-        """Return the ledger after these attempts."""
+    async def build(self, faults: FaultLog, before_rerun: Ledger | None = None) -> Ledger:
+        """Return the ledger after the attempts so far."""
+        attempts = list(self._run.attempts)
         requests = [request for attempt in attempts for request in attempt.requests]
-        written_names = {batch.topic for batch in self.traffic.sent}
+        written_names = {batch.topic for batch in self._traffic.sent}
         if 0 in collect_acks(requests):
-            await self._topics.wait_until_quiet(self._find_topics(written_names), _UNACKNOWLEDGED_QUIET_S)
+            await self._topics.wait_until_quiet(self._client.find_topics(written_names), _UNACKNOWLEDGED_QUIET_S)
         logs = await self._read_logs(written_names)
         groups = collect_committing_groups(requests)
         offsets = await read_committed_offsets(self._client, groups)
-        writes = [self._decode_write(batch) for batch in self.traffic.sent]
-        lines = None
-        if not self._application.has_output_topic:
-            lines = [line for attempt in attempts for line in self._reader.read_lines(attempt.result)]
+        writes = [self._decode_write(batch) for batch in self._traffic.sent]
         rename = self._reader.restore_placeholders
         return Ledger(
             attempts=attempts,
@@ -78,23 +73,27 @@ class LedgerBuilder:
             committed={rename(name): set(self._iter_committed(name, log, offsets)) for name, log in logs.items()},
             logs={rename(name): log for name, log in logs.items()},
             unreadable={rename(name): reason for name, reason in self._unreadable.items()},
-            lines=lines,
+            lines=await self._run.read_lines(),
+            input_topics=self._run.application.input_topics,
+            outputs=self._run.outputs,
+            has_refetched=self._traffic.positions.has_refetched(self._run.input_topics),
+            missing_topics=set(map(rename, self._iter_missing_topics(requests))),
             before_rerun=before_rerun,
             seconds=trio.current_time() - self._start_time,
         )
 
     async def _read_logs(self, written_names: set[str]) -> dict[str, TopicLog]:
-        placeholders = self._application.command.run_placeholders & {INPUT_TOPIC, OUTPUT_TOPIC}
-        own_names = {self._names[placeholder] for placeholder in placeholders}
-        fetched_names = {name for name, _ in self.traffic.fetched}.difference(COORDINATOR_TOPICS)
+        own_names = self._run.input_topics | self._run.output_topics
+        fetched_names = {name for name, _ in self._traffic.fetched}.difference(COORDINATOR_TOPICS)
         logs = {}
-        for topic in self._find_topics(own_names | written_names | fetched_names):
+        for topic in self._client.find_topics(own_names | written_names | fetched_names):
             since = self._earlier_offsets if topic.name in written_names else {}
             try:
                 logs[topic.name] = await self._read_log(topic, since)
             except BatchError as error:
-                if topic.name == self._names[OUTPUT_TOPIC]:
-                    raise ClusterStateError(f"the records of {OUTPUT_TOPIC} cannot be decoded: {error}") from None
+                if topic.name in self._run.output_topics:
+                    name = self._reader.restore_placeholders(topic.name)
+                    raise ClusterStateError(f"the records of {name} cannot be decoded: {error}") from None
                 self._unreadable[topic.name] = str(error)
         return logs
 
@@ -121,7 +120,7 @@ class LedgerBuilder:
 
     def _collect_fetched(self) -> dict[str, set[Position]]:
         fetched = defaultdict(set)
-        for (name, index), batches in self.traffic.fetched.items():
+        for (name, index), batches in self._traffic.fetched.items():
             positions = {(index, offset) for offsets in batches for offset in offsets}
             fetched[self._reader.restore_placeholders(name)].update(positions)
         return dict(fetched)
@@ -129,11 +128,13 @@ class LedgerBuilder:
     def _iter_committed(self, name: str, log: TopicLog, offsets: Mapping[Partition, int]) -> Iterator[Position]:
         for entry in log.entries:
             partition = (name, entry.partition)
-            is_acknowledged = entry.offset in self.traffic.share_acknowledged.get(partition, ())
+            is_acknowledged = entry.offset in self._traffic.share_acknowledged.get(partition, ())
             if is_acknowledged or entry.offset < offsets.get(partition, 0):
                 yield entry.position
 
-    def _find_topics(self, names: Collection[str]) -> list[Topic]:
-        """Return those that exist. The application may have deleted some."""
-        topics = map(self._client.image.topics.find, sorted(names))
-        return [topic for topic in topics if topic is not None]
+    def _iter_missing_topics(self, requests: Sequence[ReceivedRequest]) -> Iterator[str]:
+        for request in requests:
+            if request.api == "Metadata":
+                for topic in getattr(request.body, "topics", None) or ():
+                    if topic.name and self._client.image.topics.find(topic.name) is None:
+                        yield topic.name

@@ -14,8 +14,18 @@ from mockcontroller.failure_points.delivery.ledger import Entry
 from mockcontroller.failure_points.delivery.output import shorten
 
 
-def check_order_is_comparable(first: Sequence[Entry], second: Sequence[Entry]) -> None:
-    """Raise `BaselineFailedError` unless the outputs of the runs without faults define an order."""
+def check_order_is_comparable(*topics: tuple[Sequence[Entry], Sequence[Entry]]) -> None:
+    """Raise `BaselineFailedError` unless the runs without faults define an order. Each topic has both their outputs."""
+    for first, second in topics:
+        _check_same_order(first, second)
+    if all(len(sequence) == 1 for first, _ in topics for (sequence,) in _list_sequences(first).values()):
+        raise BaselineFailedError(
+            "--ordered: no key repeats in the output with another compared value, so there is no order to judge; "
+            "--keys or --key-separator makes the keys of the input repeat"
+        )
+
+
+def _check_same_order(first: Sequence[Entry], second: Sequence[Entry]) -> None:
     sequences_by_key = _list_sequences(first)
     for sequences in (*sequences_by_key.values(), *_list_sequences(second).values()):
         if len(sequences) > 1:
@@ -23,11 +33,6 @@ def check_order_is_comparable(first: Sequence[Entry], second: Sequence[Entry]) -
                 f"--ordered: without any fault, the key of {shorten(sequences[0][0])} is in several partitions, "
                 "between which records have no order"
             )
-    if all(len(sequence) == 1 for (sequence,) in sequences_by_key.values()):
-        raise BaselineFailedError(
-            "--ordered: no key repeats in the output with another compared value, so there is no order to judge; "
-            "--keys or --key-separator makes the keys of the input repeat"
-        )
     if sequences_by_key.keys() != _list_sequences(second).keys():
         raise BaselineFailedError("--ordered: without any fault, two runs had different keys")
     if change := next(describe_order_changes(second, first), None):

@@ -8,10 +8,13 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.ledger import Entry, count_texts
+from mockcontroller.failure_points.delivery.numbers import decode_binary_number, parse_decimal
 
 if TYPE_CHECKING:
+    from decimal import Decimal
+
     from kafkaproto.records import Record
-    from mockcontroller.failure_points.client_under_test import ClientResult
+    from mockcontroller.failure_points.client_process import ClientResult
     from mockcontroller.failure_points.settings import Settings
 
 _MAX_EXAMPLES = 3
@@ -28,15 +31,21 @@ class OutputReader:
         self._names = names
         self._pattern = None if settings.compare_pattern is None else re.compile(settings.compare_pattern)
         self._parts = [settings.compare]
+        self._compares_last = settings.compares_last
         if settings.compare == "record":
             self._parts = ["key", "value"] if self._pattern is None else ["value"]
 
     def read_record(self, record: Record, partition: int) -> Entry:
         """Return a record's entry. One that the pattern does not match is compared whole, so garbage is noticed."""
         parts = {"key": self._decode(record.key), "value": self._decode(record.value)}
-        text = " ".join(f"{name}={self._quote(parts[name])}" for name in self._parts)
+        if self._compares_last:
+            value_text, number = self._read_aggregate(record.value)
+            text = f"key={'null' if record.key is None else repr(parts['key'])} value={value_text}"
+        else:
+            text = " ".join(f"{name}={self._quote(parts[name])}" for name in self._parts)
+            number = None
         key, value = (None if part is None else part.encode("utf-8", "surrogateescape") for part in parts.values())
-        return Entry(text, key, value, tuple(record.headers), partition, record.offset)
+        return Entry(text, key, value, tuple(record.headers), partition, record.offset, number)
 
     def read_lines(self, result: ClientResult) -> list[Entry]:
         """Return an entry for each printed line, unless it is blank or the pattern does not match it."""
@@ -52,6 +61,17 @@ class OutputReader:
         for placeholder, name in self._names.items():
             text = text.replace(name, placeholder)
         return text
+
+    def _read_aggregate(self, data: bytes | None) -> tuple[str, Decimal | None]:
+        """Return the compared part of a value as text, and as a number if it is one."""
+        number = decode_binary_number(data or b"")
+        if number is not None:
+            return str(number), number
+        text = self._decode(data)
+        selected = text or ""
+        if self._pattern is not None and (match := self._pattern.search(selected)):
+            selected = " ".join(match.groups("") or [match[0]])
+        return self._quote(text), parse_decimal(selected)
 
     def _decode(self, data: bytes | None) -> str | None:
         return None if data is None else self.restore_placeholders(data.decode("utf-8", "surrogateescape"))
@@ -86,6 +106,11 @@ class OutputDifference(NamedTuple):
             duplicated=Counter({text: number for text, number in surplus.items() if text in expected_counts}),
             unexpected=Counter({text: number for text, number in surplus.items() if text not in expected_counts}),
         )
+
+    @property
+    def is_surplus(self) -> bool:
+        """Whether the output is complete, and has further records."""
+        return bool(self.unexpected) and not self.lost
 
     def describe(self, *, is_complete: bool) -> list[str]:
         """Return a line for each kind of difference, with examples. An incomplete output has lost nothing yet."""

@@ -6,20 +6,29 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from kafkaupgrade.text.wording import format_list, format_names
+from kafkaupgrade.text.wording import format_count, format_list, format_names
 from mockcontroller.failure_points.broker_apis import CONSUMER_APIS
 from mockcontroller.failure_points.client_under_test import OUTPUT_TOPIC
 from mockcontroller.failure_points.coverage import Coverage
 from mockcontroller.failure_points.delivery.baseline_warnings import list_baseline_warnings
 from mockcontroller.failure_points.delivery.cases import APIS_WITH_LAST_REQUEST, CaseSelection
+from mockcontroller.failure_points.delivery.service.slow_settings import name_slow_settings
 from mockcontroller.failure_points.delivery.triggers import get_crash_delay
-from mockcontroller.failure_points.points import BROKER_CRASH, MOVE, REBALANCE, Case, format_case, number_requests
+from mockcontroller.failure_points.points import (
+    ALL_FAULTS,
+    BROKER_CRASH,
+    MOVE,
+    REBALANCE,
+    Case,
+    format_case,
+    number_requests,
+)
 from mockcontroller.failure_points.report import Outcome, Report, Result
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.baseline import Baseline
-    from mockcontroller.failure_points.delivery.judge import Remark
     from mockcontroller.failure_points.delivery.ledger import Ledger
+    from mockcontroller.failure_points.delivery.remarks import Remark
 
 _MAX_NAMED_CASES = 3
 
@@ -51,10 +60,11 @@ class Summary:
             input=len(ledger.inputs),
             fetched=len(ledger.fetched_inputs),
             acknowledged=len(account.records),
-            output=len(account.output),
-            judged_topics=[OUTPUT_TOPIC] if ledger.has_output_topic else [],
+            output=self._baseline.record_count,
+            judged_topics=list(ledger.outputs.topics),
             other_topics=sorted(self._other_topics),
             not_tried=list(self._list_untried(results, selection)),
+            has_output_command=ledger.outputs.has_command,
         )
         return Report(
             points=list(number_requests(ledger.requests)),
@@ -67,17 +77,19 @@ class Summary:
         )
 
     def _list_warnings(self, results: Sequence[Result]) -> Iterator[str]:
+        yield from self._baseline.second.ledger.notes
+        yield from name_slow_settings(self._baseline.second.ledger)
         if self._other_topics:
             yield (
                 f"the records in {format_names('topic', sorted(self._other_topics))} were not judged, beyond "
-                f"acknowledged and abandoned writes; to judge a topic, let {OUTPUT_TOPIC} name it"
+                f"acknowledged and abandoned writes; to judge a topic, let {OUTPUT_TOPIC} or --output-topic name it"
             )
         for text, remark in self._first_remarks.items():
             names = format_list(list(dict.fromkeys(self._case_names[text])), _MAX_NAMED_CASES)
             yield f"{names}: {text}" + (f"; {remark.detail}" if remark.detail else "")
         clean_seconds = max(ledger.seconds for ledger in self._baseline.ledgers)
         has_hung = any(result.outcome is Outcome.HUNG for result in results)
-        if has_hung and 2 * clean_seconds > self._baseline.settings.timeout:
+        if has_hung and not self._baseline.settings.service and 2 * clean_seconds > self._baseline.settings.timeout:
             yield f"a run without faults takes {clean_seconds:.0f} s, so hung may only mean slow; raise --timeout"
 
     def _list_untried(self, results: Sequence[Result], selection: CaseSelection) -> Iterator[str]:
@@ -88,20 +100,26 @@ class Summary:
         counted_names = {result.name for result in results if result.is_counted}
         if missed_names := [name for name in map(format_case, selection.cases) if name not in counted_names]:
             yield format_list(missed_names, _MAX_NAMED_CASES)
-        if baseline.settings.faults is None:
+        if selection.omitted_count:
+            yield f"{format_count(selection.omitted_count, 'further case')} (--faults {ALL_FAULTS})"
+        if baseline.settings.named_faults is None:
             yield from self._list_omitted_faults(selection)
         else:
             yield "the cases that --faults omits"
         if hold_s := max(get_crash_delay(injection) for case in selection.cases for injection in case):
             yield f"an auto-commit interval of {hold_s:g} s or more"
-        if baseline.apis & CONSUMER_APIS and not baseline.has_output_topic:
+        if baseline.apis & CONSUMER_APIS and baseline.outputs.is_printed:
             yield "an auto-commit while a line is not yet printed"
-        if not baseline.settings.ordered:
+        if baseline.outputs.has_command:
+            yield "a slow or failed write to the file or database, and an auto-commit during it"
+        if baseline.settings.compares_last:
+            yield "the earlier values of each key"
+        elif not baseline.settings.ordered:
             yield "the order of records (--ordered)" if baseline.has_output_topic else "the order of lines"
         elif any(entry.key is None for entry in baseline.first.output):
             yield "the order of records without a key"
         yield "a second instance"
-        yield "effects outside Kafka"
+        yield "other effects outside Kafka" if baseline.outputs.has_command else "effects outside Kafka"
 
     def _list_omitted_faults(self, selection: CaseSelection) -> Iterator[str]:
         selected_faults = {injection.fault for case in selection.cases for injection in case}

@@ -67,7 +67,8 @@ def _list_events(case: Case, ledger: Ledger) -> Iterator[_Event]:
                 yield _Event(text)
         yield _Event(f"the application {_describe_end(attempt)}", is_end=True)
         if ledger.before_rerun is not None and attempt is ledger.before_rerun.attempts[-1]:
-            yield _Event("input is still unread, so it runs once more without faults", is_end=True)
+            reason = "it has not finished" if ledger.has_stalled else "input is still unread"
+            yield _Event(f"{reason}, so it runs once more without faults", is_end=True)
 
 
 def _has_error(request: ReceivedRequest) -> bool:
@@ -87,4 +88,6 @@ def _describe_outcome(request: ReceivedRequest) -> str:
 def _describe_end(attempt: Attempt) -> str:
     if attempt.has_crashed:
         return "is killed"
+    if attempt.stop is not None:
+        return f"gets SIGTERM because {attempt.stop.reason.value}"
     return "times out" if attempt.result.exit is None else f"exits with {attempt.result.exit}"

@@ -86,16 +86,25 @@ class TopicReader:
             logs[index] = await self._read_partition(topic, index, since.get((topic_id, index), 0), end_offset)
         return logs
 
+    async def read_part(self, topic: Topic, index: int, offset: int) -> tuple[LogPart, int]:
+        """Return the next committed records without waiting, and the log start offset if it is above ``offset``, or 0.
+
+        Raises `BatchError`.
+        """
+        response = await self._fetch(topic, index, offset)
+        start_offset = 0
+        if response.error_code == ErrorCode.OFFSET_OUT_OF_RANGE:
+            start_offset = (await self._list_offsets(topic, [index], _EARLIEST_TIMESTAMP))[index]
+        return decode_committed(response, max(offset, start_offset)), start_offset
+
     async def _read_partition(self, topic: Topic, index: int, offset: int, end_offset: int) -> PartitionLog:
         records: list[Record] = []
         gaps: set[int] = set()
         start_offset = 0
         deadline = trio.current_time() + TIMEOUT_S
         while offset < end_offset:
-            response = await self._fetch(topic, index, offset)
-            if response.error_code == ErrorCode.OFFSET_OUT_OF_RANGE:
-                start_offset = (await self._list_offsets(topic, [index], _EARLIEST_TIMESTAMP))[index]
-            part = decode_committed(response, max(offset, start_offset))
+            part, later_start = await self.read_part(topic, index, offset)
+            start_offset = max(start_offset, later_start)
             if part.next_offset > offset:
                 deadline = trio.current_time() + TIMEOUT_S
             elif trio.current_time() > deadline:

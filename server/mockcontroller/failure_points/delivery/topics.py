@@ -6,8 +6,9 @@ from collections.abc import Collection, Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
-from kafkaproto.constants import COORDINATOR_TOPICS
+from kafkaproto.constants import COORDINATOR_TOPICS, ConfigResourceType
 from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import (
     CreateTopicsRequest,
     CreateTopicsResponse,
@@ -16,7 +17,7 @@ from kafkaproto.messages import (
     ProduceRequest,
     ProduceResponse,
 )
-from kafkaproto.messages.create_topics_request import CreatableTopic
+from kafkaproto.messages.create_topics_request import CreatableTopic, CreatableTopicConfig
 from kafkaproto.messages.delete_topics_request import DeleteTopicState
 from kafkaproto.messages.produce_request import PartitionProduceData, TopicProduceData
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -40,17 +41,29 @@ class TopicAccess:
 
     def __init__(self, client: DirectClient) -> None:
         self._client = client
+        self._definitions: dict[str, CreatableTopic] = {}
 
     def list_names(self) -> set[str]:
         """Return the names of the topics that are not internal."""
         return set(self._client.image.topics.names()).difference(COORDINATOR_TOPICS)
 
+    def keep_definitions(self) -> set[str]:
+        """Let `create` give the current topics their partitions, replicas and configs again. Returns their names."""
+        for name in self.list_names():
+            partitions = self._client.get_topic(name).partitions
+            configs = self._client.image.configs.get(Resource(ConfigResourceType.TOPIC, name), {})
+            self._definitions[name] = CreatableTopic(
+                name=name,
+                num_partitions=len(partitions),
+                replication_factor=min(len(partitions[0].replicas), len(self._client.cluster.real_brokers)),
+                configs=[CreatableTopicConfig(name=key, value=value) for key, value in configs.items()],
+            )
+        return set(self._definitions)
+
     async def create(self, names: Collection[str]) -> None:
-        """Create topics with the cluster's defaults, and return once every broker knows them."""
-        topics = [
-            CreatableTopic(name=name, num_partitions=_CLUSTER_DEFAULT, replication_factor=_CLUSTER_DEFAULT)
-            for name in names
-        ]
+        """Create topics, by default with the cluster's settings, and return once every broker knows them."""
+        default = partial(CreatableTopic, num_partitions=_CLUSTER_DEFAULT, replication_factor=_CLUSTER_DEFAULT)
+        topics = [self._definitions.get(name) or default(name=name) for name in sorted(names)]
         request = CreateTopicsRequest(topics=topics, timeout_ms=_TIMEOUT_MS)
         # An earlier try may have created them.
         await self._client.request(self._find_any, request, CreateTopicsResponse, [ErrorCode.TOPIC_ALREADY_EXISTS])

@@ -6,7 +6,7 @@ the type ``Any``, since the versions that Kafka 4 removed have classes of their 
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
@@ -15,7 +15,9 @@ from typing import TYPE_CHECKING, Any
 
 from kafkaproto.records import BatchError, RecordBatch, iter_batches
 from mockcontroller.exchange.requests import FaultyResponse
-from mockcontroller.failure_points.delivery.ledger import NO_OFFSET, WriteState
+from mockcontroller.failure_points.delivery.ledger import NO_OFFSET, Partition, WriteState
+from mockcontroller.failure_points.delivery.positions import Positions
+from mockcontroller.failure_points.delivery.service.activity import Activity
 
 if TYPE_CHECKING:
     from uuid import UUID
@@ -23,8 +25,6 @@ if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.topics import Topics
     from mockcontroller.exchange.requests import Reply, RequestContext
 
-Partition = tuple[str, int]
-"""A topic's name, and a partition's index."""
 _WirePartition = tuple[str, "UUID | None", int]
 """A partition as a message has it. Either the topic's name or its id is empty, depending on the version."""
 _Producer = tuple[int, int]
@@ -58,8 +58,13 @@ class Traffic:
         """The offsets of each batch that the application got."""
         self.share_acknowledged: dict[Partition, set[int]] = defaultdict(set)
         """The offsets that a share consumer has accepted or rejected."""
+        self.written_counts: Counter[str] = Counter()
+        """By topic, the records that were acknowledged, or sent with acks=0."""
         self.share_lock_s = 0.0
         """How long a broker withholds a record that a share consumer has acquired."""
+        self.positions = Positions()
+        self.activity = Activity()
+        """That of the newest process."""
         self._get_topics = get_topics
         self._attempt = -1
         self._running_attempt: int | None = None
@@ -71,6 +76,8 @@ class Traffic:
     def begin_attempt(self) -> None:
         """Attribute the following requests to a new process."""
         self._attempt += 1
+        self.activity = Activity()
+        self.positions.fetch_offsets.clear()
         self._running_attempt = self._attempt
 
     def end_attempt(self) -> None:
@@ -95,9 +102,13 @@ class Traffic:
     def observe(self, context: RequestContext) -> Callable[[Reply | None], None]:
         """Record a request, and return the function that records its response."""
         record_response = self._record_request(context.api_name, context.request.body)
+        self._record_positions(context.api_name, context.request.body, context.client.peer)
         attempt = self._attempt
+        activity = self.activity
+        activity.begin_request(context.api_name)
 
         def on_response(reply: Reply | None) -> None:
+            activity.end_request(context.api_name)
             if reply is None:
                 return
             self._record_share_state(context.api_name, context.request.body, reply.body)
@@ -117,12 +128,35 @@ class Traffic:
                 # The next transaction may have the same epoch, even if this response is lost.
                 self._transactions.pop((request.producer_id, request.producer_epoch), None)
             case "Fetch":
-                return self._record_fetch
+                return partial(self._record_fetch, self._list_fetch_offsets(request))
             case "OffsetCommit":
                 return partial(self._record_commit, request)
             case "ShareFetch":
                 return self._record_share_fetch
         return lambda _: None
+
+    def _record_positions(self, api: str, request: Any, peer: str) -> None:
+        if api == "Fetch":
+            for partition, offset in self._list_fetch_offsets(request).items():
+                self.positions.record_fetch_request(partition, offset, peer)
+        elif api == "OffsetFetch":
+            # Before version 8, the request has the fields of its only group.
+            for group in getattr(request, "groups", None) or [request]:
+                for topic in group.topics or ():
+                    self.positions.groups[self._find_name(topic)].add(group.group_id)
+        elif api in ("OffsetCommit", "TxnOffsetCommit"):
+            for (topic, index), commit in self._iter_partitions(request.topics):
+                if self.positions.record_commit(request.group_id, (topic, index), commit.committed_offset):
+                    self.activity.reads[topic] += 1
+        elif api == "ShareFetch":
+            self.positions.shared_topics.update(map(self._find_name, request.topics))
+
+    def _list_fetch_offsets(self, request: Any) -> dict[Partition, int]:
+        return {
+            (self._find_name(topic), partition.partition): partition.fetch_offset
+            for topic in request.topics
+            for partition in topic.partitions
+        }
 
     def _record_batches(self, request: Any) -> dict[_WirePartition, SentBatch]:
         self._produce_count += 1
@@ -133,6 +167,11 @@ class Traffic:
                 batch = SentBatch(self._find_name(topic), partition.index, data, self._produce_count, self._attempt)
                 batches[_identify(topic, partition.index)] = batch
                 self.sent.append(batch)
+                self.activity.writes[batch.topic] += 1
+                if request.acks == 0:
+                    self.written_counts[batch.topic] += _count_records(data)
+                else:
+                    self.activity.unacknowledged_count += 1
         return batches
 
     def _record_acknowledgements(self, batches: dict[_WirePartition, SentBatch], response: Any) -> None:
@@ -146,8 +185,11 @@ class Traffic:
         batch.topic_id = self._get_topics().id_of(batch.topic)
         batch.base_offset = base_offset
         batch.state = WriteState.ACKNOWLEDGED
+        self._acknowledged_count += _count_records(batch.data)
+        self.written_counts[batch.topic] += _count_records(batch.data)
+        self.activity.writes[batch.topic] += 1
+        self.activity.unacknowledged_count -= 1
         for header in _iter_headers(batch.data):
-            self._acknowledged_count += header.last_offset_delta + 1
             if header.is_transactional:
                 batch.state = WriteState.UNCOMMITTED
                 self._transactions[header.producer_id, header.producer_epoch].append(batch)
@@ -157,10 +199,19 @@ class Traffic:
             for batch in self._transactions.pop(producer, ()):
                 batch.state = WriteState.ACKNOWLEDGED
 
-    def _record_fetch(self, response: Any) -> None:
+    def _record_fetch(self, fetch_offsets: dict[Partition, int], response: Any) -> None:
         for partition, result in self._iter_partitions(response.responses):
             headers = [header for header in _iter_headers(result.records or b"") if not header.is_control]
             self.fetched[partition].update(range(header.base_offset, header.last_offset + 1) for header in headers)
+            if headers:
+                # The first batch may begin before the requested offset.
+                start = max(headers[0].base_offset, fetch_offsets.get(partition, 0))
+                self._record_delivery(partition, range(start, headers[-1].last_offset + 1))
+
+    def _record_delivery(self, partition: Partition, offsets: range) -> None:
+        topic, _ = partition
+        self.activity.reads[topic] += 1
+        self.positions.record_delivery(partition, offsets)
 
     def _record_commit(self, request: Any, response: Any) -> None:
         results = dict(self._iter_partitions(response.topics))
@@ -178,7 +229,9 @@ class Traffic:
 
     def _record_share_fetch(self, response: Any) -> None:
         for partition, result in self._iter_partitions(response.responses):
-            self.fetched[partition].update(map(_list_share_offsets, result.acquired_records))
+            for offsets in map(_list_share_offsets, result.acquired_records):
+                self.fetched[partition].add(offsets)
+                self._record_delivery(partition, offsets)
 
     def _record_share_acknowledgements(self, request: Any, response: Any, error_field: str) -> None:
         results = dict(self._iter_partitions(response.responses))
@@ -187,6 +240,7 @@ class Traffic:
             if result is not None and not result.error_code and not getattr(result, error_field):
                 for batch in requested.acknowledgement_batches:
                     self.share_acknowledged[partition].update(_list_finished_offsets(batch))
+                    self.activity.reads[partition[0]] += 1
 
     def _iter_partitions(self, topics: Any) -> Iterator[tuple[Partition, Any]]:
         for topic in topics:
@@ -214,6 +268,10 @@ def _iter_headers(data: bytes) -> Iterator[RecordBatch]:
     """Yield the complete batches, without decoding their records. A Fetch response may end inside a batch."""
     with suppress(BatchError):
         yield from iter_batches(data, verify=False, legacy=True)
+
+
+def _count_records(data: bytes) -> int:
+    return sum(header.last_offset_delta + 1 for header in _iter_headers(data))
 
 
 def _list_share_offsets(batch: Any) -> range:

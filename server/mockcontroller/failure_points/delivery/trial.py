@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -12,36 +12,28 @@ from kafkaproto.event_loops import unwrap_exception_group
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.embedded.cluster import AsyncMockCluster
 from mockcontroller.embedded.start import plan_of_any
-from mockcontroller.failure_points.case_runs import Progress, check_success, combine_runs, count_progress, needs_run
+from mockcontroller.failure_points.case_runs import Progress, combine_runs, count_progress, needs_run
 from mockcontroller.failure_points.client_under_test import ClientUnderTest, Command
-from mockcontroller.failure_points.delivery.application import Application, ApplicationRunner
+from mockcontroller.failure_points.commands import has_fixed_address
+from mockcontroller.failure_points.delivery.application import Application
 from mockcontroller.failure_points.delivery.baseline import Baseline
-from mockcontroller.failure_points.delivery.cases import CaseSelection, check_fault_names, select_cases
+from mockcontroller.failure_points.delivery.baseline_checks import check_baseline, check_run
+from mockcontroller.failure_points.delivery.cases import CaseSelection, check_fault_names, sample_requests, select_cases
+from mockcontroller.failure_points.delivery.cluster_options import add_defaults, bind_both_loopbacks
 from mockcontroller.failure_points.delivery.judge import judge_run, needs_rerun
 from mockcontroller.failure_points.delivery.ledger import Ledger
+from mockcontroller.failure_points.delivery.output_command import OutputCommandError
+from mockcontroller.failure_points.delivery.runner import ApplicationRunner
+from mockcontroller.failure_points.delivery.service.cases import select_service_cases
 from mockcontroller.failure_points.delivery.summary import Summary
 from mockcontroller.failure_points.delivery.triggers import Hold, get_crash_delay
 from mockcontroller.failure_points.points import Case, format_case, sample_pairs
 from mockcontroller.failure_points.report import Outcome, Report, Result
 from mockcontroller.node.errors import ClusterStateError, RealBrokerError
-from mockcontroller.options.table import check
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.settings import Settings
     from mockcontroller.node.plan import Plan
-
-_MAX_REPLICAS = 3
-_PARTITIONS = 2
-"""Several partitions expose code that tracks a single offset."""
-_BROKER_PROPERTIES = (
-    # Few partitions start and move quickly.
-    "offsets.topic.num.partitions=1",
-    "transaction.state.log.num.partitions=1",
-    "share.coordinator.state.topic.num.partitions=1",
-    "group.initial.rebalance.delay.ms=0",
-)
-_HEARTBEAT_INTERVAL_MS = 500
-"""A member of a consumer or share group learns its assignment from a heartbeat, by default only every 5 s."""
 
 
 async def run_delivery_trial(
@@ -54,13 +46,17 @@ async def run_delivery_trial(
     """Run the cases of an application. The arguments and errors are those of ``run_every_fault``."""
     if not isinstance(client, Command) or not isinstance(setup, Command | None):
         raise OptionError("--real-brokers: expected a command as a list of strings, since a function cannot be killed")
+    if not client.wants_broker and not has_fixed_address(options):
+        raise OptionError("--real-brokers: the command must contain {bootstrap_server}, or --broker-listen name a port")
     start_time = trio.current_time()
     application = Application(client, setup, settings)
-    options = _add_defaults(options)
+    options = add_defaults(options)
     replica_count = options["default_replication_factor"]
-    if settings.faults is not None:
-        check_fault_names(settings.faults, replica_count)
+    if settings.named_faults is not None:
+        check_fault_names(settings.named_faults, replica_count)
     plan = await plan_of_any(options)
+    if application.is_unadapted and has_fixed_address(options):
+        plan = bind_both_loopbacks(plan)
 
     async with trio.open_nursery() as nursery:
         mock = AsyncMockCluster(plan)
@@ -71,35 +67,6 @@ async def run_delivery_trial(
         report = await trial.run(plan, replica_count, report_progress)
         nursery.cancel_scope.cancel()
     return report._replace(seconds=trio.current_time() - start_time)
-
-
-def _add_defaults(options: Mapping[str, Any]) -> dict[str, Any]:
-    check(options)
-    if options.get("proxy_brokers") is False:
-        raise OptionError("--proxy-brokers: every-fault needs the proxies to inject its faults")
-    properties = options.get("real_broker_property", ())
-    if isinstance(properties, str):
-        properties = [properties]
-    defaults = {
-        "num_partitions": _PARTITIONS,
-        "default_replication_factor": min(options["real_brokers"], _MAX_REPLICAS),
-        "proxy_brokers": True,
-    }
-    # A later value of a property replaces an earlier one.
-    all_properties = [*_BROKER_PROPERTIES, *_list_heartbeat_properties(properties), *properties]
-    completed = {**defaults, **options, "real_broker_property": all_properties}
-    if completed["default_replication_factor"] > options["real_brokers"]:
-        raise OptionError("--default-replication-factor: must not be above --real-brokers")
-    return completed
-
-
-def _list_heartbeat_properties(user_properties: Sequence[str]) -> Iterator[str]:
-    for prefix in ("group.consumer", "group.share"):
-        minimum = f"{prefix}.min.heartbeat.interval.ms"
-        # A broker would not start with our interval below the user's minimum.
-        if not any(minimum in entry for entry in user_properties):
-            yield f"{minimum}={_HEARTBEAT_INTERVAL_MS}"
-            yield f"{prefix}.heartbeat.interval.ms={_HEARTBEAT_INTERVAL_MS}"
 
 
 class Trial:
@@ -116,7 +83,9 @@ class Trial:
         """Run the application twice without faults. Raises `BaselineFailedError` if it fails."""
         first = await _run_without_faults(runner)
         second = await _run_without_faults(runner)
-        return cls(runner, Baseline(first, second, settings))
+        baseline = Baseline(first, second, settings)
+        runner.outputs = baseline.outputs
+        return cls(runner, baseline)
 
     async def run(self, plan: Plan, replica_count: int, report_progress: Callable[[Progress], None]) -> Report:
         """Return the report, without its time. If the cluster fails, it has the cases that have run until then."""
@@ -125,8 +94,12 @@ class Trial:
         if not without_faults.right:
             # An output that lacks records is no reference for the cases.
             return self._summary.build_report([without_faults], CaseSelection(cases=[], warnings=[]))
-        self._baseline.check()
-        selection = select_cases(self._settings.faults, [ledger.requests for ledger in ledgers], plan, replica_count)
+        check_baseline(self._baseline)
+        if self._settings.service:
+            selection = select_service_cases(self._baseline, plan, replica_count)
+        else:
+            samples = sample_requests([ledger.requests for ledger in ledgers])
+            selection = select_cases(self._settings.named_faults, samples, plan, replica_count)
         cases = selection.cases
         cases.extend(sample_pairs(cases, self._settings.pairs, plan.seed))
 
@@ -139,6 +112,8 @@ class Trial:
                 await self._run_case(case, runs)
             except (ClusterStateError, RealBrokerError, TimeoutError) as failure:
                 error = f"the cluster failed in case {number} of {len(cases)}, {format_case(case)}: {failure}"
+            except OutputCommandError as failure:
+                error = f"case {number} of {len(cases)}, {format_case(case)}, cannot be judged: {failure}"
             if runs:
                 results.append(combine_runs(runs))
             if error is not None:
@@ -171,8 +146,7 @@ class Trial:
 
 async def _run_without_faults(runner: ApplicationRunner) -> Ledger:
     ledger = await runner.run()
-    reminder = "the command must end by itself, but " if ledger.result.exit is None else ""
-    check_success(ledger.result, f"{reminder}without any fault it")
+    check_run(ledger)
     return ledger
 
 
@@ -180,7 +154,8 @@ def _choose_next_hold(case: Case, hold: Hold, ledger: Ledger) -> Hold | None:
     if ledger.faults.has_shortened_hold:
         # That commit did no harm, as in an application that filters. A later one still can.
         return Hold.WHOLE_DELAY
-    if hold is not Hold.NONE and not ledger.all_triggered and any(map(get_crash_delay, case)):
+    may_have_held = any(map(get_crash_delay, case)) and (ledger.faults.all_matched or len(case) > 1)
+    if hold is not Hold.NONE and not ledger.all_triggered and may_have_held:
         # The application may have given up the held request, and ended before its crash.
         return Hold.NONE
     return None

@@ -5,15 +5,17 @@ from __future__ import annotations
 import enum
 import math
 from collections.abc import Awaitable, Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import AbstractAsyncContextManager, contextmanager
 from typing import TYPE_CHECKING, Any
 
 import trio
 
 from kafkaproto.constants import COORDINATOR_TOPICS, OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 from mockcontroller.failure_points.broker_apis import GROUP_APIS, TRANSACTION_APIS
+from mockcontroller.failure_points.client_process import ClientProcess
 from mockcontroller.failure_points.delivery.direct_client import POLL_S
 from mockcontroller.failure_points.delivery.ledger import FaultLog
+from mockcontroller.failure_points.delivery.service.pace import SHUTDOWN_TIMEOUT_S
 from mockcontroller.failure_points.delivery.traffic import Traffic, list_written_partitions
 from mockcontroller.failure_points.points import (
     BROKER_CRASH,
@@ -22,6 +24,7 @@ from mockcontroller.failure_points.points import (
     MOVE,
     REBALANCE,
     REJECTED_WRITE,
+    SIGTERM,
     Case,
     Injection,
 )
@@ -93,10 +96,14 @@ class CaseFaults:
         self._traffic = traffic
         self._leave_groups = leave_groups
         self._faults: list[Fault] = []
-        self._attempt_scope = trio.CancelScope()
+        self._process = ClientProcess()
         self._attempt_end = trio.Event()
         self._cluster_lock = trio.Lock()
         """Held while a fault changes the cluster."""
+        self._is_changing_cluster = False
+        self._hold_count = 0
+        self.has_deployed = False
+        """Whether a fault has sent SIGTERM to the current attempt."""
         self.has_crashed = False
         """Whether a fault has killed the current attempt."""
         self.has_left_hold = False
@@ -112,7 +119,16 @@ class CaseFaults:
             crash_count=sum(injection.action in _DROPS for injection in self._case),
             obstacles=[*self._obstacles, *(fault.failure for fault in self._faults if fault.failure)],
             has_shortened_hold=self._has_shortened_hold,
+            has_fatal_error=any(
+                injection.is_fatal_error and fault.hits
+                for injection, fault in zip(self._case, self._faults, strict=True)
+            ),
         )
+
+    @property
+    def is_busy(self) -> bool:
+        """Whether a fault is changing the cluster, or holds a request before it ends the process."""
+        return self._is_changing_cluster or self._hold_count > 0
 
     @contextmanager
     def inject(self, nursery: trio.Nursery) -> Iterator[None]:
@@ -127,18 +143,23 @@ class CaseFaults:
                 fault.remove()
 
     @contextmanager
-    def watch_attempt(self) -> Iterator[trio.CancelScope]:
-        """Yield the scope for the process that runs during the block, which a crash or the timeout cancels."""
+    def watch_attempt(self) -> Iterator[ClientProcess]:
+        """Yield the process to run during the block, which a fault or the timeout ends."""
+        self.has_deployed = False
         self.has_crashed = False
         self.has_left_hold = False
-        self._attempt_scope = trio.CancelScope(relative_deadline=self._timeout)
+        self._process = ClientProcess(self._timeout)
         self._attempt_end = trio.Event()
         self._traffic.begin_attempt()
         try:
-            yield self._attempt_scope
+            yield self._process
         finally:
             self._traffic.end_attempt()
             self._attempt_end.set()
+
+    def keep_cluster(self) -> AbstractAsyncContextManager[None]:
+        """Return a context in which no fault moves a leader or kills a broker."""
+        return self._cluster_lock
 
     async def wait_for_recovery(self) -> None:
         """Wait until a move has ended, and a crashed broker is back."""
@@ -152,6 +173,10 @@ class CaseFaults:
         if action in (MOVE, BROKER_CRASH, REBALANCE):
             holding_fault = _HoldingFault(injection.words)
             nursery.start_soon(self._change_cluster, action, holding_fault)
+            return holding_fault
+        if action == SIGTERM:
+            holding_fault = _HoldingFault({**injection.words, "delay": 0, "drop": "before"})
+            nursery.start_soon(self._deploy, holding_fault, injection.words["delay"])
             return holding_fault
         if action == REJECTED_WRITE:
             return Fault({**injection.words, "error": "TOPIC_AUTHORIZATION_FAILED"})
@@ -173,6 +198,9 @@ class CaseFaults:
         await fault.triggered.wait()
         attempt_end = self._attempt_end
         ends_at_commit = self._hold is Hold.UNTIL_COMMIT and fault.request.api == "Produce"
+        # A service may send this request only while it shuts down, and must not be killed for the hold.
+        if self._process.is_terminating:
+            self._process.terminate(seconds + SHUTDOWN_TIMEOUT_S)
         with self._hold_retries(fault.request):
             with trio.move_on_after(seconds):
                 while not attempt_end.is_set():
@@ -187,8 +215,24 @@ class CaseFaults:
             await attempt_end.wait()
         fault.release()
 
+    async def _deploy(self, fault: _HoldingFault, seconds: float) -> None:
+        """Stop the process that waits for a held request. Forwarding that after its exit would hide a loss."""
+        await fault.triggered.wait()
+        attempt_end = self._attempt_end
+        if attempt_end.is_set():
+            self._obstacles.append("the service had exited before it could get SIGTERM")
+        self.has_deployed = True
+        self._process.terminate(seconds + SHUTDOWN_TIMEOUT_S)
+        with self._hold_retries(fault.request) as retries:
+            with trio.move_on_after(seconds):
+                await attempt_end.wait()
+            if not attempt_end.is_set():
+                for holder in (fault, retries):
+                    holder.parameters = {**holder.parameters, "drop": None}
+            fault.release()
+
     @contextmanager
-    def _hold_retries(self, held: ReceivedRequest) -> Iterator[None]:
+    def _hold_retries(self, held: ReceivedRequest) -> Iterator[Fault]:
         """Hold further writes to a held write's partitions, or a client with a short timeout would get past it."""
         partitions = list_written_partitions(held.body) if held.api == "Produce" else set()
 
@@ -197,21 +241,24 @@ class CaseFaults:
 
         fault = Fault({"api": "Produce", "where": is_retry, "times": None, "hold": True, "drop": "before"})
         self._cluster.faults.add(fault)
+        self._hold_count += 1
         try:
-            yield
+            yield fault
         finally:
+            self._hold_count -= 1
             fault.remove()
 
     def _crash(self) -> None:
         # The proxy runs in this event loop, so the process dies before it can react to its closed connection.
         self.has_crashed = True
-        self._attempt_scope.cancel()
+        self._process.scope.cancel()
 
     async def _change_cluster(self, name: str, fault: _HoldingFault) -> None:
         await fault.triggered.wait()
         async with self._cluster_lock:
             # The time that the cluster takes is not the application's.
-            self._attempt_scope.deadline = math.inf
+            self._process.scope.deadline = math.inf
+            self._is_changing_cluster = True
             if name == MOVE:
                 await self._move(fault.request)
                 fault.release()
@@ -224,7 +271,9 @@ class CaseFaults:
                 fault.release()
                 await self._cluster.start(fault.request.node_id)
                 await self._cluster.leadership.wait_until_in_sync()
-            self._attempt_scope.deadline = trio.current_time() + self._timeout
+            self._is_changing_cluster = False
+            seconds = SHUTDOWN_TIMEOUT_S if self._process.is_terminating else self._timeout
+            self._process.scope.deadline = trio.current_time() + seconds
 
     async def _move(self, request: ReceivedRequest) -> None:
         """Move all partitions that the request's broker leads, among those that requests of this API can be for."""

@@ -5,6 +5,8 @@ It writes one record at a time, so that a run without faults has exactly one Pro
 
 import argparse
 import enum
+import signal
+import threading
 import time
 from collections.abc import Callable
 
@@ -236,6 +238,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--defect", type=Defect, choices=list(Defect))
     parser.add_argument("--speed", choices=WORK_S, default="fast")
     parser.add_argument("--transactional", action="store_true")
+    parser.add_argument("--service", action="store_true", help="run until SIGTERM")
     options = parser.parse_args()
     if options.defect is not None and options.transactional != (options.defect in TRANSACTION_DEFECTS):
         relation = "conflicts with" if options.transactional else "requires"
@@ -245,21 +248,23 @@ def parse_options() -> argparse.Namespace:
 
 def main() -> None:
     options = parse_options()
+    is_stopping = threading.Event()
+    signal.signal(signal.SIGTERM, lambda *_: is_stopping.set())
     source = Input(options)
     relay_class = TransactionalRelay if options.transactional else PlainRelay
     try:
         # This comes first, because it ends the open transaction of an earlier run, which blocks reading the offsets.
         relay = relay_class(source, options)
         source.subscribe(options.input_topic)
-        while True:
+        while not is_stopping.is_set():
             message = source.poll()
             if message is not None:
                 relay.copy(message)
                 time.sleep(WORK_S[options.speed])
             elif source.is_caught_up:
                 relay.finish_backlog()
-                # The only end condition: everything else also works in a loop that goes on.
-                return
+                if not options.service:
+                    return
     finally:
         source.consumer.close()
 

@@ -6,7 +6,16 @@ from kafkaproto import messages
 from mockcontroller.exchange.received import Completion, ReceivedRequest
 from mockcontroller.failure_points.client_under_test import INPUT_TOPIC, OUTPUT_TOPIC, ClientResult
 from mockcontroller.failure_points.delivery.baseline import Baseline
-from mockcontroller.failure_points.delivery.ledger import Attempt, Entry, FaultLog, Ledger, TopicLog, Write, WriteState
+from mockcontroller.failure_points.delivery.ledger import (
+    Attempt,
+    Entry,
+    FaultLog,
+    Ledger,
+    Outputs,
+    TopicLog,
+    Write,
+    WriteState,
+)
 from mockcontroller.failure_points.points import BaselineRequest, Point, build_cases
 from mockcontroller.failure_points.settings import Settings
 
@@ -62,7 +71,9 @@ def build_run(records, *attempts, inputs="", committed_count=None, topics=None, 
         "committed": {INPUT_TOPIC: positions[:committed_count]},
         "logs": {name: log if isinstance(log, TopicLog) else build_log(log) for name, log in contents.items()},
         "unreadable": {},
-        "lines": build_entries(records) if prints else None,
+        "lines": build_entries(records) if prints else [],
+        "input_topics": [INPUT_TOPIC],
+        "outputs": Outputs([] if prints else [OUTPUT_TOPIC]),
     }
     writes = [*defaults["writes"], *fields.pop("writes", ())]
     return Ledger(attempts or [RELAY], **{**defaults, **fields, "writes": writes})

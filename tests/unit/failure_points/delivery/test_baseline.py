@@ -4,6 +4,7 @@ import pytest
 
 from mockcontroller.failure_points.case_runs import BaselineFailedError
 from mockcontroller.failure_points.client_under_test import INPUT_TOPIC
+from mockcontroller.failure_points.delivery.baseline_checks import check_baseline
 from mockcontroller.failure_points.delivery.baseline_warnings import list_baseline_warnings
 from mockcontroller.failure_points.delivery.ledger import WriteState
 
@@ -28,7 +29,7 @@ def list_warnings(run, **settings):
 )
 def test_baseline_without_repeatable_output_is_rejected(first, second, prints, message):
     with pytest.raises(BaselineFailedError, match=message):
-        build_baseline(build_run(first, prints=prints), build_run(second, prints=prints)).check()
+        check_baseline(build_baseline(build_run(first, prints=prints), build_run(second, prints=prints)))
 
 
 @pytest.mark.parametrize(

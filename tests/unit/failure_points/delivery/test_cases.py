@@ -3,7 +3,7 @@
 import pytest
 
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.delivery.cases import select_cases
+from mockcontroller.failure_points.delivery.cases import sample_requests, select_cases
 from mockcontroller.failure_points.points import format_case, sample_pairs
 from mockcontroller.node.plan import Plan
 
@@ -14,7 +14,7 @@ PLAN = Plan.of({"real_brokers": 2, "proxy_brokers": True})
 
 def select(faults, first, second=None, *, replica_count=2, plan=PLAN):
     baseline = [build_attempt(*requests).requests for requests in (first, second or first)]
-    cases, warnings = select_cases(faults, baseline, plan, replica_count)
+    cases, warnings, _ = select_cases(faults, sample_requests(baseline), plan, replica_count)
     return [format_case(case) for case in cases], warnings
 
 
@@ -64,7 +64,9 @@ def test_single_replica_omits_moves_with_a_warning():
 
 
 def test_pair_may_crash_the_application_at_a_retry():
-    cases, _ = select_cases("drop=after,crash=before", [build_attempt("Produce").requests], PLAN, replica_count=2)
+    cases, *_ = select_cases(
+        "drop=after,crash=before", sample_requests([build_attempt("Produce").requests]), PLAN, replica_count=2
+    )
 
     assert "drop=after@Produce#1+crash=before@Produce#2" in map(format_case, sample_pairs(cases, 10, seed=1))
 
@@ -83,7 +85,7 @@ def test_pair_may_crash_the_application_at_a_retry():
     ],
 )
 def test_crash_before_a_write_waits_for_any_commit_outside_a_transaction(apis, delays):
-    cases, _ = select_cases("crash@Produce", [build_attempt(*apis).requests], PLAN, replica_count=2)
+    cases, *_ = select_cases("crash@Produce", sample_requests([build_attempt(*apis).requests]), PLAN, replica_count=2)
 
     assert [injection.words.get("delay", 0) for (injection,) in cases] == delays
 
@@ -92,7 +94,9 @@ def test_crash_before_a_write_waits_for_any_commit_outside_a_transaction(apis, d
 def test_user_sets_the_delay_of_a_crash(seconds):
     name = f"crash=before delay={seconds}@Produce#1"
 
-    (case,), _ = select_cases(name, [build_attempt("Produce", "OffsetCommit").requests], PLAN, replica_count=2)
+    (case,), *_ = select_cases(
+        name, sample_requests([build_attempt("Produce", "OffsetCommit").requests]), PLAN, replica_count=2
+    )
 
     assert (format_case(case), case[0].words["delay"]) == (name, seconds)
 
@@ -118,7 +122,7 @@ def test_share_consumer_gets_errors_and_moves_of_the_leader(api):
 
 
 def test_pair_rejects_only_writes():
-    cases, _ = select_cases(None, [build_attempt("Fetch", "Produce").requests], PLAN, replica_count=2)
+    cases, *_ = select_cases(None, sample_requests([build_attempt("Fetch", "Produce").requests]), PLAN, replica_count=2)
 
     injections = [injection for pair in sample_pairs(cases, 1000, seed=1) for injection in pair]
 

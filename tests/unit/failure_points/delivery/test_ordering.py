@@ -3,6 +3,7 @@
 import pytest
 
 from mockcontroller.failure_points.case_runs import BaselineFailedError
+from mockcontroller.failure_points.delivery.baseline_checks import check_baseline
 from mockcontroller.failure_points.delivery.judge import judge_run
 
 from .runs import build_baseline, build_case, build_entries, build_log, build_run
@@ -20,7 +21,7 @@ def build_keyed_run(text):
 
 def judge(text, **settings):
     baseline = build_baseline(build_keyed_run("012ab+-"), **settings)
-    baseline.check()
+    check_baseline(baseline)
     return judge_run(build_case("drop=before@Produce#1"), build_keyed_run(text), baseline).result
 
 
@@ -56,4 +57,4 @@ def test_order_is_judged_only_on_request():
 )
 def test_baseline_without_an_order_is_rejected(first, second, message):
     with pytest.raises(BaselineFailedError, match=message):
-        build_baseline(build_keyed_run(first), build_keyed_run(second), ordered=True).check()
+        check_baseline(build_baseline(build_keyed_run(first), build_keyed_run(second), ordered=True))

@@ -101,7 +101,7 @@ def test_report_has_the_topics_and_remarks_of_runs_that_it_does_not_describe():
     unjudged, early_end = report.warnings
     assert "topic audit" in unjudged
     assert early_end.startswith(f"{DROP}: the application ended early")
-    assert report.coverage[:-1] == (4, 4, 0, 3, [OUTPUT_TOPIC], ["audit"])
+    assert report.coverage[:6] == (4, 4, 0, 3, [OUTPUT_TOPIC], ["audit"])
 
 
 def test_report_says_if_the_last_request_varies():

@@ -1,0 +1,62 @@
+"""The settings in which the cluster of an application differs from a plain mock with real brokers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+from kafkaproto.kraft.controller_rules.options import OptionError
+from mockcontroller.options.table import check
+
+if TYPE_CHECKING:
+    from mockcontroller.node.plan import Plan
+
+_MAX_REPLICAS = 3
+_PARTITIONS = 2
+"""Several partitions expose code that tracks a single offset."""
+_BROKER_PROPERTIES = (
+    # Few partitions start and move quickly.
+    "offsets.topic.num.partitions=1",
+    "transaction.state.log.num.partitions=1",
+    "share.coordinator.state.topic.num.partitions=1",
+    "group.initial.rebalance.delay.ms=0",
+)
+_HEARTBEAT_INTERVAL_MS = 500
+"""A member of a consumer or share group learns its assignment from a heartbeat, by default only every 5 s."""
+
+
+def bind_both_loopbacks(plan: Plan) -> Plan:
+    """Return the plan with proxies that hold their ports on 127.0.0.1 and ::1, since localhost stands for either."""
+    assert plan.real_brokers is not None
+    proxies = tuple(proxy._replace(binds_both_loopbacks=True) for proxy in plan.real_brokers.proxies)
+    return plan._replace(real_brokers=plan.real_brokers._replace(proxies=proxies))
+
+
+def add_defaults(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the mock's options with the defaults for applications. Raises `OptionError`."""
+    check(options)
+    if options.get("proxy_brokers") is False:
+        raise OptionError("--proxy-brokers: every-fault needs the proxies to inject its faults")
+    properties = options.get("real_broker_property", ())
+    if isinstance(properties, str):
+        properties = [properties]
+    defaults = {
+        "num_partitions": _PARTITIONS,
+        "default_replication_factor": min(options["real_brokers"], _MAX_REPLICAS),
+        "proxy_brokers": True,
+    }
+    # A later value of a property replaces an earlier one.
+    all_properties = [*_BROKER_PROPERTIES, *_list_heartbeat_properties(properties), *properties]
+    completed = {**defaults, **options, "real_broker_property": all_properties}
+    if completed["default_replication_factor"] > options["real_brokers"]:
+        raise OptionError("--default-replication-factor: must not be above --real-brokers")
+    return completed
+
+
+def _list_heartbeat_properties(user_properties: Sequence[str]) -> Iterator[str]:
+    for prefix in ("group.consumer", "group.share"):
+        minimum = f"{prefix}.min.heartbeat.interval.ms"
+        # A broker would not start with our interval below the user's minimum.
+        if not any(minimum in entry for entry in user_properties):
+            yield f"{minimum}={_HEARTBEAT_INTERVAL_MS}"
+            yield f"{prefix}.heartbeat.interval.ms={_HEARTBEAT_INTERVAL_MS}"

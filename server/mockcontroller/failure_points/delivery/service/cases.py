@@ -1,0 +1,128 @@
+"""Chooses the cases of a service. Each of its runs takes seconds, so by default it gets only the most telling ones."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from mockcontroller.failure_points.broker_apis import JOIN_APIS, READ_APIS, TRANSIENT_ERRORS
+from mockcontroller.failure_points.delivery.cases import CaseSelection, sample_requests, select_cases
+from mockcontroller.failure_points.points import (
+    ABORTABLE_ERROR,
+    BROKER_ERRORS,
+    CRASH_AFTER,
+    CRASH_BEFORE,
+    DEFAULT_DELIVERY_FAULTS,
+    MOVE,
+    REBALANCE,
+    REJECTED_WRITE,
+    SIGTERM,
+    BaselineRequest,
+    Case,
+    Point,
+)
+
+if TYPE_CHECKING:
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.delivery.baseline import Baseline
+    from mockcontroller.failure_points.delivery.ledger import Ledger
+    from mockcontroller.node.plan import Plan
+
+MAX_DEFAULT_CASES = 15
+
+_FIRST = 0
+_MIDDLE = 1
+_LAST = 2
+_PRIORITIES = (
+    # An early commit, an auto-commit, and a flush that is given up.
+    (CRASH_BEFORE, "Produce", _FIRST),
+    (CRASH_BEFORE, "Produce", _LAST),
+    # A result that is not checked.
+    (REJECTED_WRITE, "Produce", _FIRST),
+    (REJECTED_WRITE, "Produce", _LAST),
+    # No retry, a retry out of order, and one without idempotence.
+    ("drop=before", "Produce", _FIRST),
+    ("drop=after", "Produce", _FIRST),
+    # A commit at shutdown, and one at the loss of a partition or outside the transaction.
+    (SIGTERM, "Produce", _FIRST),
+    (REBALANCE, "Produce", _FIRST),
+    # An abort without a rewind, and a transaction whose outcome is unknown.
+    (ABORTABLE_ERROR, "TxnOffsetCommit", _FIRST),
+    (CRASH_BEFORE, "EndTxn", _MIDDLE),
+    (CRASH_AFTER, "EndTxn", _FIRST),
+    ("drop=after", "EndTxn", _FIRST),
+    # Output or state that is not stored together with the offsets.
+    (CRASH_AFTER, "OffsetCommit", _FIRST),
+    (CRASH_BEFORE, "OffsetCommit", _MIDDLE),
+    (CRASH_AFTER, "ShareAcknowledge", _FIRST),
+    (MOVE, "Produce", _MIDDLE),
+    (CRASH_AFTER, "Produce", _MIDDLE),
+    (BROKER_ERRORS, "OffsetCommit", _FIRST),
+    ("drop=after", "Fetch", _FIRST),
+    (BROKER_ERRORS, "Produce", _MIDDLE),
+    # A service that writes no topic has room for these.
+    (CRASH_AFTER, "OffsetCommit", _MIDDLE),
+    (CRASH_AFTER, "OffsetCommit", _LAST),
+    (SIGTERM, "OffsetCommit", _FIRST),
+    (REBALANCE, "OffsetCommit", _FIRST),
+    ("drop=before", "OffsetCommit", _MIDDLE),
+    (MOVE, "OffsetCommit", _FIRST),
+    (CRASH_BEFORE, "Fetch", _MIDDLE),
+    (SIGTERM, "Fetch", _MIDDLE),
+    (BROKER_ERRORS, "Fetch", _FIRST),
+    (BROKER_ERRORS, "OffsetFetch", _FIRST),
+    ("drop=after", "ListOffsets", _FIRST),
+    (CRASH_AFTER, "ShareFetch", _MIDDLE),
+    ("drop=after", "ShareFetch", _FIRST),
+)
+"""The default cases, each with the place of its request. The first ones that apply to a service are run."""
+
+
+def select_service_cases(baseline: Baseline, plan: Plan, replica_count: int) -> CaseSelection:
+    """Return the cases of ``--faults``. Raises ``OptionError``."""
+    settings = baseline.settings
+    samples = sample_requests(list(map(_list_busy_requests, baseline.ledgers)))
+    if baseline.second.ledger.endless_topics:
+        samples = _avoid_endless_writes(samples, baseline.second.ledger)
+    selection = select_cases(settings.named_faults, samples, plan, replica_count, list(_list_faults(baseline.apis)))
+    if settings.faults is not None:
+        return selection
+    names = list(dict.fromkeys(_name_preferred_cases(selection.cases)))[:MAX_DEFAULT_CASES]
+    cases = [case for case in selection.cases if str(case[0]) in names]
+    return selection._replace(cases=cases, omitted_count=len(selection.cases) - len(cases))
+
+
+def _list_faults(apis: set[str]) -> Iterator[str]:
+    yield from DEFAULT_DELIVERY_FAULTS
+    if "Produce" in apis:
+        yield SIGTERM
+    elif "OffsetCommit" in apis:
+        yield f"{SIGTERM}@OffsetCommit"
+        if apis & JOIN_APIS:
+            yield f"{REBALANCE}@OffsetCommit"
+    else:
+        yield f"{SIGTERM}@Fetch"
+
+
+def _list_busy_requests(ledger: Ledger) -> list[ReceivedRequest]:
+    """Return the requests without the polls after the work, whose number depends on the runner's wait."""
+    if ledger.stop is None:
+        return ledger.requests
+    busy = ledger.requests[: ledger.stop.busy_request_count]
+    return [*busy, *(request for request in ledger.requests[len(busy) :] if request.api not in READ_APIS)]
+
+
+def _avoid_endless_writes(samples: list[BaselineRequest], ledger: Ledger) -> list[BaselineRequest]:
+    """Sample the Produce requests among those with output, since a lost heartbeat shows nothing."""
+    numbers = sorted({write.nth for write in ledger.writes if write.topic not in ledger.endless_topics})
+    chosen = sorted({numbers[0], numbers[len(numbers) // 2], numbers[-1]}) if numbers else []
+    writes = [BaselineRequest(Point("Produce", nth), refusal=None, at_broker=True) for nth in chosen]
+    return [*(sample for sample in samples if sample.point.api != "Produce"), *writes]
+
+
+def _name_preferred_cases(cases: Sequence[Case]) -> Iterator[str]:
+    for name, api, place in _PRIORITIES:
+        fault = f"error={TRANSIENT_ERRORS[api]}" if name == BROKER_ERRORS else name
+        injections = [injection for (injection,) in cases if (injection.fault, injection.point.api) == (fault, api)]
+        if injections:
+            yield str(injections[min(place, len(injections) - 1)])
