@@ -39,6 +39,19 @@ CONSUMER = ["consume", "{bootstrap_server}", "{input_topic}"]
         ({"faults": "crash=before delay=-1"}, "delay: expected a number of seconds"),
         ({"faults": "rejected-write@Fetch"}, "applies only to Produce"),
         ({"faults": "rebalance times=2"}, "rebalance takes no parameters"),
+        ({"faults": "sigterm delay=3"}, "--faults sigterm: requires --service"),
+        ({"faults": "sigterm times=2", "service": True}, "expected sigterm or sigterm delay=SECONDS"),
+        ({"faults": "all,move"}, "all must stand alone"),
+        ({"quiet_time": 3}, "--quiet-time requires --service"),
+        ({"quiet_time": float("nan"), "service": True}, "--quiet-time: expected a number"),
+        ({"input_topic": "a,b"}, "--input-topic: invalid topic name"),
+        ({"input_topic": [3]}, "--input-topic: expected a name"),
+        ({"output_topic": "__consumer_offsets"}, "is an internal topic"),
+        ({"input_topic": "a", "output_topic": "a"}, "--output-topic a: is already an --input-topic"),
+        ({"output_command": ""}, "--output-command: the command is empty"),
+        ({"output_command": "cat 'rows"}, "--output-command: No closing quotation"),
+        ({"compare": "last", "ordered": True}, "--ordered: with --compare last"),
+        ({"setup": ["prepare"]}, "--setup: the command must contain"),
         ({"restarts": -1}, "--restarts: must not be below 0"),
         ({"input": "missing.txt"}, "--input missing.txt: No such file"),
         ({"input": os.devnull}, "has no records, and no --setup fills {input_topic}"),
@@ -63,6 +76,8 @@ def test_invalid_option_is_rejected(options, message):
     [
         (["produce", "{bootstrap_controller}"], {}, "must contain {bootstrap_server}"),
         (["produce", "{bootstrap_server}"], {"input": __file__}, "--input: the command must contain {input_topic}"),
+        (["serve"], {"service": True}, "--broker-listen can give its fixed address"),
+        (["serve"], {"broker_listen": "127.0.0.1:0"}, "--broker-listen can give its fixed address"),
         ("produce {bootstrap_server}", {}, "a command as a list of strings"),
     ],
 )
@@ -81,6 +96,10 @@ def test_unusable_command_is_rejected(command, options, message):
         {"faults": "elect,crash"},
         {"ordered": True},
         {"keys": 2},
+        {"service": True},
+        {"input_topic": "a"},
+        {"output_command": "ls"},
+        {"faults": "all"},
         {"faults": "crash=before delay=1"},
         {"faults": "rebalance"},
     ],
@@ -99,11 +118,14 @@ def test_command_line_of_the_keywords_gives_the_same_options():
         "input": Path("orders.txt"),
         "setup": ["feed", "two words"],
         "voters": [3000, 3001],
+        "service": True,
+        "input_topic": ["a", "b"],
+        "output_command": ["cat", "a b"],
     }
 
     parsed = vars(build_parser().parse_args(list(format_arguments(keywords))))
 
-    as_text = {"input": "orders.txt", "setup": "feed 'two words'", "voters": "3000,3001"}
+    as_text = {"input": "orders.txt", "setup": "feed 'two words'", "voters": "3000,3001", "output_command": "cat 'a b'"}
     assert {name: parsed[name] for name in keywords} == keywords | as_text
 
 
@@ -121,3 +143,10 @@ def test_fault_at_which_an_exit_is_right_gets_a_restart_in_any_case(name, is_nam
     application = Application(Command(CONSUMER), None, Settings(faults=name if is_named else None, restarts=0))
 
     assert application.count_restarts(build_case(name)) == restarts
+
+
+@pytest.mark.parametrize(("argument", "is_per_run"), [("{work_dir}/rows", True), ("${work_dir}/rows", False)])
+def test_work_directory_makes_the_setup_run_each_time(argument, is_per_run):
+    application = Application(Command([*CONSUMER, argument]), Command(["prepare", "{bootstrap_server}"]), Settings())
+
+    assert application.has_setup_per_run == is_per_run

@@ -1,0 +1,87 @@
+"""``--compare last``. In a run such as "a=1 b=1 a=2", an empty key or value is null."""
+
+import struct
+from decimal import Decimal
+
+import pytest
+
+from kafkaproto.records import Record
+from mockcontroller.failure_points.case_runs import BaselineFailedError
+from mockcontroller.failure_points.delivery.baseline_checks import check_baseline
+from mockcontroller.failure_points.delivery.judge import judge_run
+from mockcontroller.failure_points.delivery.ledger import TopicLog
+from mockcontroller.failure_points.delivery.output import OutputReader
+from mockcontroller.failure_points.settings import Settings
+
+from .runs import TOPIC_ID, build_baseline, build_case, build_run
+
+CASE = build_case("crash=before@OffsetCommit#1")
+
+
+def build_table(text, compare="last", **fields):
+    reader = OutputReader(Settings(compare=compare), {})
+    pairs = [pair.encode().split(b"=") for pair in text.split()]
+    records = [Record(value or None, key=key or None, offset=offset) for offset, (key, value) in enumerate(pairs)]
+    return build_run(TopicLog(TOPIC_ID, [reader.read_record(record, 0) for record in records], {}, ()), **fields)
+
+
+@pytest.mark.parametrize(
+    ("text", "has_refetched", "shown"),
+    [
+        ("b=x a=3 a=9", False, "ok"),
+        ("a=9 b=x c=1 c=", False, "ok"),
+        ("a=10 b=x", True, "duplicated"),
+        ("a=10 b=x", False, "unexpected 1/1"),
+        ("a=9 a=8 b=x", True, "lost 1/1"),
+        ("a=10", True, "lost 1/1"),
+        ("a=9 b=x a=", True, "lost 1/1"),
+        ("a=9 b=y", True, "unexpected 1/1"),
+        ("a=nan b=x", True, "unexpected 1/1"),
+        ("a=9 b=x =1", True, "unexpected 1/1"),
+    ],
+)
+def test_last_numbers_are_taken_for_counts(text, has_refetched, shown):
+    baseline = build_baseline(build_table("a=1 b=x a=9"), compare="last")
+
+    assert judge_run(CASE, build_table(text, has_refetched=has_refetched), baseline).result.shown == shown
+
+
+@pytest.mark.parametrize(
+    ("value", "pattern", "number"),
+    [
+        (struct.pack(">q", 300), None, 300),
+        (struct.pack(">i", -2), None, -2),
+        (struct.pack(">d", 2.5), None, Decimal("2.5")),
+        (b"12345678", None, 12345678),
+        (b"Approved", None, None),
+        (b'{"count": 7}', None, None),
+        (b'{"count": 7}', r'"count": (\d+)', 7),
+    ],
+)
+def test_number_is_read_from_text_or_from_the_bytes_of_a_serializer(value, pattern, number):
+    reader = OutputReader(Settings(compare="last", compare_pattern=pattern), {})
+
+    assert reader.read_record(Record(value, key=b"a"), 0).number == number
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "compare", "message"),
+    [
+        ("a=1 a=2", "a=2", "record", "use --compare last"),
+        ("a=1 a=2", "a=3", "record", "use --compare key"),
+        ("=1 =2", "=2", "record", "use --compare key"),
+        ("a=1 =2", "a=1 =2", "last", "has a null key"),
+        ("a=2", "a=4", "last", "value='4' instead of 2.*{work_dir}"),
+    ],
+)
+def test_rejection_suggests_the_comparison_that_would_work(first, second, compare, message):
+    with pytest.raises(BaselineFailedError, match=message):
+        check_baseline(build_baseline(build_table(first, compare), build_table(second, compare), compare=compare))
+
+
+def test_wrong_case_suggests_it_if_the_baseline_agreed_by_chance():
+    baseline = build_baseline(build_table("a=1 a=3", "record"))
+
+    (remark,) = judge_run(CASE, build_table("a=2 a=3", "record"), baseline).remarks
+
+    assert "--compare last" in remark.detail

@@ -1,0 +1,56 @@
+"""Which topics are judged if the user names none, and how several are judged."""
+
+import pytest
+
+from mockcontroller.failure_points.case_runs import BaselineFailedError
+from mockcontroller.failure_points.delivery.baseline_checks import check_baseline
+from mockcontroller.failure_points.delivery.baseline_warnings import list_baseline_warnings
+from mockcontroller.failure_points.delivery.judge import judge_run
+from mockcontroller.failure_points.delivery.ledger import Outputs, WriteState
+
+from .runs import build_baseline, build_case, build_run, build_write
+
+UNDECIDED = Outputs(is_undecided=True)
+CASE = build_case("rejected-write@Produce#1")
+
+
+def write_topics(topics, outputs=UNDECIDED, **fields):
+    return build_run(["a log line"], prints=True, topics=topics, outputs=outputs, **fields)
+
+
+def test_topics_on_which_both_runs_agree_are_judged():
+    common = {"invoices": "ab", "audit": "x", "app-counts-changelog": "1"}
+
+    baseline = build_baseline(write_topics(common | {"metrics": "1"}), write_topics(common | {"metrics": "2"}))
+
+    assert baseline.outputs.sources == ["audit", "invoices"]
+    assert any(warning.startswith("topic metrics is not judged") for warning in list_baseline_warnings(baseline))
+
+
+def test_printed_lines_are_judged_if_no_topic_is_written():
+    assert build_baseline(write_topics({})).outputs.is_printed
+
+
+def test_topic_between_two_stages_does_not_stand_in_for_the_final_one():
+    runs = [write_topics({"middle": "ab", "invoices": values}, fetched={"middle": []}) for values in ("12", "34")]
+
+    with pytest.raises(BaselineFailedError, match="different output in invoices"):
+        check_baseline(build_baseline(*runs))
+
+
+def test_duplicate_in_one_topic_does_not_hide_a_loss_in_another():
+    baseline = build_baseline(write_topics({"audit": "ab", "invoices": "ab"}))
+
+    result, _ = judge_run(CASE, write_topics({"audit": "abb", "invoices": "a"}, baseline.outputs), baseline)
+
+    assert result.difference == ["1 lost: topic=invoices b", "1 duplicated: topic=audit b"]
+
+
+@pytest.mark.parametrize(("errors", "shown"), [("xb", "ok"), ("xy", "lost 1/1"), ("xby", "unexpected 1/1")])
+def test_judged_topic_may_get_dead_letters(errors, shown):
+    baseline = build_baseline(write_topics({"errors": "x", "invoices": "ab"}))
+    failed = build_write("b", WriteState.UNACKNOWLEDGED, topic="invoices")
+
+    run = write_topics({"errors": errors, "invoices": "a"}, baseline.outputs, writes=[failed])
+
+    assert judge_run(CASE, run, baseline).result.shown == shown

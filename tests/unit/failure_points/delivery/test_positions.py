@@ -1,0 +1,50 @@
+"""What the positions of a run's consumers show: skipped input, repeated input and progress."""
+
+import pytest
+
+from mockcontroller.failure_points.delivery.input_start import InputStart, find_skipped_topics
+from mockcontroller.failure_points.delivery.positions import Positions
+
+ORDERS = ("orders", 0)
+
+
+@pytest.mark.parametrize(
+    ("groups", "offsets", "is_skipped"),
+    [("", [10], True), ("a", [0, 10], False), ("ab", [0, 10], True), ("a", [4], False)],
+)
+def test_input_is_skipped_if_a_group_begins_at_its_end(groups, offsets, is_skipped):
+    positions = Positions()
+    positions.groups["orders"].update(groups)
+    for number, offset in enumerate(offsets):
+        positions.record_fetch_request(ORDERS, offset, f"peer {number}")
+
+    assert bool(find_skipped_topics(positions, {ORDERS: 10})) == is_skipped
+
+
+@pytest.mark.parametrize(
+    ("runs", "is_late"), [(["a", "ab"], False), (["a", "b"], True), (["a", "a"], True), ([""], True)]
+)
+def test_input_is_written_late_only_if_offsets_do_not_help(runs, is_late):
+    start = InputStart()
+    for groups in runs:
+        start.adapt({(group, "orders") for group in groups})
+
+    assert start.is_late == is_late
+    assert "can skip records in production" in next(start.describe())
+
+
+@pytest.mark.parametrize(
+    ("topic", "start", "expected"), [("orders", 5, False), ("orders", 4, True), ("state", 0, False)]
+)
+def test_only_repeated_input_counts_as_fetched_again(topic, start, expected):
+    positions = Positions()
+    positions.record_delivery((topic, 0), range(5))
+    positions.record_delivery((topic, 0), range(start, 10))
+
+    assert positions.has_refetched(["orders"]) == expected
+
+
+def test_repeated_commit_is_no_progress():
+    positions = Positions()
+
+    assert [positions.record_commit("a", ORDERS, offset) for offset in (0, 3, 3)] == [False, True, False]

@@ -1,0 +1,99 @@
+"""The cases of a service, and the verdicts on its stalls."""
+
+import pytest
+
+from mockcontroller.failure_points.case_runs import BaselineFailedError
+from mockcontroller.failure_points.delivery.baseline_checks import check_run
+from mockcontroller.failure_points.delivery.judge import judge_run, needs_rerun
+from mockcontroller.failure_points.delivery.ledger import FaultLog, ServiceStop, StopReason
+from mockcontroller.failure_points.delivery.service.cases import select_service_cases
+from mockcontroller.failure_points.delivery.service.slow_settings import name_slow_settings
+from mockcontroller.failure_points.points import format_case
+from mockcontroller.node.plan import Plan
+from tests.clients.relay_defects import DEFECTS
+
+from .runs import RELAY, build_attempt, build_baseline, build_case, build_run
+
+PLAN = Plan.of({"real_brokers": 2, "proxy_brokers": True})
+DROP = build_case("drop=before@Produce#1")
+DONE = RELAY._replace(stop=ServiceStop(StopReason.COMMITTED))
+STALLED = build_attempt("Produce", exit_code=None)._replace(stop=ServiceStop(StopReason.STALLED, "it is stuck"))
+BASELINE = build_baseline(build_run("abc", DONE, inputs="abc"), service=True, exactly_once=True)
+
+
+def list_cases(*apis, **settings):
+    run = build_run("a", build_attempt("JoinGroup", "OffsetFetch", "Fetch", *apis * 20))
+    selection = select_service_cases(build_baseline(run, service=True, **settings), PLAN, replica_count=2)
+    return set(map(format_case, selection.cases)), selection.omitted_count
+
+
+@pytest.mark.parametrize("defect", DEFECTS, ids=lambda defect: defect.switch)
+def test_fifteen_cases_include_the_one_that_finds_a_defect(defect):
+    names, _ = list_cases("Produce", "TxnOffsetCommit", "EndTxn", "OffsetCommit")
+
+    assert len(names) == 15
+    assert {defect.case, "sigterm@Produce#1"} <= names
+
+
+@pytest.mark.parametrize("apis", [("Produce", "OffsetCommit"), ("OffsetCommit",), ("Fetch",)])
+def test_all_adds_the_omitted_cases(apis):
+    names, omitted_count = list_cases(*apis)
+    all_names, _ = list_cases(*apis, faults="all")
+
+    assert names < all_names
+    assert len(all_names) == len(names) + omitted_count
+    assert any(name.startswith(f"sigterm@{apis[0]}") for name in names)
+
+
+@pytest.mark.parametrize(
+    ("records", "last", "has_fatal_error", "shown"),
+    [
+        ("abc", DONE, False, "hung 1/1"),
+        ("abc", DONE, True, "ok"),
+        ("ac", DONE, False, "lost 1/1"),
+        ("ac", DONE, True, "lost 1/1"),
+        ("aabc", DONE, True, "duplicated 1/1"),
+        ("a", STALLED, True, "hung 1/1"),
+    ],
+)
+def test_stall_is_wrong_unless_the_error_was_fatal(records, last, has_fatal_error, shown):
+    faults = FaultLog(has_fatal_error=has_fatal_error)
+    run = build_run(records, STALLED, last, before_rerun=build_run("a", STALLED), faults=faults)
+
+    result, remarks = judge_run(DROP, run, BASELINE)
+
+    assert (result.shown, result.delivery.stalled) == (shown, True)
+    assert any("stayed alive" in remark.text for remark in remarks) == has_fatal_error
+
+
+@pytest.mark.parametrize(
+    ("reason", "records", "is_restarted"),
+    [
+        (StopReason.STALLED, "abc", True),
+        (StopReason.QUIET, "ab", True),
+        (StopReason.QUIET, "abc", False),
+        (StopReason.COMMITTED, "ab", False),
+    ],
+)
+def test_service_is_restarted_if_it_may_not_have_finished(reason, records, is_restarted):
+    assert needs_rerun(DROP, build_run(records, RELAY._replace(stop=ServiceStop(reason))), BASELINE) == is_restarted
+
+
+@pytest.mark.parametrize(
+    ("attempt", "message"),
+    [
+        (STALLED, "missing topic audit.* does not finish: it is stuck"),
+        (build_attempt("Fetch", exit_code=None), "add --service"),
+        *((build_attempt(exit_code=code), "may have used another cluster") for code in (None, 0, 1)),
+    ],
+)
+def test_failure_without_faults_gets_advice(attempt, message):
+    with pytest.raises(BaselineFailedError, match=message):
+        check_run(build_run("", attempt, missing_topics={"audit"}))
+
+
+@pytest.mark.parametrize(("commit_wait_s", "is_named"), [(29, True), (5, False)])
+def test_commit_interval_is_named_if_it_dominates(commit_wait_s, is_named):
+    attempt = RELAY._replace(stop=ServiceStop(StopReason.COMMITTED, commit_wait_s=commit_wait_s))
+
+    assert ("commit.interval.ms" in "".join(name_slow_settings(build_run("a", attempt, seconds=35)))) == is_named
