@@ -11,10 +11,11 @@ import pytest
 import mockcontroller
 from mockcontroller import every_fault
 from mockcontroller.failure_points.runner import BaselineFailedError
+from mockcontroller.real_kafka.process import reserve_port
 from tests.interop.delivery_commands import CLIENT_PROGRAMS, TRANSACTIONAL_RELAY, list_verdicts
 from tests.unit.command.every_fault_runs import run_every_fault
-from tests.unit.docs.console import ROOT, Session
-from tests.unit.docs.pages import Reader
+from tests.unit.docs.console import ROOT, Session, parse_steps
+from tests.unit.docs.pages import Reader, find_files
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
 
@@ -29,14 +30,20 @@ BELOW_SESSION_TIMEOUT_S = 30
 """A rerun hangs at this timeout if it must wait for the session or the transaction of the killed process."""
 
 
+def read_with_free_port(*names):
+    port = reserve_port()
+    return [(ROOT / name).read_text("utf-8").replace(":9092", f":{port}") for name in names]
+
+
 @pytest.mark.timeout(1200)
-def test_guide_takes_a_faulty_relay_to_a_right_one(tmp_path):
-    page = (ROOT / "docs/guides/testing/delivery.md").read_text("utf-8")
+def test_guide_takes_a_faulty_service_to_a_right_one(tmp_path):
+    page, readme = read_with_free_port("docs/guides/testing/delivery.md", "README.md")
     before, first_line, second_line, after = re.split(r"```text\n(.*\n)(.*\n)```", page)
-    relay = tmp_path / "relay.py"
+    service = tmp_path / "billing.py"
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read(before)
-        relay.write_text(relay.read_text().replace(second_line + first_line, first_line + second_line))
+        session.check(*parse_steps(find_files(readme)["verdict.txt"]))
+        service.write_text(service.read_text().replace(second_line + first_line, first_line + second_line))
         Reader(tmp_path, session).read(after)
 
 
