@@ -7,7 +7,6 @@ for Go in ``programs/go/delivery``.
 
 from __future__ import annotations
 
-import json
 import os
 import shutil
 import subprocess
@@ -20,7 +19,7 @@ from kafkaproto.kraft.binaries.distribution import KafkaDistribution
 from kafkaproto.kraft.binaries.java import find_java
 from tests.clients.installation import (
     DRIVERS_DIRECTORY,
-    install_node_packages,
+    install_node_package,
     install_python_packages,
     read_pinned_version,
 )
@@ -167,10 +166,7 @@ def _compile_go(packages: Sequence[str], library: Library, target: Path) -> None
 
 
 def _install_node_programs(files: Sequence[str], library: Library, target: Path, node: Path) -> None:
-    target.mkdir(parents=True, exist_ok=True)
+    install_node_package(target, library.name, library.version, node)
     # Node resolves packages next to the program, so each version needs a copy.
     for name in files:
         shutil.copyfile(_SOURCES_DIRECTORY / name, target / name)
-    manifest = {"private": True, "dependencies": {library.name: library.version}}
-    (target / "package.json").write_text(json.dumps(manifest), "utf-8")
-    install_node_packages(target, node)

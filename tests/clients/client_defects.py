@@ -16,9 +16,10 @@ from typing import Any, NamedTuple
 
 from mockcontroller.failure_points.points import NO_FAULT
 from tests.clients.applications import FRANZ_GO, SARAMA, Application, Library, install_applications
-from tests.clients.delivery import parse_selection, run_every_fault
+from tests.clients.delivery import run_every_fault
 from tests.clients.delivery_page import format_case
 from tests.clients.installation import read_pinned_version
+from tests.clients.selection import parse_selection
 
 _GO_MANIFEST = "go/defects.mod"
 OLD_FRANZ_GO = Library("franz-go", read_pinned_version("twmb/franz-go", "Go", _GO_MANIFEST), "Go", _GO_MANIFEST)
@@ -114,7 +115,8 @@ def main() -> None:
         application: defect for defect in DEFECTS for application in (defect.old_application, defect.application)
     }
     parser = argparse.ArgumentParser(prog="python -m tests.clients.client_defects", description=__doc__)
-    directory, applications = parse_selection(parser, Path("build/client-defects"), list(defects))
+    options, applications = parse_selection(parser, Path("build/client-defects"), list(defects))
+    directory = options.directory
     install_applications(directory, applications)
 
     surprises = []

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import argparse
 import json
-import re
 import subprocess
 import sys
 import time
@@ -18,6 +17,7 @@ from typing import Any
 
 from tests.clients.applications import APPLICATIONS, Application, install_applications
 from tests.clients.delivery_page import REPEATS, TIMEOUT_S, Trial, format_case, update_page
+from tests.clients.selection import parse_selection
 
 MOCK_CONTROLLER = Path(sys.executable).with_name("mock-controller")
 SETUP_ERROR_EXIT_CODE = 2
@@ -85,26 +85,11 @@ def _load_trials(directory: Path) -> Sequence[Trial]:
     return [Trial(**json.loads(path.read_text("utf-8"))) for path in paths if path.exists()]
 
 
-def parse_selection(
-    parser: argparse.ArgumentParser, default_directory: Path, applications: Sequence[Application]
-) -> tuple[Path, list[Application]]:
-    """Add ``--directory`` and ``--only`` to a parser, and return what the command line selects with them."""
-    parser.add_argument("--directory", type=Path, default=default_directory, help="for programs and results")
-    parser.add_argument("--only", metavar="REGEX", default="", help="run only the applications whose names match")
-    options = parser.parse_args()
-    try:
-        selected = [application for application in applications if re.search(options.only, application.name)]
-    except re.error as error:
-        parser.error(f"--only: invalid regular expression: {error}")
-    if not selected:
-        parser.error(f"--only: matches none of {', '.join(application.name for application in applications)}")
-    return options.directory, selected
-
-
 def main() -> None:
     """Run the selected applications. The page is updated once the directory has a result for each of them."""
     parser = argparse.ArgumentParser(prog="python -m tests.clients.delivery", description=__doc__)
-    directory, applications = parse_selection(parser, Path("build/delivery"), APPLICATIONS)
+    options, applications = parse_selection(parser, Path("build/delivery"), APPLICATIONS)
+    directory = options.directory
     install_applications(directory, applications)
 
     surprises = []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import subprocess
@@ -42,6 +43,14 @@ def install_node_packages(directory: Path, node: Path | None = None) -> None:
         environment["PATH"] = os.pathsep.join([str(node.parent), *os.get_exec_path()])
     command = ["npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--loglevel", "error"]
     subprocess.run(command, cwd=directory, env=environment, check=True)
+
+
+def install_node_package(directory: Path, name: str, version: str, node: Path | None = None) -> None:
+    """Install one package in a directory's ``node_modules``."""
+    directory.mkdir(parents=True, exist_ok=True)
+    manifest = {"private": True, "dependencies": {name: version}}
+    (directory / "package.json").write_text(json.dumps(manifest), "utf-8")
+    install_node_packages(directory, node)
 
 
 def install(directory: Path) -> Mapping[str, str]:
