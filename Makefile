@@ -54,7 +54,7 @@ unexport PYTHONDONTWRITEBYTECODE
 DAILY_WORK := setup serve check test lint fmt generate docs clean help
 LONG_TESTS := test-apply test-core test-debian test-nightly test-extended sanitize lowest-test fuzz differential histories plan-test \
 	replan-test gate-test resume-test batch-test account-test upgrade-test hosts-test kubernetes-test tools-test live-test nodes-test \
-	follow-test clients-test suites-test failure-points delivery-test relay-test client-defects-test wireshark-test \
+	follow-test clients-test suites-test failure-points delivery-test relay-test client-defects-test services-test wireshark-test \
 	capture-test handshake-test kill-test power-test disk-test bench
 RELEASING  := wheel dist workflows pictures schemas lock
 .PHONY: force kerberos $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
@@ -264,6 +264,9 @@ delivery-test: setup ## the verdicts on 16 producers and relays, into docs/refer
 
 client-defects-test: setup ## every-fault finds the released defects of three clients (needs Go, and Node 22 or micromamba)
 	$(BIN)/python -m tests.clients.client_defects
+
+services-test: setup ## the verdicts on services, into docs/reference/services.md (SERVICES="options" as --runs 3 --slow; needs Go, Node and sqlite3)
+	$(BIN)/python -m tests.clients.services $(SERVICES)
 
 wireshark-test: setup ## more than 10,000 random messages in tshark, compared with the codec (ROUNDS=20, KAFKAPROTO_SEED=n)
 	$(LONG) $(BIN)/pytest -q -rA tests/interop/test_wireshark.py

@@ -1,0 +1,64 @@
+"""Runs ``every-fault --service`` with each service, and writes the table of ``docs/reference/services.md``.
+
+This fails unless each gets the verdict that its design implies. The ports 9092 and 8083 must be free.
+"""
+
+from __future__ import annotations
+
+import argparse
+import shlex
+from collections.abc import Iterator
+from pathlib import Path
+
+from tests.clients.selection import parse_selection
+from tests.clients.services.catalog import SERVICES
+from tests.clients.services.installation import Installation
+from tests.clients.services.page import update_page
+from tests.clients.services.runs import build_command, list_surprises, run_service
+
+
+def _parse_arguments() -> tuple[argparse.Namespace, list[Installation]]:
+    parser = argparse.ArgumentParser(prog="python -m tests.clients.services", description=__doc__)
+    parser.add_argument("--runs", type=int, default=1, metavar="N", help="judge each correct service N times")
+    parser.add_argument("--slow", action="store_true", help="include Kafka Streams with its defaults")
+    modes = parser.add_mutually_exclusive_group()
+    modes.add_argument("--print", action="store_true", help="only print the shell commands")
+    modes.add_argument("--install", action="store_true", help="only install the services")
+    options, services = parse_selection(parser, Path("build/services"), SERVICES)
+    if options.runs < 1:
+        parser.error("--runs: must be at least 1")
+    services = [service for service in services if options.slow or not service.is_slow]
+    if not services:
+        parser.error("--only: matches only slow services; add --slow")
+    return options, [Installation(service, options.directory) for service in services]
+
+
+def _check_service(installation: Installation, run_count: int) -> Iterator[str]:
+    """Print the result of each run, and yield what was not expected."""
+    service = installation.service
+    for run in run_service(installation, 1 if service.lossy_cases else run_count):
+        result = f"{len(run.wrong_cases)} of {len(run.cases)} wrong" if run.has_verdict else "no verdict"
+        print(f"{service.name}: {result}, in {run.seconds:.0f} s", flush=True)
+        yield from (f"{service.name}: {line}" for line in list_surprises(service, run))
+
+
+def main() -> None:
+    """Install and judge the selected services, or print their commands."""
+    options, installations = _parse_arguments()
+    if options.print:
+        for installation in installations:
+            print(f"# {installation.service.name}\n{shlex.join(build_command(installation))}")
+        return
+    for installation in installations:
+        installation.update()
+    if options.install:
+        return
+
+    surprises = [line for installation in installations for line in _check_service(installation, options.runs)]
+    update_page(options.directory)
+    if surprises:
+        raise SystemExit("\n".join(surprises))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,128 @@
+"""The services, and the verdict that each must get.
+
+Each reads ``orders`` at ``localhost:9092`` until it is stopped. Its address, topics and group are in its source.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from mockcontroller.failure_points.points import REJECTED_WRITE
+from tests.clients.applications import CONFLUENT_KAFKA, FRANZ_GO, Library
+from tests.clients.installation import read_pinned_version
+from tests.releases import NEWEST
+
+INSTALL_DIR = "{install_dir}"
+"""In a program's arguments, the directory that has its files."""
+
+
+class Program(NamedTuple):
+    """The code of one or more services."""
+
+    framework: Library
+    source: str
+    """A file or a directory in ``programs``."""
+    packages: Sequence[str] = ()
+    """Requirements of pip, or Maven coordinates. Node installs the framework alone, and Go follows ``go.mod``."""
+    arguments: Sequence[str] = ()
+    """For Java, they start with the main class."""
+    environment: Sequence[str] = ()
+    options: Sequence[str] = ("--output-topic", "invoices")
+    """The options of ``every-fault`` that describe its output."""
+
+
+class Service(NamedTuple):
+    """A program with its settings. Cases are given as shell patterns of their names."""
+
+    name: str
+    program: Program
+    settings_text: str
+    """The settings for a table, in Markdown."""
+    arguments: Sequence[str] = ()
+    exactly_once: bool = False
+    lossy_cases: str = ""
+    """At least one of them must be ``lost``. A correct service has none."""
+    safe_cases: str = ""
+    """The cases that a lossy service must pass."""
+    is_slow: bool = False
+    """Whether it runs only on request."""
+
+
+_CONFLUENT_KAFKA = f"{CONFLUENT_KAFKA.name}=={CONFLUENT_KAFKA.version}"
+_JAVA_LOGGER = "org.slf4j:slf4j-simple:1.7.36"
+_SPRING_BOOT_VERSION = "4.2.0"
+_QUIX_VERSION = "3.28.1"
+_CONNECT_VERSION = "4.3.1"
+_DATABASE = "{work_dir}/billing.db"
+_COMMIT_INTERVAL = "commit.interval.ms=5000"
+
+
+def _define_faststream(version: str) -> Program:
+    packages = [f"faststream=={version}", _CONFLUENT_KAFKA]
+    return Program(Library("FastStream", version, "Python"), "services/faststream_billing.py", packages)
+
+
+_STREAMS = Program(
+    Library("Kafka Streams", NEWEST, "Java"), "services/streams",
+    packages=[f"org.apache.kafka:kafka-streams:{NEWEST}", _JAVA_LOGGER],
+    arguments=["OrderCounter"],
+    options=["--output-topic", "invoices", "--keys", "4", "--compare", "last"],
+)  # fmt: skip
+_CONNECT = Program(
+    Library("Kafka Connect", _CONNECT_VERSION, "Java"), "services/connect",
+    packages=[f"org.apache.kafka:connect-runtime:{_CONNECT_VERSION}",
+              f"org.apache.kafka:connect-file:{_CONNECT_VERSION}", _JAVA_LOGGER],
+    arguments=["org.apache.kafka.connect.cli.ConnectStandalone",
+               f"{INSTALL_DIR}/worker.properties", f"{INSTALL_DIR}/sink.properties"],
+    environment=["DATA_DIR={work_dir}"],
+    options=["--output-command", "cat {work_dir}/invoices.txt"],
+)  # fmt: skip
+_SPRING = Program(
+    Library("Spring Kafka on Boot", _SPRING_BOOT_VERSION, "Java"), "services/spring",
+    packages=[f"org.springframework.boot:spring-boot-starter-kafka:{_SPRING_BOOT_VERSION}"],
+    arguments=["billing.BillingApplication"],
+)  # fmt: skip
+_OLD_FASTSTREAM = _define_faststream("0.6.2")
+_FASTSTREAM = _define_faststream("0.6.4")
+_QUIX = Program(
+    Library("Quix Streams", _QUIX_VERSION, "Python"), "services/quix_billing.py",
+    packages=[f"quixstreams=={_QUIX_VERSION}"],
+)  # fmt: skip
+_KAFKAJS = Program(Library("KafkaJS", read_pinned_version("kafkajs", "Node"), "Node"), "services/kafkajs_billing.mjs")
+_FRANZ_GO = Program(FRANZ_GO, "go/services/franz-billing")
+_SQLITE = Program(
+    CONFLUENT_KAFKA, "services/sqlite_billing.py",
+    packages=[_CONFLUENT_KAFKA],
+    arguments=[_DATABASE],
+    options=["--setup", f'sqlite3 {_DATABASE} "CREATE TABLE invoices (order_id TEXT)"',
+             "--output-command", f'sqlite3 {_DATABASE} "SELECT order_id FROM invoices"'],
+)  # fmt: skip
+
+SERVICES: Sequence[Service] = (
+    Service("streams-defaults", _STREAMS, "defaults", is_slow=True),
+    Service("streams-at-least-once", _STREAMS, f"`{_COMMIT_INTERVAL}`", [_COMMIT_INTERVAL]),
+    Service("streams-exactly-once", _STREAMS, "`exactly_once_v2`", ["processing.guarantee=exactly_once_v2"],
+            exactly_once=True),
+    # Streams stops at an authorization error without asking the handler. Without retries, other errors reach it.
+    Service("streams-resume", _STREAMS, f"`{_COMMIT_INTERVAL}`, `retries=0`; its handler skips failed writes",
+            [_COMMIT_INTERVAL, "producer.retries=0", "production.exception.handler=ResumingHandler"], lossy_cases="*"),
+    Service("connect-file-sink", _CONNECT, "standalone file sink, `offset.flush.interval.ms=5000`"),
+    Service("spring-await", _SPRING, "waits for each send"),
+    Service("spring-no-await", _SPRING, "does not wait for sends", ["--billing.await-send=false"], lossy_cases="*"),
+    # This release leaves auto-commit on, which commits a record while its handler runs.
+    Service("faststream-old-ack", _OLD_FASTSTREAM, "`AckPolicy.ACK`", ["ACK"], lossy_cases="crash=*"),
+    # By design, this policy also commits a record whose handler or publisher has raised an exception.
+    Service("faststream-ack", _FASTSTREAM, "`AckPolicy.ACK`", ["ACK"], lossy_cases=f"{REJECTED_WRITE}@*",
+            safe_cases="crash=*"),
+    Service("faststream-nack-on-error", _FASTSTREAM, "`AckPolicy.NACK_ON_ERROR`", ["NACK_ON_ERROR"]),
+    Service("quix-at-least-once", _QUIX, "defaults", ["at-least-once"]),
+    Service("quix-exactly-once", _QUIX, "`exactly-once`", ["exactly-once"], exactly_once=True),
+    Service("kafkajs-await", _KAFKAJS, "waits for each send"),
+    Service("kafkajs-no-await", _KAFKAJS, "does not wait for sends", ["--no-await"], lossy_cases="*"),
+    Service("franz-go-sync", _FRANZ_GO, "auto-commit, `ProduceSync`"),
+    Service("franz-go-async", _FRANZ_GO, "auto-commit, `Produce`", ["-async"], lossy_cases="*"),
+    Service("sqlite-commit-last", _SQLITE, "writes to SQLite, then commits offsets"),
+    Service("sqlite-commit-first", _SQLITE, "commits offsets, then writes to SQLite", ["--commit-first"],
+            lossy_cases="*"),
+)  # fmt: skip

@@ -1,0 +1,101 @@
+"""Runs ``every-fault`` with a service, stores the result, and compares it with the expected verdict."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import time
+from collections.abc import Iterator
+from fnmatch import fnmatchcase
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from tests.clients.delivery import BROKER_COUNT, MOCK_CONTROLLER
+from tests.clients.delivery_page import format_case
+from tests.clients.services.catalog import Service
+from tests.clients.services.installation import Installation
+
+_SERVICE_OPTIONS = ("--service", "--broker-listen", "127.0.0.1:9092", "--input-topic", "orders")
+_VERDICT_EXIT_CODES = (0, 1)
+
+
+class Run(NamedTuple):
+    """The result of one ``every-fault`` command."""
+
+    exit_code: int
+    seconds: float
+    report: dict[str, Any]
+    """Its JSON output. It is empty if there was none."""
+
+    @property
+    def has_verdict(self) -> bool:
+        """Whether the service was judged in full."""
+        return self.exit_code in _VERDICT_EXIT_CODES and bool(self.report) and self.report["error"] is None
+
+    @property
+    def cases(self) -> list[dict[str, Any]]:
+        """The cases of the report."""
+        return self.report.get("cases", [])
+
+    @property
+    def wrong_cases(self) -> list[dict[str, Any]]:
+        """The cases that the service failed."""
+        return [case for case in self.cases if not case["right"]]
+
+
+def build_command(installation: Installation, *options: str) -> list[str]:
+    """Return the ``every-fault`` command that judges a service."""
+    command = [str(MOCK_CONTROLLER), "every-fault", "--real-brokers", str(BROKER_COUNT), *_SERVICE_OPTIONS]
+    command += installation.service.program.options
+    if installation.service.exactly_once:
+        command.append("--exactly-once")
+    return [*command, *options, "--", *installation.build_command()]
+
+
+def run_service(installation: Installation, count: int) -> Iterator[Run]:
+    """Judge a service up to that many times, and replace its stored runs. A run without a verdict is the last."""
+    for path in _list_run_files(installation):
+        path.unlink()
+    for number in range(1, count + 1):
+        run = _run_once(installation)
+        # Another process may be reading the runs for the page.
+        partial_path = installation.directory / "run.partial"
+        partial_path.write_text(json.dumps(run._asdict(), indent=2), "utf-8")
+        partial_path.replace(installation.directory / f"run-{number}.json")
+        yield run
+        if not run.has_verdict:
+            return
+
+
+def _run_once(installation: Installation) -> Run:
+    command = build_command(installation, "--format", "json")
+    start_time = time.monotonic()
+    # Quix Streams creates a state directory in the working directory, which must not be the source tree.
+    result = subprocess.run(command, cwd=installation.directory, stdout=subprocess.PIPE, text=True, check=False)
+    return Run(result.returncode, time.monotonic() - start_time, json.loads(result.stdout or "{}"))
+
+
+def load_runs(installation: Installation) -> list[Run]:
+    """Return the stored runs of a service."""
+    return [Run(**json.loads(path.read_text("utf-8"))) for path in _list_run_files(installation)]
+
+
+def _list_run_files(installation: Installation) -> list[Path]:
+    return sorted(installation.directory.glob("run-*.json"))
+
+
+def list_surprises(service: Service, run: Run) -> Iterator[str]:
+    """Yield a line for each way in which a run differs from the verdict that the service must get."""
+    if not run.has_verdict:
+        yield f"no verdict, with exit code {run.exit_code}: {run.report.get('error') or 'see its standard error'}"
+        return
+    if bool(run.exit_code) != bool(run.wrong_cases):
+        yield f"exit code {run.exit_code} with {len(run.wrong_cases)} wrong cases"
+    outcomes = {format_case(case): case["outcome"] for case in run.wrong_cases}
+    lost_names = [name for name, outcome in outcomes.items() if outcome == "lost"]
+    if service.lossy_cases and not any(fnmatchcase(name, service.lossy_cases) for name in lost_names):
+        yield f"no case {service.lossy_cases} is lost"
+    for name, outcome in outcomes.items():
+        may_lose = bool(service.lossy_cases) and not fnmatchcase(name, service.safe_cases)
+        if outcome != "lost" or not may_lose:
+            yield f"{name} is {outcome}"
