@@ -118,6 +118,8 @@ SERVICES: Sequence[Service] = (
     Service("faststream-nack-on-error", _FASTSTREAM, "`AckPolicy.NACK_ON_ERROR`", ["NACK_ON_ERROR"]),
     Service("quix-at-least-once", _QUIX, "defaults", ["at-least-once"]),
     Service("quix-exactly-once", _QUIX, "`exactly-once`", ["exactly-once"], exactly_once=True),
+    Service("quix-no-acks", _QUIX, "`acks=0`", ["at-least-once", "acks=0", "enable.idempotence=false"],
+            lossy_cases="*"),
     Service("kafkajs-await", _KAFKAJS, "waits for each send"),
     Service("kafkajs-no-await", _KAFKAJS, "does not wait for sends", ["--no-await"], lossy_cases="*"),
     Service("franz-go-sync", _FRANZ_GO, "auto-commit, `ProduceSync`"),
