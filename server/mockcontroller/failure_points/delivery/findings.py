@@ -103,8 +103,9 @@ def compare_with_baseline(account: Account, baseline: Baseline) -> Findings:
 def _find_duplicates(account: Account, baseline: Baseline) -> tuple[Counter[str], bool]:
     """Return the duplicates, and whether any was avoidable."""
     ledger = account.ledger
-    if ledger.before_rerun is not None and not ledger.has_stalled:
+    if ledger.before_rerun is not None and not baseline.settings.service:
         # What the run after an early end repeats is no duplicate, since the application did not ask for that run.
+        # A service is restarted in production too.
         account = Account(ledger.before_rerun)
     by_source = {source: difference.duplicated for source, difference in baseline.compare(account).items()}
     duplicated = _merge(by_source, ledger)

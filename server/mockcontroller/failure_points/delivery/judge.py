@@ -65,6 +65,9 @@ def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
             return True
         # Without complete offsets, a service may keep a position of its own, at which it resumes.
         is_undecided = ledger.stop.reason is not StopReason.COMMITTED
+    elif exit_code == 0 and baseline.settings.service:
+        # A JVM exits with 0 once an error has ended its last thread.
+        is_undecided = ledger.has_unread_records or not ledger.inputs
     elif exit_code is None or not baseline.apis & CONSUMER_APIS:
         return False
     else:

@@ -97,3 +97,12 @@ def test_commit_interval_is_named_if_it_dominates(commit_wait_s, is_named):
     attempt = RELAY._replace(stop=ServiceStop(StopReason.COMMITTED, commit_wait_s=commit_wait_s))
 
     assert ("commit.interval.ms" in "".join(name_slow_settings(build_run("a", attempt, seconds=35)))) == is_named
+
+
+def test_service_that_exits_with_0_is_restarted_and_its_duplicates_count():
+    ended = build_run("a", inputs="abc", committed_count=0)
+
+    assert needs_rerun(DROP, ended, BASELINE)
+    assert (
+        judge_run(DROP, build_run("aabc", RELAY, DONE, before_rerun=ended), BASELINE).result.shown == "duplicated 1/1"
+    )
