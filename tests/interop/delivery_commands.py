@@ -10,12 +10,17 @@ RELAY_ARGUMENTS = ("{input_topic}", "{output_topic}", "{group}")
 _PROGRAMS = Path(__file__).with_name("delivery_programs")
 
 
-def build_command(program, *arguments, directory=_PROGRAMS):
-    return [sys.executable, str(directory / program), "{bootstrap_server}", *arguments]
+def build_command(program, *arguments, directory=_PROGRAMS, servers="{bootstrap_server}"):
+    return [sys.executable, str(directory / program), servers, *arguments]
 
 
 RELAY = build_command("relay.py", *RELAY_ARGUMENTS)
 TRANSACTIONAL_RELAY = build_command("confluent_transactional_relay.py", *RELAY_ARGUMENTS, directory=CLIENT_PROGRAMS)
+SERVICE_OPTIONS = {"real_brokers": 1, "service": True, "input_topic": ["orders"]}
+"""The options that all the programs named ``*_service.py`` need."""
+SERVICE_FLAGS = ("--real-brokers", "1", "--service", "--input-topic", "orders")
+RETRIED_WRITE = "drop=before@Produce#1"
+"""A quick case that the client overcomes by itself."""
 
 
 def list_verdicts(report):

@@ -7,6 +7,7 @@ import pytest
 from mockcontroller import every_fault
 from mockcontroller.failure_points.delivery import trial
 from mockcontroller.failure_points.delivery.cases import select_cases
+from mockcontroller.failure_points.delivery.service.cases import select_service_cases
 from mockcontroller.failure_points.settings import NUMBERED_COUNT
 from tests.clients.relay_defects import DEFECTS, MODES, SPEEDS
 
@@ -26,6 +27,20 @@ def list_default_cases(monkeypatch):
     return list_cases
 
 
+@pytest.fixture
+def list_default_service_cases(monkeypatch):
+    """The same function for a service."""
+    spy = Mock(wraps=select_service_cases)
+    monkeypatch.setattr(trial, "select_service_cases", spy)
+
+    def list_cases():
+        baseline, *other_arguments = spy.call_args.args
+        baseline.settings = baseline.settings._replace(faults=None)
+        return select_service_cases(baseline, *other_arguments, **spy.call_args.kwargs).cases
+
+    return list_cases
+
+
 @pytest.mark.parametrize("defect", DEFECTS, ids=lambda defect: defect.switch)
 @pytest.mark.parametrize("speed", SPEEDS)
 def test_default_case_finds_the_defect(defect, speed, list_default_cases):
@@ -40,6 +55,21 @@ def test_default_case_finds_the_defect(defect, speed, list_default_cases):
     # This also compares the parameters that the name omits, such as the delay of a crash.
     assert result.case in list_default_cases()
     assert sum(point.api == "Produce" for point in report.points) == NUMBERED_COUNT
+
+
+@pytest.mark.parametrize("defect", DEFECTS, ids=lambda defect: defect.switch)
+def test_default_case_of_a_service_finds_the_defect(defect, list_default_service_cases):
+    mode = defect.mode.as_service()
+
+    report = every_fault(mode.build_command(switch=defect.switch), real_brokers=1, faults=defect.case, **mode.options)
+
+    print(report)
+    assert [(result.name, result.outcome) for result in report.wrong] == [(defect.case, defect.outcome)]
+    (result,) = report.results
+    assert result.wrong == result.tries
+    default_cases = list_default_service_cases()
+    assert result.case in default_cases
+    assert len(default_cases) <= 15
 
 
 @pytest.mark.parametrize("mode", MODES, ids=lambda mode: mode.name)

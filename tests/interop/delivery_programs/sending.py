@@ -1,6 +1,6 @@
 """A synchronous send on confluent-kafka."""
 
-from confluent_kafka import KafkaException
+from confluent_kafka import KafkaException, Producer
 
 
 def send(producer, topic, value, key=None, **fields):
@@ -13,3 +13,15 @@ def send(producer, topic, value, key=None, **fields):
         return exception.args[0]
     producer.flush()
     return errors[0]
+
+
+def send_or_raise(producer, topic, value, key=None):
+    if error := send(producer, topic, value, key):
+        raise KafkaException(error)
+
+
+def create_producer(servers, entries=()):
+    """Return a producer. ``entries`` are further settings, each as NAME=VALUE."""
+    settings = dict(entry.split("=") for entry in entries)
+    # With the default strategy, librdkafka 2.16 can hang after a lost connection; see docs/dev/client-tests.md.
+    return Producer({"bootstrap.servers": servers, "metadata.recovery.strategy": "none", **settings})
