@@ -33,3 +33,13 @@ def test_lower_count_is_lost():
 def test_null_keys_are_rejected():
     with pytest.raises(BaselineFailedError, match=r"--compare last: in counts, .* has a null key"):
         every_fault([*STORING, "--counts=unkeyed"], faults=RETRIED_WRITE, **OPTIONS)
+
+
+def test_option_is_not_suggested_where_it_would_hide_the_defects_of_a_relay():
+    relay = build_command("billing_service.py", "--commit=first")
+    faults = "drop=after@Produce#1,crash=after@OffsetCommit#1"
+
+    report = every_fault(relay, keys=4, exactly_once=True, faults=faults, **SERVICE_OPTIONS)
+
+    assert sorted(list_verdicts(report).values()) == ["duplicated 3/3", "lost 3/3"], report
+    assert "--compare last" not in str(report)

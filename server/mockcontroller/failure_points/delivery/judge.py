@@ -49,7 +49,7 @@ def judge_run(case: Case, ledger: Ledger, baseline: Baseline) -> Verdict:
         remarks.append(Remark(f"after a write that failed for good, {MEANINGS[outcome]}", advice))
     if not is_wrong and not ledger.all_triggered:
         outcome = Outcome.NOT_MET
-    if is_wrong and case and baseline.differs_only_in_earlier_values(account):
+    if is_wrong and case and _may_be_aggregation(account, findings, baseline):
         remarks.append(Remark("the last values of all keys are right", "for an aggregation, use --compare last"))
     if outcome is Outcome.DUPLICATED and baseline.settings.compares_last:
         remarks.append(Remark("input was fetched again and processed twice, so a last value is higher"))
@@ -127,6 +127,16 @@ def _may_have_told_caller(case: Case, ledger: Ledger, findings: Findings, baseli
     """Whether a default case has rejected a write of a command without input, whose caller still has the record."""
     is_default_rejection = baseline.settings.named_faults is None and has_fault(case, REJECTED_WRITE)
     return is_default_rejection and ledger.has_failed_write and not baseline.reads_input and not findings.unstored
+
+
+def _may_be_aggregation(account: Account, findings: Findings, baseline: Baseline) -> bool:
+    """Whether to suggest ``--compare last``, which would hide the duplicates and most losses of a relay.
+
+    A relay writes a record for each input, and a fault only repeats or removes some of them.
+    """
+    has_record_per_input = baseline.record_count >= len(baseline.first.ledger.fetched_inputs)
+    resembles_relay = has_record_per_input and not findings.difference.unexpected
+    return not resembles_relay and baseline.differs_only_in_earlier_values(account)
 
 
 def _locate_loss(account: Account) -> Case:
