@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import statistics
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -20,7 +19,8 @@ PAGE_PATH = Path(__file__).parents[3] / "docs/reference/services.md"
 _METHOD = f"""\
 `make services-test` runs the default cases on `tests/clients/services/catalog.py`, with {BROKER_COUNT} brokers.
 A case is listed if it was wrong in any run.
-The time is the median of the full runs on {os.cpu_count()} cores, with the brokers' start.
+The time is that of the shortest full run on {os.cpu_count()} cores, with the brokers' start.
+A lossy service takes longer, since each wrong case runs three times.
 """
 _TITLES = ("Framework", "Settings", "Verdict", "Wrong cases", "Runs", "In full")
 
@@ -49,5 +49,5 @@ def _format_row(service: Service, runs: Sequence[Run]) -> Sequence[str]:
         ", ".join(outcomes) or guarantee,
         ", ".join(names) or f"none of {len(runs[0].cases)}",
         str(len(runs)),
-        f"{statistics.median(run.seconds for run in runs) / 60:.1f} min",
+        "" if wrong_cases else f"{min(run.seconds for run in runs) / 60:.1f} min",
     )

@@ -9,6 +9,7 @@ from kafkaupgrade.text.wording import format_count
 from mockcontroller.failure_points.delivery.cases import AUTO_COMMIT_WAIT_S
 from mockcontroller.failure_points.delivery.last_values import find_obstacle, have_equal_last_values
 from mockcontroller.failure_points.delivery.ledger import count_texts
+from mockcontroller.failure_points.delivery.output_choice import is_state_topic
 from mockcontroller.failure_points.delivery.topic_reader import READ_COMMITTED
 from mockcontroller.failure_points.delivery.topics import ACKS_ALL
 from mockcontroller.failure_points.delivery.value_search import ValueSearch
@@ -130,6 +131,13 @@ def _warn_of_input(ledger: Ledger, *, exactly_once: bool) -> Iterator[str]:
             f"without any fault, the application fetches only {fetched_count:,} of the {len(ledger.inputs):,} input "
             "records, so the others are not judged"
         )
+    for topic in sorted(ledger.fetched.keys() & ledger.logs.keys() & {write.topic for write in ledger.writes}):
+        skipped = set(ledger.committed.get(topic, ())).difference(ledger.fetched[topic])
+        if skipped or (ledger.logs[topic].entries and not ledger.fetched[topic] and not is_state_topic(topic)):
+            yield (
+                f"without any fault, the application skips records that it has written to topic {topic}, so its next "
+                "stage is not judged on them; set auto.offset.reset=earliest"
+            )
     fetches = [request.body for request in ledger.requests if request.api == "Fetch"]
     if exactly_once and any(getattr(fetch, "isolation_level", None) != READ_COMMITTED for fetch in fetches):
         yield (

@@ -134,6 +134,8 @@ class ServiceStop(NamedTuple):
     """Whether it did not exit in time after SIGTERM."""
     busy_request_count: int | None = None
     """The number of its requests until it last read, wrote or committed anything."""
+    quiet_s: float = 0.0
+    """How long it had been idle at its stop."""
     startup_s: float = 0.0
     commit_wait_s: float = 0.0
     """How long it was idle with input that it had fetched and not committed."""

@@ -42,9 +42,14 @@ def choose_outputs(first: Account, second: Account, settings: Settings) -> Outpu
     return OutputChoice(Outputs(agreeing, has_command), [topic for topic in candidates if topic not in agreeing])
 
 
+def is_state_topic(topic: str) -> bool:
+    """Whether a stream processor keeps the topic for itself."""
+    return _STATE_TOPIC.search(topic) is not None
+
+
 def _is_candidate(topic: str, ledger: Ledger, settings: Settings) -> bool:
     """Whether agreement on a topic is more than chance, so that a fault must not change it."""
-    if topic in ledger.input_topics or _STATE_TOPIC.search(topic):
+    if topic in ledger.input_topics or is_state_topic(topic):
         return False
     # Before the aggregation, the last value of a key depends on how the input's partitions interleave.
     return not (settings.compares_last and topic in ledger.fetched)

@@ -44,11 +44,13 @@ class RunContext:
         """The topics that are known to be judged."""
         return set(map(self.workspace.expand, self.outputs.topics))
 
-    def list_input_subscriptions(self) -> set[tuple[str, str]]:
-        """Return each group that reads an input topic, with that topic. Both have placeholders."""
+    def list_subscriptions(self) -> set[tuple[str, str]]:
+        """Return each group with each topic that it reads. Both have placeholders."""
         restore = self.workspace.restore
-        groups = self.traffic.positions.groups
-        return {(restore(group), restore(topic)) for topic in self.input_topics for group in groups.get(topic, ())}
+        positions = self.traffic.positions
+        return {
+            (restore(group), restore(topic)) for topic in positions.consumed_topics for group in positions.groups[topic]
+        }
 
     async def read_lines(self) -> list[Entry]:
         """Return the compared lines, after the application has ended. Raises ``OutputCommandError``."""

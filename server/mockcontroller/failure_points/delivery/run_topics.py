@@ -54,7 +54,9 @@ class RunTopics:
         if not self.start.is_late:
             await self.fill(workspace)
         for group, topic in self.start.subscriptions:
-            await commit_start_offsets(self._client, workspace.expand(group), workspace.expand(topic))
+            # A topic between two stages may exist only once the application has created it.
+            if workspace.expand(topic) in self._access.list_names() - self.lasting_names:
+                await commit_start_offsets(self._client, workspace.expand(group), workspace.expand(topic))
 
     async def wait_for_fetches(self, workspace: Workspace, positions: Positions) -> None:
         """Return once the application has a position in each partition of the input that it will read."""

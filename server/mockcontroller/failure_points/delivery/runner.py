@@ -36,6 +36,8 @@ _CONNECT_TIMEOUT_S = 30.0
 _CONNECT_SHARE = 1 / 3
 """A long ``--timeout`` allows this share of it instead."""
 _ABORT_GRACE_S = 2.0
+_SUBSCRIPTION_WAIT_S = 2.0
+"""The time for the other consumers of an application to show their groups, since they will start at latest too."""
 
 
 class ApplicationRunner:
@@ -99,7 +101,8 @@ class ApplicationRunner:
         companion = partial(self._accompany, run, input_ends)
         fault_log = await self._supervisor.supervise(run, run.case, hold, companion)
         if find_skipped_topics(run.traffic.positions, input_ends):
-            self._topics.start.adapt(run.list_input_subscriptions())
+            self._topics.start.adapt(run.list_subscriptions())
+            self._pace.reset()
             return None
 
         ledger = await builder.build(fault_log)
@@ -124,6 +127,7 @@ class ApplicationRunner:
             deadline = trio.current_time() + max(_CONNECT_TIMEOUT_S, _CONNECT_SHARE * self._settings.timeout)
             while run.traffic.activity.request_count or trio.current_time() < deadline:
                 if find_skipped_topics(run.traffic.positions, input_ends):
+                    await trio.sleep(_SUBSCRIPTION_WAIT_S)
                     break
                 await trio.sleep(POLL_S)
             # SIGTERM reaches a service in a container too.

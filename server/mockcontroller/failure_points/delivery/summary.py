@@ -12,6 +12,7 @@ from mockcontroller.failure_points.client_under_test import OUTPUT_TOPIC
 from mockcontroller.failure_points.coverage import Coverage
 from mockcontroller.failure_points.delivery.baseline_warnings import list_baseline_warnings
 from mockcontroller.failure_points.delivery.cases import APIS_WITH_LAST_REQUEST, CaseSelection
+from mockcontroller.failure_points.delivery.output_choice import is_state_topic
 from mockcontroller.failure_points.delivery.service.slow_settings import name_slow_settings
 from mockcontroller.failure_points.delivery.triggers import get_crash_delay
 from mockcontroller.failure_points.points import (
@@ -79,9 +80,9 @@ class Summary:
     def _list_warnings(self, results: Sequence[Result]) -> Iterator[str]:
         yield from self._baseline.second.ledger.notes
         yield from name_slow_settings(self._baseline.second.ledger)
-        if self._other_topics:
+        if topics := sorted(topic for topic in self._other_topics if not is_state_topic(topic)):
             yield (
-                f"the records in {format_names('topic', sorted(self._other_topics))} were not judged, beyond "
+                f"the records in {format_names('topic', topics)} were not judged, beyond "
                 f"acknowledged and abandoned writes; to judge a topic, let {OUTPUT_TOPIC} or --output-topic name it"
             )
         for text, remark in self._first_remarks.items():
@@ -118,6 +119,8 @@ class Summary:
             yield "the order of records (--ordered)" if baseline.has_output_topic else "the order of lines"
         elif any(entry.key is None for entry in baseline.first.output):
             yield "the order of records without a key"
+        if (stop := baseline.first.ledger.stop) is not None:
+            yield f"output after {stop.quiet_s:.0f} s of silence (--quiet-time)"
         yield "a second instance"
         yield "other effects outside Kafka" if baseline.outputs.has_command else "effects outside Kafka"
 

@@ -54,3 +54,10 @@ def test_judged_topic_may_get_dead_letters(errors, shown):
     run = write_topics({"errors": errors, "invoices": "a"}, baseline.outputs, writes=[failed])
 
     assert judge_run(CASE, run, baseline).result.shown == shown
+
+
+@pytest.mark.parametrize("positions", [[], [(0, 0)]])
+def test_stage_that_skips_its_topic_gets_a_warning(positions):
+    baseline = build_baseline(write_topics({"middle": "a"}, fetched={"middle": positions}))
+
+    assert any("skips records" in warning for warning in list_baseline_warnings(baseline)) == (not positions)

@@ -29,11 +29,12 @@ def learn_pace(orders=COMMITTED, pause_s=0.0, **settings):
     ("status", "reason"),
     [
         (build_status(4), None),
+        (build_status(14, output_count=10), None),
         (build_status(5), StopReason.COMMITTED),
         (build_status(61, FETCHED), None),
         (build_status(66, FETCHED), StopReason.QUIET),
         (build_status(9, GROUPLESS), None),
-        (build_status(10, GROUPLESS), StopReason.QUIET),
+        (build_status(15, GROUPLESS), StopReason.QUIET),
         (build_status(66, HALF_COMMITTED), StopReason.QUIET),
         (build_status(91, HALF_COMMITTED, output_count=5), StopReason.STALLED),
         (build_status(91, GROUPLESS._replace(is_fetched=False)), StopReason.STALLED),

@@ -12,7 +12,7 @@ from mockcontroller.failure_points.points import format_case
 from mockcontroller.node.plan import Plan
 from tests.clients.relay_defects import DEFECTS
 
-from .runs import RELAY, build_attempt, build_baseline, build_case, build_run
+from .runs import RELAY, build_attempt, build_baseline, build_case, build_run, build_write
 
 PLAN = Plan.of({"real_brokers": 2, "proxy_brokers": True})
 DROP = build_case("drop=before@Produce#1")
@@ -106,3 +106,14 @@ def test_service_that_exits_with_0_is_restarted_and_its_duplicates_count():
     assert (
         judge_run(DROP, build_run("aabc", RELAY, DONE, before_rerun=ended), BASELINE).result.shown == "duplicated 1/1"
     )
+
+
+def test_faults_skip_a_write_that_only_announces_the_start():
+    writes = [build_write("a", nth=2), build_write("b", nth=3, offset=1)]
+    run = build_run(
+        "ab", build_attempt("Produce", "Fetch", "Produce", "Produce"), topics={"status": "s"}, writes=writes
+    )
+
+    cases, *_ = select_service_cases(build_baseline(run, service=True, faults="sigterm"), PLAN, replica_count=2)
+
+    assert list(map(format_case, cases)) == ["sigterm@Produce#2", "sigterm@Produce#3"]

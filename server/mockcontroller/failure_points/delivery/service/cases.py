@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.broker_apis import JOIN_APIS, READ_APIS, TRANSIENT_ERRORS
@@ -82,8 +83,7 @@ def select_service_cases(baseline: Baseline, plan: Plan, replica_count: int) -> 
     """Return the cases of ``--faults``. Raises ``OptionError``."""
     settings = baseline.settings
     samples = sample_requests(list(map(_list_busy_requests, baseline.ledgers)))
-    if baseline.second.ledger.endless_topics:
-        samples = _avoid_endless_writes(samples, baseline.second.ledger)
+    samples = _avoid_side_writes(samples, baseline.second.ledger)
     selection = select_cases(settings.named_faults, samples, plan, replica_count, list(_list_faults(baseline.apis)))
     if settings.faults is not None:
         return selection
@@ -112,10 +112,15 @@ def _list_busy_requests(ledger: Ledger) -> list[ReceivedRequest]:
     return [*busy, *(request for request in ledger.requests[len(busy) :] if request.api not in READ_APIS)]
 
 
-def _avoid_endless_writes(samples: list[BaselineRequest], ledger: Ledger) -> list[BaselineRequest]:
-    """Sample the Produce requests among those with output, since a lost heartbeat shows nothing."""
-    numbers = sorted({write.nth for write in ledger.writes if write.topic not in ledger.endless_topics})
-    chosen = sorted({numbers[0], numbers[len(numbers) // 2], numbers[-1]}) if numbers else []
+def _avoid_side_writes(samples: list[BaselineRequest], ledger: Ledger) -> list[BaselineRequest]:
+    """Sample the Produce requests that result from input. A heartbeat or a message at the start shows no loss."""
+    first_requests = takewhile(lambda request: request.api not in READ_APIS, ledger.requests)
+    early_count = sum(request.api == "Produce" for request in first_requests)
+    result_topics = {*ledger.outputs.topics, *ledger.fetched}
+    numbers = sorted({write.nth for write in ledger.writes if write.nth > early_count and write.topic in result_topics})
+    if not numbers or (numbers[0] == 1 and not ledger.endless_topics):
+        return samples
+    chosen = sorted({numbers[0], numbers[len(numbers) // 2], numbers[-1]})
     writes = [BaselineRequest(Point("Produce", nth), refusal=None, at_broker=True) for nth in chosen]
     return [*(sample for sample in samples if sample.point.api != "Produce"), *writes]
 

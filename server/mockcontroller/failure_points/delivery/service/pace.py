@@ -23,6 +23,8 @@ RETRY_WAIT_S = 10.0
 """Longer than the usual backoff before a retry."""
 
 _FIRST_QUIET_S = 5.0
+_DOUBTFUL_QUIET_S = 15.0
+"""For a first run that has no offsets, or fewer outputs than inputs."""
 _QUIET_S = 1.0
 _QUIET_WITHOUT_OFFSETS_S = 3.0
 _PAUSE_FACTOR = 2
@@ -61,12 +63,16 @@ class Pace:
     """What the runs without faults have shown about one service, and the rules that depend on it."""
 
     def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self.reset()
+
+    def reset(self) -> None:
+        """Forget all runs, so that the next one counts as the first."""
         self.group_counts: dict[str, int] = {}
         """By topic, how many groups commit all its records. Their names may differ between runs."""
         self.endless_topics: set[str] = set()
         """The topics that it goes on writing without input. Those writes do not delay its stop."""
         self.is_known = False
-        self._settings = settings
         self._output_count = math.inf
         self._longest_pause_s = 0.0
         self._longest_idle_s = 0.0
@@ -162,8 +168,7 @@ class Pace:
 
     def _choose_quiet_s(self, status: Status, *, has_offsets: bool) -> float:
         if not self.is_known:
-            is_plausible = has_offsets and status.output_count > 0
-            return self._settings.quiet_time or (_FIRST_QUIET_S if is_plausible else 2 * _FIRST_QUIET_S)
+            return self._choose_first_quiet_s(status)
         seconds = self._get_usual_quiet_s(has_offsets=has_offsets)
         if status.output_count >= self._output_count:
             return seconds
@@ -171,6 +176,10 @@ class Pace:
         if not has_offsets and not status.has_fatal_error:
             return seconds + 2 * RETRY_WAIT_S
         return seconds + RETRY_WAIT_S if status.has_failed_write else seconds
+
+    def _choose_first_quiet_s(self, status: Status) -> float:
+        seems_complete = self._has_offsets(status) and status.output_count >= status.input_count
+        return self._settings.quiet_time or (_FIRST_QUIET_S if seems_complete else _DOUBTFUL_QUIET_S)
 
     def _get_usual_quiet_s(self, *, has_offsets: bool) -> float:
         shortest = _QUIET_S if has_offsets else _QUIET_WITHOUT_OFFSETS_S

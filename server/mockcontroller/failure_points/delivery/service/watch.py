@@ -185,6 +185,7 @@ class ServiceWatch:
         return ServiceStop(
             reason,
             busy_request_count=self._busy_request_count,
+            quiet_s=status.idle_s,
             startup_s=self._clock.get_last_change([_CONNECTION]) - self._clock.start_time,
             commit_wait_s=commit_wait_s,
         )
