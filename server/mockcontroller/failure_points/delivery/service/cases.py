@@ -71,12 +71,13 @@ _PRIORITIES = (
     (CRASH_BEFORE, "Fetch", _MIDDLE),
     (SIGTERM, "Fetch", _MIDDLE),
     (BROKER_ERRORS, "Fetch", _FIRST),
-    (BROKER_ERRORS, "OffsetFetch", _FIRST),
-    ("drop=after", "ListOffsets", _FIRST),
     (CRASH_AFTER, "ShareFetch", _MIDDLE),
     ("drop=after", "ShareFetch", _FIRST),
 )
-"""The default cases, each with the place of its request. The first ones that apply to a service are run."""
+"""The default cases, each with the place of its request. The first ones that apply to a service are run.
+
+The requests before the first Fetch are left to ``--faults all``, since no record is under way then.
+"""
 
 
 def select_service_cases(baseline: Baseline, plan: Plan, replica_count: int) -> CaseSelection:
