@@ -76,6 +76,23 @@ def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
     return is_undecided and bool(compare_with_baseline(Account(ledger), baseline).difference.lost)
 
 
+def may_skip_records(ledger: Ledger) -> bool:
+    """Whether a service that seemed to stall may only have lacked further input, whose commit would skip records."""
+    stop = None if ledger.before_rerun is None else ledger.before_rerun.stop
+    return stop is not None and stop.may_go_on
+
+
+def has_skipped_records(ledger: Ledger, baseline: Baseline) -> bool:
+    """Whether a service that got further input has committed all of it, and still lacks records.
+
+    That input adds or changes records, so no other difference of this run means anything.
+    """
+    if ledger.stop is None or ledger.stop.reason is not StopReason.COMMITTED:
+        return False
+    difference = compare_with_baseline(Account(ledger), baseline).difference
+    return difference.lost.total() > difference.unexpected.total()
+
+
 def _has_ended_early(ledger: Ledger, baseline: Baseline) -> bool:
     reference = baseline.first.ledger
     keeps_group = any(group in baseline.second.ledger.groups for group in reference.groups)

@@ -130,6 +130,8 @@ class ServiceStop(NamedTuple):
     reason: StopReason
     unfinished: str = ""
     """What a stalled service has not finished, as a clause."""
+    may_go_on: bool = False
+    """Whether a stalled service has fetched all input and still polls, so that it may go on with further input."""
     was_killed: bool = False
     """Whether it did not exit in time after SIGTERM."""
     busy_request_count: int | None = None

@@ -27,6 +27,8 @@ class RunContext:
     outputs: Outputs
     output_command: OutputCommand | None
     case: Case
+    has_further_input: bool = False
+    """Whether a service gets further input at its first stall, instead of being stopped."""
     attempts: list[Attempt] = field(default_factory=list)
     """Those that have ended."""
     awaits_input: bool = False

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 import trio
 
+from kafkaproto.event_loops import unwrap_exception_group
 from mockcontroller.failure_points.case_runs import check_success
 from mockcontroller.failure_points.delivery.coordinators import prepare_coordinators
 from mockcontroller.failure_points.delivery.direct_client import POLL_S, DirectClient
@@ -68,7 +69,12 @@ class ApplicationRunner:
         self._topics = RunTopics(self._client, self._application)
 
     async def run(
-        self, case: Case = (), hold: Hold = Hold.UNTIL_COMMIT, needs_rerun: Callable[[Ledger], bool] = lambda _: False
+        self,
+        case: Case = (),
+        hold: Hold = Hold.UNTIL_COMMIT,
+        needs_rerun: Callable[[Ledger], bool] = lambda _: False,
+        *,
+        has_further_input: bool = False,
     ) -> Ledger:
         """Run the application with these faults, and then once more without them if its ledger ``needs_rerun``."""
         ledger = None
@@ -76,9 +82,17 @@ class ApplicationRunner:
             with self._open_workspace(next(self._run_numbers)) as workspace:
                 traffic = Traffic(lambda: self._client.image.topics)
                 run = RunContext(
-                    self._application, self._client, workspace, traffic, self.outputs, self._output_command, case
+                    self._application,
+                    self._client,
+                    workspace,
+                    traffic,
+                    self.outputs,
+                    self._output_command,
+                    case,
+                    has_further_input,
                 )
-                ledger = await self._try_run(run, hold, needs_rerun)
+                with unwrap_exception_group():
+                    ledger = await self._try_run(run, hold, needs_rerun)
             await self._topics.delete()
         self._is_exploring = False
         notes = [*self._topics.start.describe(), *self._pace.describe()]

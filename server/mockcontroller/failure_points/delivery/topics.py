@@ -23,10 +23,12 @@ from kafkaproto.messages.produce_request import PartitionProduceData, TopicProdu
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records import Record, encode_batch
 from mockcontroller.failure_points.delivery.direct_client import DirectClient
+from mockcontroller.failure_points.delivery.topic_reader import TopicReader
 from mockcontroller.node.errors import ClusterStateError
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.topics import Topic
+    from kafkaproto.messages.produce_response import PartitionProduceResponse
     from mockcontroller.failure_points.delivery.input_records import InputRecord
 
 ACKS_ALL = -1
@@ -86,22 +88,34 @@ class TopicAccess:
                     raise ClusterStateError(f"a retry stored the input twice in {name}-{index}")
                 end_offset += len(batch)
 
+    async def repeat_first_records(self, name: str) -> None:
+        """Append a copy of its first record to each partition. The application is known to accept those."""
+        topic = self._client.get_topic(name)
+        for index in topic.partitions:
+            part, _ = await TopicReader(self._client).read_part(topic, index, offset=0)
+            for first in part.records[:1]:
+                first.offset = 0
+                await self._append(topic, index, [first])
+
     async def _produce(self, topic: Topic, index: int, records: Sequence[InputRecord]) -> int:
-        """Append one batch, and return its base offset."""
+        """Append one batch of the input, and return its base offset."""
         batch = [
             Record(record.value, key=record.key, offset=offset, timestamp=record.timestamp)
             for offset, record in enumerate(records)
         ]
+        result = await self._append(topic, index, batch)
+        if result.error_code:
+            line_number = records[0].line_number
+            raise OptionError(f"--input: line {line_number} is too large; raise the brokers' message.max.bytes")
+        return result.base_offset
+
+    async def _append(self, topic: Topic, index: int, batch: list[Record]) -> PartitionProduceResponse:
         partition = PartitionProduceData(index=index, records=encode_batch(batch))
         data = TopicProduceData(name=topic.name, topic_id=topic.topic_id, partition_data=[partition])
         request = ProduceRequest(acks=ACKS_ALL, timeout_ms=_TIMEOUT_MS, topic_data=[data])
         find_leader = partial(self._client.find_leader, topic.name, index)
         response = await self._client.request(find_leader, request, ProduceResponse, [ErrorCode.MESSAGE_TOO_LARGE])
-        result = response.responses[0].partition_responses[0]
-        if result.error_code:
-            line_number = records[0].line_number
-            raise OptionError(f"--input: line {line_number} is too large; raise the brokers' message.max.bytes")
-        return result.base_offset
+        return response.responses[0].partition_responses[0]
 
     def _find_any(self) -> int:
         return min(self._client.cluster.real_brokers)

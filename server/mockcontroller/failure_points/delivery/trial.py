@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 
 import trio
 
-from kafkaproto.event_loops import unwrap_exception_group
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.embedded.cluster import AsyncMockCluster
 from mockcontroller.embedded.start import plan_of_any
@@ -20,9 +19,10 @@ from mockcontroller.failure_points.delivery.baseline import Baseline
 from mockcontroller.failure_points.delivery.baseline_checks import check_baseline, check_run
 from mockcontroller.failure_points.delivery.cases import CaseSelection, check_fault_names, sample_requests, select_cases
 from mockcontroller.failure_points.delivery.cluster_options import add_defaults, bind_both_loopbacks
-from mockcontroller.failure_points.delivery.judge import judge_run, needs_rerun
+from mockcontroller.failure_points.delivery.judge import has_skipped_records, judge_run, may_skip_records, needs_rerun
 from mockcontroller.failure_points.delivery.ledger import Ledger
 from mockcontroller.failure_points.delivery.output_command import OutputCommandError
+from mockcontroller.failure_points.delivery.remarks import Remark
 from mockcontroller.failure_points.delivery.runner import ApplicationRunner
 from mockcontroller.failure_points.delivery.service.cases import select_service_cases
 from mockcontroller.failure_points.delivery.summary import Summary
@@ -132,11 +132,23 @@ class Trial:
         results = []
         hold: Hold | None = Hold.UNTIL_COMMIT
         while hold is not None:
-            with unwrap_exception_group():
-                ledger = await self._runner.run(case, hold, partial(needs_rerun, case, baseline=self._baseline))
+            ledger = await self._runner.run(case, hold, partial(needs_rerun, case, baseline=self._baseline))
             results.append(self._judge(case, ledger))
             hold = _choose_next_hold(case, hold, ledger) if results[-1].right else None
+        if results[-1].right and may_skip_records(ledger):
+            results += await self._run_with_further_input(case)
         return combine_runs(results)
+
+    async def _run_with_further_input(self, case: Case) -> list[Result]:
+        """Return a wrong result if the service loses records when input goes on, as it does in production."""
+        ledger = await self._runner.run(case, has_further_input=True)
+        if not has_skipped_records(ledger, self._baseline):
+            return []
+        remark = Remark(
+            "without a restart, it got a copy of each partition's first record, and committed past the loss"
+        )
+        self._summary.add_run(case, ledger, [remark])
+        return [self._judge(case, ledger)]
 
     def _judge(self, case: Case, ledger: Ledger) -> Result:
         verdict = judge_run(case, ledger, self._baseline)

@@ -6,7 +6,7 @@ import pytest
 import trio
 
 from mockcontroller.failure_points.client_under_test import OUTPUT_TOPIC
-from mockcontroller.failure_points.delivery.ledger import FaultLog
+from mockcontroller.failure_points.delivery.ledger import FaultLog, ServiceStop, StopReason
 from mockcontroller.failure_points.delivery.trial import Trial
 from mockcontroller.failure_points.delivery.triggers import Hold
 from mockcontroller.failure_points.settings import Settings
@@ -25,7 +25,7 @@ class ScriptedRunner:
         self.ledgers = list(ledgers)
         self.holds = []
 
-    async def run(self, _case=(), hold=None, _needs_rerun=None):
+    async def run(self, _case=(), hold=None, _needs_rerun=None, **_options):
         self.holds.append(hold)
         ledger = self.ledgers.pop(0)
         if isinstance(ledger, Exception):
@@ -110,3 +110,22 @@ def test_report_says_if_the_last_request_varies():
     report, _ = run_trial(None, *[COMPLETE] * 6, baseline=baseline)
 
     assert report.coverage.not_tried[:3] == ["move", "broker-crash", "Produce after #1, which only some runs send"]
+
+
+@pytest.mark.parametrize(
+    ("records", "reason", "shown", "tries"),
+    [
+        ("aa", StopReason.COMMITTED, "lost 3/3", 3),
+        ("aabc", StopReason.COMMITTED, "ok", 1),
+        ("xbc", StopReason.COMMITTED, "ok", 1),
+        ("a", StopReason.STALLED, "ok", 1),
+    ],
+)
+def test_stalled_service_that_still_polls_is_also_tried_with_further_input(records, reason, shown, tries):
+    stalled = build_attempt(exit_code=None)._replace(stop=ServiceStop(StopReason.STALLED, may_go_on=True))
+    restarted = replace(COMPLETE, before_rerun=build_run("a", stalled), faults=FaultLog(has_fatal_error=True))
+    continued = build_run(records, build_attempt("Produce")._replace(stop=ServiceStop(reason)))
+
+    report, _ = run_trial("rejected-write@Produce#1", *[restarted, continued] * tries, service=True, exactly_once=True)
+
+    assert report.results[0].shown == shown

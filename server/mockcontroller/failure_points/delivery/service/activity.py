@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections import Counter
 
+from mockcontroller.failure_points.broker_apis import READ_APIS
+
 _WRITE_APIS = frozenset(
     {"Produce", "InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn", "OffsetCommit"}
 )
@@ -14,6 +16,7 @@ class Activity:
 
     def __init__(self) -> None:
         self.request_count = 0
+        self.poll_count = 0
         self.reads: Counter[str] = Counter()
         """By topic, the fetches with records and the commits of new offsets."""
         self.writes: Counter[str] = Counter()
@@ -26,6 +29,7 @@ class Activity:
     def begin_request(self, api: str) -> None:
         """Count a request that has arrived."""
         self.request_count += 1
+        self.poll_count += api in READ_APIS
         self.pending_count += api in _WRITE_APIS
 
     def end_request(self, api: str) -> None:

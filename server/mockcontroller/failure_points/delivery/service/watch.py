@@ -10,6 +10,7 @@ from mockcontroller.failure_points.delivery.ledger import ServiceStop, StopReaso
 from mockcontroller.failure_points.delivery.service.backlog import BacklogReader
 from mockcontroller.failure_points.delivery.service.clock import ActivityClock
 from mockcontroller.failure_points.delivery.service.pace import RETRY_WAIT_S, SHUTDOWN_TIMEOUT_S, Pace, Status
+from mockcontroller.failure_points.delivery.topics import TopicAccess
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.client_process import ClientProcess
@@ -27,6 +28,7 @@ _ENDLESS_WRITES = 4
 _CONNECTION = "first request"
 _READS = "reads and commits"
 _LINES = "compared lines"
+_POLLS = "all fetches"
 _FAULT = "busy fault"
 _INPUT = "position in the input"
 
@@ -91,6 +93,7 @@ class ServiceWatch:
             _CONNECTION: activity.request_count > 0,
             _READS: sum(activity.reads[topic] for topic in self._read_topics),
             _INPUT: sum(self._run.traffic.positions.advances[topic] for topic in self._run.input_topics),
+            _POLLS: activity.poll_count,
             **activity.writes,
         }
         if self._faults.is_busy:
@@ -111,9 +114,19 @@ class ServiceWatch:
         if status.is_fetched and not self._run.case:
             self._find_endless_topics()
         reason = self._pace.choose_stop(status)
-        if reason is not None and not self._process.is_terminating:
+        if reason is StopReason.STALLED and self._run.has_further_input:
+            await self._write_further_input()
+        elif reason is not None and not self._process.is_terminating:
             self._stop = self._conclude(reason, status)
             self._process.terminate(SHUTDOWN_TIMEOUT_S)
+
+    async def _write_further_input(self) -> None:
+        self._run.has_further_input = False
+        async with self._faults.keep_cluster():
+            for topic in self._run.input_topics:
+                await TopicAccess(self._run.client).repeat_first_records(topic)
+        now = trio.current_time()
+        self._clock.update({_FAULT: now}, now)
 
     async def _read_status(self) -> Status:
         run = self._run
@@ -166,7 +179,8 @@ class ServiceWatch:
         """Describe the stop, and let the pace learn from a run without faults."""
         pace = self._pace
         if reason is StopReason.STALLED:
-            return ServiceStop(reason, pace.describe_unfinished(status))
+            is_polling = trio.current_time() - self._clock.get_last_change([_POLLS]) < RETRY_WAIT_S
+            return ServiceStop(reason, pace.describe_unfinished(status), may_go_on=status.is_fetched and is_polling)
         if not self._run.case:
             pace.learn_end(status)
         gaps = self._clock.list_gaps(self._sources)
