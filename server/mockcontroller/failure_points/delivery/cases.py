@@ -31,6 +31,7 @@ from mockcontroller.options.fault_syntax import split_parameters
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.delivery.ledger import Ledger
     from mockcontroller.node.plan import Plan
 
 APIS_WITH_LAST_REQUEST = ("Produce", "OffsetCommit", "EndTxn")
@@ -68,6 +69,7 @@ def select_cases(
     defaults: Sequence[str] = DEFAULT_DELIVERY_FAULTS,
 ) -> CaseSelection:
     """Return the cases of ``--faults``, or else of ``defaults``, at the sampled requests. Raises `OptionError`."""
+    samples = list(dict.fromkeys(samples))
     apis = {sample.point.api for sample in samples}
 
     def select(spec: FaultSpec) -> list[BaselineRequest]:
@@ -118,6 +120,20 @@ def sample_requests(baseline: Sequence[Sequence[ReceivedRequest]]) -> list[Basel
             is_routed = point.api != "InitProducerId" or bool(getattr(request.body, "transactional_id", None))
             samples.append(BaselineRequest(point, refusal=None, at_broker=True, is_routed=is_routed))
     return samples
+
+
+def list_further_writes(samples: Sequence[BaselineRequest], ledger: Ledger) -> list[BaselineRequest]:
+    """Return the first write to each judged topic that the first and the last sample miss. It has its own code."""
+    numbers = [sample.point.nth for sample in samples if sample.point.api == "Produce"]
+    ends = {*numbers[:1], *numbers[-1:]}
+    topics = set(ledger.outputs.topics).difference(write.topic for write in ledger.writes if write.nth in ends)
+    first_numbers = {write.topic: write.nth for write in reversed(ledger.writes) if write.topic in topics}
+    return list(map(describe_write, sorted(set(first_numbers.values()))))
+
+
+def describe_write(nth: int) -> BaselineRequest:
+    """Return the sample for a Produce request."""
+    return BaselineRequest(Point("Produce", nth), refusal=None, at_broker=True)
 
 
 def _wait_for_auto_commit(cases: list[Case], apis: set[str]) -> list[Case]:

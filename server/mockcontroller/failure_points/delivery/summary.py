@@ -20,6 +20,7 @@ from mockcontroller.failure_points.points import (
     BROKER_CRASH,
     MOVE,
     REBALANCE,
+    REJECTED_WRITE,
     Case,
     format_case,
     number_requests,
@@ -40,6 +41,8 @@ class Summary:
     def __init__(self, baseline: Baseline) -> None:
         self._baseline = baseline
         self._other_topics: set[str] = set()
+        self._rejected_topics: set[str] = set()
+        """The topics that a rejected write has hit."""
         self._first_remarks: dict[str, Remark] = {}
         self._case_names: dict[str, list[str]] = defaultdict(list)
         """By the text of a remark, the cases that have it."""
@@ -47,6 +50,8 @@ class Summary:
     def add_run(self, case: Case, ledger: Ledger, remarks: Sequence[Remark]) -> None:
         """Add a run, which has an empty ``case`` if it had no fault."""
         self._other_topics.update(ledger.other_topics)
+        rejected_numbers = {injection.point.nth for injection in case if injection.fault == REJECTED_WRITE}
+        self._rejected_topics.update(write.topic for write in ledger.writes if write.nth in rejected_numbers)
         for remark in remarks:
             self._first_remarks.setdefault(remark.text, remark)
             self._case_names[remark.text].append(format_case(case) or "a run without faults")
@@ -132,3 +137,6 @@ class Summary:
         for api in APIS_WITH_LAST_REQUEST:
             if first[api] != second[api]:
                 yield f"{api} after #{min(first[api], second[api])}, which only some runs send"
+        written_topics = {write.topic for write in self._baseline.first.ledger.writes}
+        if topics := sorted(written_topics.intersection(self._baseline.outputs.topics) - self._rejected_topics):
+            yield f"{REJECTED_WRITE} for {format_names('topic', topics)}"

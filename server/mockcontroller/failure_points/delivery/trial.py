@@ -17,7 +17,13 @@ from mockcontroller.failure_points.commands import has_fixed_address
 from mockcontroller.failure_points.delivery.application import Application
 from mockcontroller.failure_points.delivery.baseline import Baseline
 from mockcontroller.failure_points.delivery.baseline_checks import check_baseline, check_run
-from mockcontroller.failure_points.delivery.cases import CaseSelection, check_fault_names, sample_requests, select_cases
+from mockcontroller.failure_points.delivery.cases import (
+    CaseSelection,
+    check_fault_names,
+    list_further_writes,
+    sample_requests,
+    select_cases,
+)
 from mockcontroller.failure_points.delivery.cluster_options import add_defaults, bind_both_loopbacks
 from mockcontroller.failure_points.delivery.judge import has_skipped_records, judge_run, may_skip_records, needs_rerun
 from mockcontroller.failure_points.delivery.ledger import Ledger
@@ -99,6 +105,7 @@ class Trial:
             selection = select_service_cases(self._baseline, plan, replica_count)
         else:
             samples = sample_requests([ledger.requests for ledger in ledgers])
+            samples += list_further_writes(samples, ledgers[0])
             selection = select_cases(self._settings.named_faults, samples, plan, replica_count)
         cases = selection.cases
         cases.extend(sample_pairs(cases, self._settings.pairs, plan.seed))

@@ -5,7 +5,7 @@ import pytest
 from mockcontroller.failure_points.case_runs import BaselineFailedError
 from mockcontroller.failure_points.delivery.baseline_checks import check_run
 from mockcontroller.failure_points.delivery.judge import judge_run, needs_rerun
-from mockcontroller.failure_points.delivery.ledger import FaultLog, ServiceStop, StopReason
+from mockcontroller.failure_points.delivery.ledger import FaultLog, Outputs, ServiceStop, StopReason
 from mockcontroller.failure_points.delivery.service.cases import select_service_cases
 from mockcontroller.failure_points.delivery.service.slow_settings import name_slow_settings
 from mockcontroller.failure_points.points import format_case
@@ -117,3 +117,14 @@ def test_faults_skip_a_write_that_only_announces_the_start():
     cases, *_ = select_service_cases(build_baseline(run, service=True, faults="sigterm"), PLAN, replica_count=2)
 
     assert list(map(format_case, cases)) == ["sigterm@Produce#2", "sigterm@Produce#3"]
+
+
+def test_each_judged_topic_gets_a_rejected_write_and_a_crash():
+    topics = ["invoices", "payments", "audit"]
+    writes = [build_write("a", topic=topic, nth=nth) for nth, topic in enumerate(topics * 4, start=1)]
+    run = build_run("", build_attempt("Fetch", *["Produce"] * 12), writes=writes, outputs=Outputs(topics))
+
+    cases, *_ = select_service_cases(build_baseline(run, service=True), PLAN, replica_count=2)
+
+    expected = {f"{fault}@Produce#{nth}" for fault in ("rejected-write", "crash=before") for nth in (1, 2, 12)}
+    assert expected <= set(map(format_case, cases))

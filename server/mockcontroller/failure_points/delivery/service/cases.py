@@ -7,7 +7,13 @@ from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.broker_apis import JOIN_APIS, READ_APIS, TRANSIENT_ERRORS
-from mockcontroller.failure_points.delivery.cases import CaseSelection, sample_requests, select_cases
+from mockcontroller.failure_points.delivery.cases import (
+    CaseSelection,
+    describe_write,
+    list_further_writes,
+    sample_requests,
+    select_cases,
+)
 from mockcontroller.failure_points.points import (
     ABORTABLE_ERROR,
     BROKER_ERRORS,
@@ -19,8 +25,7 @@ from mockcontroller.failure_points.points import (
     REJECTED_WRITE,
     SIGTERM,
     BaselineRequest,
-    Case,
-    Point,
+    format_case,
 )
 
 if TYPE_CHECKING:
@@ -34,6 +39,8 @@ MAX_DEFAULT_CASES = 15
 _FIRST = 0
 _MIDDLE = 1
 _LAST = 2
+_FURTHER = None
+"""The first write to each further judged topic."""
 _PRIORITIES = (
     # An early commit, an auto-commit, and a flush that is given up.
     (CRASH_BEFORE, "Produce", _FIRST),
@@ -47,8 +54,11 @@ _PRIORITIES = (
     # A commit at shutdown, and one at the loss of a partition or outside the transaction.
     (SIGTERM, "Produce", _FIRST),
     (REBALANCE, "Produce", _FIRST),
-    # An abort without a rewind, and a transaction whose outcome is unknown.
+    # An abort without a rewind.
     (ABORTABLE_ERROR, "TxnOffsetCommit", _FIRST),
+    (REJECTED_WRITE, "Produce", _FURTHER),
+    (CRASH_BEFORE, "Produce", _FURTHER),
+    # A transaction whose outcome is unknown.
     (CRASH_BEFORE, "EndTxn", _MIDDLE),
     (CRASH_AFTER, "EndTxn", _FIRST),
     ("drop=after", "EndTxn", _FIRST),
@@ -85,11 +95,15 @@ def select_service_cases(baseline: Baseline, plan: Plan, replica_count: int) -> 
     settings = baseline.settings
     samples = sample_requests(list(map(_list_busy_requests, baseline.ledgers)))
     samples = _avoid_side_writes(samples, baseline.second.ledger)
-    selection = select_cases(settings.named_faults, samples, plan, replica_count, list(_list_faults(baseline.apis)))
+    further_writes = list_further_writes(samples, baseline.second.ledger)
+    faults = list(_list_faults(baseline.apis))
+    selection = select_cases(settings.named_faults, [*samples, *further_writes], plan, replica_count, faults)
     if settings.faults is not None:
         return selection
-    names = list(dict.fromkeys(_name_preferred_cases(selection.cases)))[:MAX_DEFAULT_CASES]
-    cases = [case for case in selection.cases if str(case[0]) in names]
+    possible_names = set(map(format_case, selection.cases))
+    preferred_names = dict.fromkeys(_name_preferred_cases(samples, further_writes))
+    names = [name for name in preferred_names if name in possible_names][:MAX_DEFAULT_CASES]
+    cases = [case for case in selection.cases if format_case(case) in names]
     return selection._replace(cases=cases, omitted_count=len(selection.cases) - len(cases))
 
 
@@ -122,13 +136,17 @@ def _avoid_side_writes(samples: list[BaselineRequest], ledger: Ledger) -> list[B
     if not numbers or (numbers[0] == 1 and not ledger.endless_topics):
         return samples
     chosen = sorted({numbers[0], numbers[len(numbers) // 2], numbers[-1]})
-    writes = [BaselineRequest(Point("Produce", nth), refusal=None, at_broker=True) for nth in chosen]
+    writes = map(describe_write, chosen)
     return [*(sample for sample in samples if sample.point.api != "Produce"), *writes]
 
 
-def _name_preferred_cases(cases: Sequence[Case]) -> Iterator[str]:
+def _name_preferred_cases(
+    samples: Sequence[BaselineRequest], further_writes: Sequence[BaselineRequest]
+) -> Iterator[str]:
     for name, api, place in _PRIORITIES:
         fault = f"error={TRANSIENT_ERRORS[api]}" if name == BROKER_ERRORS else name
-        injections = [injection for (injection,) in cases if (injection.fault, injection.point.api) == (fault, api)]
-        if injections:
-            yield str(injections[min(place, len(injections) - 1)])
+        points = [sample.point for sample in samples if sample.point.api == api]
+        if place is None:
+            yield from (f"{fault}@{write.point}" for write in further_writes)
+        elif points:
+            yield f"{fault}@{points[min(place, len(points) - 1)]}"
