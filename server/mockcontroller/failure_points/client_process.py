@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import os
+import signal
 import subprocess
 import tempfile
 from collections.abc import Mapping, Sequence
@@ -12,11 +13,13 @@ from typing import IO, NamedTuple
 import trio
 
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, has_descendants, kill_session, terminate_session
+from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, has_descendants, kill_session, terminate_descendants
 
 OUTPUT_BYTES = 20_000
 """How much of the end of a client's output is kept."""
 _DESCENDANT_POLL_S = 0.05
+_LAST_GRACE_S = 5.0
+"""This long before they are killed, descendants get SIGTERM in any case."""
 
 
 class ClientResult(NamedTuple):
@@ -36,6 +39,7 @@ class ClientProcess:
     def __init__(self, timeout: float = math.inf) -> None:
         self.scope = trio.CancelScope(relative_deadline=timeout)
         self.is_terminating = False
+        self._running_scope = trio.CancelScope()
         self._process: trio.Process | None = None
         self._stdout: IO[bytes] | None = None
 
@@ -62,10 +66,10 @@ class ClientProcess:
 
     def terminate(self, grace_s: float) -> None:
         """Send SIGTERM, and kill the process if it still runs after that time."""
-        # Many programs take a second signal for a request to skip their shutdown.
         if self._process is not None and not self.is_terminating:
-            terminate_session(self._process)
+            self._process.terminate()
         self.is_terminating = True
+        self._running_scope.cancel()
         self.scope.relative_deadline = grace_s
 
     def peek(self) -> ClientResult:
@@ -81,15 +85,29 @@ class ClientProcess:
         self._process = process
         try:
             with self.scope:
-                await process.wait()
-                # A shell exits at once on SIGTERM, while the service that it has started is still shutting down.
-                while self.is_terminating and has_descendants(process):  # noqa: ASYNC110 - they are no children
-                    await trio.sleep(_DESCENDANT_POLL_S)
+                with self._running_scope:
+                    await process.wait()
+                if self.is_terminating:
+                    await self._wait_for_shutdown(process)
         finally:
             self._process = None
             kill_session(process)
             with trio.CancelScope(shield=True):
                 await process.wait()
+
+    async def _wait_for_shutdown(self, process: trio.Process) -> None:
+        """Wait for the process and its descendants, and pass SIGTERM on to those if it has not.
+
+        A plain shell dies of the signal, and leaves its service running. An entrypoint forwards the signal, and a
+        second one would make many services skip their shutdown.
+        """
+        has_forwarded = False
+        while process.returncode is None or has_descendants(process):
+            is_due = process.returncode == -signal.SIGTERM or self.scope.relative_deadline <= _LAST_GRACE_S
+            if is_due and not has_forwarded:
+                terminate_descendants(process)
+                has_forwarded = True
+            await trio.sleep(_DESCENDANT_POLL_S)
 
 
 def _read_tail(output: IO[bytes]) -> str:

@@ -42,14 +42,12 @@ def kill_session(leader: subprocess.Popen[bytes] | trio.Process) -> None:
         killed_pids |= pids
 
 
-def terminate_session(leader: trio.Process) -> None:
-    """Send SIGTERM to the leader and its descendants, since a shell does not pass it on."""
-    with suppress(ProcessLookupError, PermissionError):
-        if sys.platform == "win32":
-            leader.terminate()
-        elif sys.platform != "linux":
+def terminate_descendants(leader: trio.Process) -> None:
+    """Send SIGTERM to the other processes of the leader's session, or outside Linux to its whole group."""
+    if sys.platform != "linux" and hasattr(os, "killpg"):
+        with suppress(ProcessLookupError, PermissionError):
             os.killpg(leader.pid, signal.SIGTERM)
-    for pid in sorted(_list_session(leader.pid)):
+    for pid in sorted(_list_session(leader.pid) - {leader.pid}):
         with suppress(ProcessLookupError, PermissionError):
             os.kill(pid, signal.SIGTERM)
 
