@@ -91,6 +91,11 @@ class Settings(NamedTuple):
         """Whether only the last value of each key is compared."""
         return self.compare == LAST
 
+    @property
+    def has_keyed_lines(self) -> bool:
+        """Whether last values are compared in lines too, whose key and value are the two groups of the pattern."""
+        return self.compares_last and re.compile(self.compare_pattern or "").groups == 2
+
     def check(self, *, has_real_brokers: bool = False) -> None:
         """Raise `OptionError` if a setting is invalid, or would have no effect."""
         if self.faults is not None:

@@ -61,7 +61,7 @@ class Application:
             raise OptionError(f"--input {settings.input}: has no records, and no --setup fills {self.input_topics[0]}")
 
     def _check_output(self) -> None:
-        if self.outputs.topics or self.outputs.is_undecided:
+        if self.outputs.topics or self.outputs.is_undecided or self.settings.has_keyed_lines:
             return
         requirement = f"requires {OUTPUT_TOPIC} or --output-topic"
         if self.settings.compare != "record":

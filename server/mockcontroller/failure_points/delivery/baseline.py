@@ -59,7 +59,7 @@ class Baseline:
         return bool(pairs) and all(have_equal_last_values(*pair) for pair in pairs)
 
     def _compares_last(self, source: str) -> bool:
-        return self.settings.compares_last and source != LINES
+        return self.settings.has_keyed_lines if source == LINES else self.settings.compares_last
 
     def _compare(
         self, source: str, actual: Sequence[Entry], expected: Sequence[Entry], ledger: Ledger

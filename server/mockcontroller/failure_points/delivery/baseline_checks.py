@@ -50,9 +50,10 @@ def check_baseline(baseline: Baseline) -> None:
     if LINES in empty_sources or len(empty_sources) == len(first):
         raise BaselineFailedError(_explain_missing_output(baseline, empty_sources))
     topics = baseline.outputs.topics
-    if not topics and (settings.ordered or settings.compare != "record"):
+    if not topics and not settings.has_keyed_lines and (settings.ordered or settings.compare != "record"):
         option = "--ordered" if settings.ordered else "--compare"
-        raise BaselineFailedError(f"{option}: no topic is judged, and a line has no key")
+        advice = "; select its key and value with two groups in --compare-pattern" if settings.compares_last else ""
+        raise BaselineFailedError(f"{option}: no topic is judged, and a line has no key{advice}")
     for topic in topics if settings.compares_last else ():
         if obstacle := find_obstacle(first[topic]) or find_obstacle(second[topic]):
             raise BaselineFailedError(f"--compare last: in {topic}, {obstacle}")

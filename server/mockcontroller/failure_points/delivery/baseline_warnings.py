@@ -36,8 +36,12 @@ def list_baseline_warnings(baseline: Baseline) -> Iterator[str]:
             "only the last value of each key was judged, and no earlier value; numbers were taken for counts, so a "
             "lower one is lost and a higher one duplicated, and a duplicate can hide a loss"
         )
+        if 0 < len(account.ledger.inputs) <= baseline.record_count:
+            yield "there is a last value for each input record, so lost state cannot show; --keys makes the keys repeat"
     else:
         yield from _warn_of_output(account)
+    if baseline.settings.service and baseline.outputs.is_printed:
+        yield "only its printed lines were judged; if it writes a file or a database, judge that with --output-command"
     yield from _warn_of_input(account.ledger, exactly_once=baseline.settings.exactly_once)
 
 
@@ -105,7 +109,7 @@ def _warn_of_output(account: Account) -> Iterator[str]:
         yield (
             f"the judged output hardly depends on the input, with {output} for "
             f"{format_count(len(ledger.fetched_inputs), 'input record')}, so a loss can go unnoticed; if the results "
-            "go to a file or a database, show them with --output-command"
+            "go to a file or a database, let --output-command print a line for each"
         )
 
 

@@ -15,7 +15,8 @@ if TYPE_CHECKING:
 
 _GENERAL_CAUSES = {
     Outcome.UNEXPECTED: "the output depends on state that a restart loses or on the size of a batch, or an error "
-    "message is among it; derive each record from its input alone, or select a part with --compare-pattern",
+    "message is among it; derive each record from its input alone, or select a part with --compare-pattern; "
+    "counts need --compare last",
     Outcome.REORDERED: "later records are written before a failed send is repeated; enable idempotence, let the client "
     "retry, and write no later record of a key after a send has failed for good",
     Outcome.FAILED: "every restart fails too, as on state that the first failure left behind; see its last output",

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, NamedTuple
 from kafkaupgrade.text.wording import format_count, format_names
 from mockcontroller.failure_points.delivery.acknowledgements import Account, RecordState
 from mockcontroller.failure_points.delivery.dead_letters import DeadLetters
-from mockcontroller.failure_points.delivery.last_values import find_obstacle
-from mockcontroller.failure_points.delivery.ledger import Ledger, count_texts
+from mockcontroller.failure_points.delivery.ledger import Entry, Ledger, WriteState, count_texts
 from mockcontroller.failure_points.delivery.ordering import describe_order_changes
 from mockcontroller.failure_points.delivery.output import OutputDifference, format_examples
+from mockcontroller.failure_points.delivery.output_choice import is_state_topic
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.baseline import Baseline
@@ -128,7 +128,7 @@ def _list_comparable_other_topics(account: Account, baseline: Baseline) -> list[
     topics = [topic for topic in baseline.first.ledger.other_topics if topic not in purged_topics]
     if baseline.settings.compares_last:
         # A changelog has the intermediate values, which differ between runs.
-        return [topic for topic in topics if find_obstacle(baseline.first.list_entries(topic))]
+        return [topic for topic in topics if not is_state_topic(topic)]
     return topics
 
 
@@ -156,9 +156,20 @@ def _find_shortfall(topic: str, account: Account, baseline: Baseline, dead_lette
         # Where the content varies between runs, as with a time, the number still shows that records are missing.
         missing.update(sorted(unstored - missing.keys())[: missing_count - missing.total()])
     diverted = dead_letters.find(topic, missing, first)
+    if baseline.settings.compares_last:
+        abandoned -= count_texts(_list_replaced(topic, account.ledger))
     lost = (missing - diverted) & abandoned
     has_unexplained = missing_count > lost.total() + diverted.total() or not unstored <= missing.keys()
     return _Shortfall(lost, diverted, has_unexplained)
+
+
+def _list_replaced(topic: str, ledger: Ledger) -> Iterator[Entry]:
+    """Yield the written records whose key has a later acknowledged value, which makes up for them in a table."""
+    later_keys: set[bytes] = set()
+    for write in reversed([write for write in ledger.writes if write.topic == topic]):
+        yield from (entry for entry in write.entries if entry.key in later_keys)
+        if write.state is WriteState.ACKNOWLEDGED:
+            later_keys.update(entry.key for entry in write.entries if entry.key is not None)
 
 
 def _merge(texts_by_source: Mapping[str, Counter[str]], ledger: Ledger) -> Counter[str]:

@@ -32,6 +32,7 @@ class OutputReader:
         self._pattern = None if settings.compare_pattern is None else re.compile(settings.compare_pattern)
         self._parts = [settings.compare]
         self._compares_last = settings.compares_last
+        self._has_keyed_lines = settings.has_keyed_lines
         if settings.compare == "record":
             self._parts = ["key", "value"] if self._pattern is None else ["value"]
 
@@ -54,6 +55,8 @@ class OutputReader:
             # The process was killed, perhaps in the middle of its last line.
             lines.pop()
         lines = [self.restore_placeholders(line.removesuffix("\r")) for line in lines if line.strip()]
+        if self._has_keyed_lines and self._pattern is not None:
+            return [_build_keyed_line(*match.groups("")) for line in lines if (match := self._pattern.search(line))]
         return [Entry(text, value=line.encode()) for line in lines if (text := self._select(line)) is not None]
 
     def restore_placeholders(self, text: str) -> str:
@@ -86,6 +89,10 @@ class OutputReader:
         if match is None:
             return None
         return " ".join(map(repr, match.groups() or [match[0]]))
+
+
+def _build_keyed_line(key: str, value: str) -> Entry:
+    return Entry(f"key={key!r} value={value!r}", key.encode(), value.encode(), number=parse_decimal(value))
 
 
 class OutputDifference(NamedTuple):

@@ -7,13 +7,15 @@ import pytest
 
 from kafkaproto.records import Record
 from mockcontroller.failure_points.case_runs import BaselineFailedError
+from mockcontroller.failure_points.client_process import ClientResult
 from mockcontroller.failure_points.delivery.baseline_checks import check_baseline
+from mockcontroller.failure_points.delivery.baseline_warnings import list_baseline_warnings
 from mockcontroller.failure_points.delivery.judge import judge_run
-from mockcontroller.failure_points.delivery.ledger import TopicLog
+from mockcontroller.failure_points.delivery.ledger import TopicLog, WriteState
 from mockcontroller.failure_points.delivery.output import OutputReader
 from mockcontroller.failure_points.settings import Settings
 
-from .runs import TOPIC_ID, build_baseline, build_case, build_run
+from .runs import TOPIC_ID, build_baseline, build_case, build_entries, build_run, build_write
 
 CASE = build_case("crash=before@OffsetCommit#1")
 
@@ -85,3 +87,32 @@ def test_wrong_case_suggests_it_if_the_baseline_agreed_by_chance():
     (remark,) = judge_run(CASE, build_table("a=2 a=3", "record"), baseline).remarks
 
     assert "--compare last" in remark.detail
+
+
+@pytest.mark.parametrize(("count", "shown"), [(5, "ok"), (6, "duplicated"), (4, "lost 1/1")])
+def test_two_groups_give_a_line_its_key_and_value(count, shown):
+    settings = {"compare": "last", "compare_pattern": "(.*),(.*)"}
+    reader = OutputReader(Settings(**settings), {})
+    usual, actual = (reader.read_lines(ClientResult(0, value=f"a,{number}")) for number in (5, count))
+    baseline = build_baseline(build_run("", prints=True, lines=usual), **settings)
+    check_baseline(baseline)
+
+    assert judge_run(CASE, build_run("", prints=True, lines=actual, has_refetched=True), baseline).result.shown == shown
+
+
+@pytest.mark.parametrize(("later_key", "shown"), [(b"k", "ok"), (b"other", "lost 1/1")])
+def test_abandoned_write_to_another_topic_is_lost_unless_its_key_gets_a_later_value(later_key, shown):
+    baseline = build_baseline(build_table("a=1", topics={"side": "xy"}), compare="last")
+    failed = build_write("", WriteState.UNACKNOWLEDGED, topic="side")._replace(entries=build_entries("x", key=b"k"))
+    later = build_write("", topic="side")._replace(entries=build_entries("y", key=later_key))
+    run = build_table("a=1", writes=[failed, later])
+    run.logs["side"] = TopicLog(TOPIC_ID, later.entries, {}, ())
+
+    assert judge_run(CASE, run, baseline).result.shown == shown
+
+
+@pytest.mark.parametrize(("inputs", "warns"), [("12", True), ("123", False)])
+def test_input_that_aggregates_nothing_gets_a_warning(inputs, warns):
+    baseline = build_baseline(build_table("a=1 b=1", inputs=inputs), compare="last")
+
+    assert any("--keys" in warning for warning in list_baseline_warnings(baseline)) == warns
