@@ -52,7 +52,7 @@ def test_first_run_waits_long_for_commits_and_writes(status, reason):
         pytest.param(build_status(9, has_pending_write=True), id="pending write"),
         pytest.param(build_status(9, stages={"middle": FETCHED}), id="second stage"),
         pytest.param(build_status(9, COMMITTED._replace(is_fetched=False)), id="restart before its first fetch"),
-        pytest.param(build_status(9, output_count=19, has_failed_write=True), id="retry backoff"),
+        pytest.param(build_status(9, output_count=19), id="retry backoff or outbox"),
         pytest.param(build_status(80, FETCHED, output_count=19), id="before the timeout"),
     ],
 )

@@ -172,10 +172,10 @@ class Pace:
         seconds = self._get_usual_quiet_s(has_offsets=has_offsets)
         if status.output_count >= self._output_count:
             return seconds
-        # Output is missing, which a retry may still deliver. Without offsets, nothing else would show that.
+        # Output is missing, which a timer may still deliver. Without offsets, nothing else would show that.
         if not has_offsets and not status.has_fatal_error:
             return seconds + 2 * RETRY_WAIT_S
-        return seconds + RETRY_WAIT_S if status.has_failed_write else seconds
+        return seconds + RETRY_WAIT_S
 
     def _choose_first_quiet_s(self, status: Status) -> float:
         seems_complete = self._has_offsets(status) and status.output_count >= status.input_count
