@@ -34,15 +34,24 @@ INPUT_TOPIC = "{input_topic}"
 OUTPUT_TOPIC = "{output_topic}"
 GROUP = "{group}"
 WORK_DIR = "{work_dir}"
-# ${work_dir} is a common variable in shell scripts.
-RUN_PLACEHOLDER = re.compile(r"\{(?:input_topic|output_topic|group)\}|(?<!\$)\{work_dir\}")
-"""Matches the placeholders whose values are new in each run. Only a run with real brokers replaces them."""
+RUN_PLACEHOLDER = re.compile("|".join(map(re.escape, (INPUT_TOPIC, OUTPUT_TOPIC, GROUP))))
+_RUN_PLACEHOLDER_OR_DIRECTORY = re.compile(rf"{RUN_PLACEHOLDER.pattern}|(?<!\$){re.escape(WORK_DIR)}")
+# An assignment whose value is not the placeholder, or Python's `with ... as work_dir`
+_OWN_WORK_DIR = re.compile(r"\bwork_dir\s*=(?![^\n;]*\{work_dir\})|\bas work_dir\b")
 
 _DISCONNECT_TIMEOUT_S = 1.0
 
 # The errors of an async function that runs in the wrong library.
 _NEEDS_ASYNCIO = re.compile("no (running|current) event loop|unrecognized yield message")
 _NEEDS_TRIO = re.compile("must be called from async context|Task got bad yield|requires trio; with asyncio")
+
+
+def select_run_placeholders(argument: str) -> re.Pattern[str]:
+    """Return the pattern of the placeholders whose values are new in each run, which needs real brokers.
+
+    An inline script may have a variable ``work_dir`` of its own. That is left alone, as is a shell's ``${work_dir}``.
+    """
+    return RUN_PLACEHOLDER if _OWN_WORK_DIR.search(argument) else _RUN_PLACEHOLDER_OR_DIRECTORY
 
 
 class AsyncLibraryError(Exception):
@@ -94,7 +103,9 @@ class Command:
         if not words:
             raise OptionError("the command is empty")
         self.wants_broker = "bootstrap_server" in placeholders
-        self.run_placeholders = {placeholder for word in words for placeholder in RUN_PLACEHOLDER.findall(word)}
+        self.run_placeholders = {
+            placeholder for word in words for placeholder in select_run_placeholders(word).findall(word)
+        }
 
     def cluster(self, plan: Plan, _: trio.Nursery) -> AsyncMockCluster:
         """Create a cluster in this trio run, without starting it."""

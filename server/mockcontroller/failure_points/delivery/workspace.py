@@ -14,9 +14,9 @@ from mockcontroller.failure_points.client_under_test import (
     GROUP,
     INPUT_TOPIC,
     OUTPUT_TOPIC,
-    RUN_PLACEHOLDER,
     WORK_DIR,
     Command,
+    select_run_placeholders,
 )
 from mockcontroller.failure_points.delivery.output import OutputReader
 
@@ -54,7 +54,7 @@ class Workspace:
 
     def expand(self, text: str) -> str:
         """Return the text with this run's values in place of the placeholders."""
-        return RUN_PLACEHOLDER.sub(lambda match: self._values[match[0]], text)
+        return select_run_placeholders(text).sub(lambda match: self._values[match[0]], text)
 
     def restore(self, text: str) -> str:
         """Return the text with placeholders in place of the values that differ between runs."""

@@ -145,7 +145,15 @@ def test_fault_at_which_an_exit_is_right_gets_a_restart_in_any_case(name, is_nam
     assert application.count_restarts(build_case(name)) == restarts
 
 
-@pytest.mark.parametrize(("argument", "is_per_run"), [("{work_dir}/rows", True), ("${work_dir}/rows", False)])
+@pytest.mark.parametrize(
+    ("argument", "is_per_run"),
+    [
+        ("{work_dir}/rows", True),
+        ("--work_dir={work_dir}", True),
+        ("${work_dir}/rows", False),
+        ("work_dir = mkdtemp(); print(f'{work_dir}')", False),
+    ],
+)
 def test_work_directory_makes_the_setup_run_each_time(argument, is_per_run):
     application = Application(Command([*CONSUMER, argument]), Command(["prepare", "{bootstrap_server}"]), Settings())
 
