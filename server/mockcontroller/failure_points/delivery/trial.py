@@ -141,9 +141,9 @@ class Trial:
         while hold is not None:
             ledger = await self._runner.run(case, hold, partial(needs_rerun, case, baseline=self._baseline))
             results.append(self._judge(case, ledger))
+            if results[-1].right and may_skip_records(ledger):
+                results += await self._run_with_further_input(case)
             hold = _choose_next_hold(case, hold, ledger) if results[-1].right else None
-        if results[-1].right and may_skip_records(ledger):
-            results += await self._run_with_further_input(case)
         return combine_runs(results)
 
     async def _run_with_further_input(self, case: Case) -> list[Result]:
