@@ -24,6 +24,14 @@ def address():
     return f"127.0.0.1:{reserve_port()}"
 
 
+@pytest.fixture
+def ipv6():
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+    except OSError:
+        pytest.skip("this machine has no IPv6")
+
+
 def test_correct_service_passes_its_default_cases(every_fault, address, recwarn):
     report = every_fault(build_command("billing_service.py", servers=address), broker_listen=address, **SERVICE_OPTIONS)
 
@@ -43,11 +51,25 @@ def test_service_that_commits_first_loses_a_record(address):
     assert [(result.shown, result.delivery.lost) for result in report.results] == [("lost 3/3", 1)], report
 
 
+@pytest.mark.usefixtures("ipv6")
+def test_port_that_another_server_has_on_the_ipv6_loopback_address_is_rejected():
+    port = reserve_port()
+    with socket.create_server(("::1", port), family=socket.AF_INET6):
+        process = run_every_fault(*SERVICE_FLAGS, "--broker-listen", f"127.0.0.1:{port}", "--", "true")
+
+    assert f"can't listen on [::1]:{port}" in process.stderr
+    assert process.returncode == 2
+
+
+def test_missing_program_is_named(address):
+    process = run_every_fault(*SERVICE_FLAGS, "--broker-listen", address, "--", "./missing")
+
+    assert "./missing: No such file" in process.stderr
+    assert process.returncode == 2
+
+
+@pytest.mark.usefixtures("ipv6")
 def test_client_of_the_ipv6_loopback_address_reaches_the_brokers(address):
-    try:
-        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
-    except OSError:
-        pytest.skip("this machine has no IPv6")
     command = build_command("billing_service.py", servers=address.replace("127.0.0.1", "[::1]"))
 
     report = every_fault(command, broker_listen=address, faults=RETRIED_WRITE, **SERVICE_OPTIONS)

@@ -71,3 +71,9 @@ def test_heartbeats_neither_prevent_the_stop_nor_are_judged():
     assert (report.coverage.judged_topics, report.record_count) == (["invoices"], 20)
     assert list_verdicts(report) == {"drop=after@Fetch#1": "ok"}, report
     assert "topic heartbeats" in find_warning(report, "goes on writing")
+
+
+def test_restart_does_not_excuse_a_service_that_skips_its_last_record():
+    report = every_fault([*BILLING, "--skip"], faults="rejected-write@Produce#20", **SERVICE_OPTIONS)
+
+    assert [(result.shown, result.delivery.stalled) for result in report.results] == [("lost 3/3", False)], report

@@ -19,6 +19,7 @@ parser.add_argument("--route", action="append", default=["orders=invoices"], met
 parser.add_argument("--commit", choices=["first", "last", "never"], default="last")
 parser.add_argument("--random-group", action="store_true")
 parser.add_argument("--stall", action="store_true", help="stay alive after a failed write, and do nothing")
+parser.add_argument("--skip", action="store_true", help="go on after a failed write, without its commit")
 parser.add_argument("--traces", action="store_true", help="write a random id for each order")
 parser.add_argument("--heartbeats", action="store_true", help="write records without any input")
 parser.add_argument("--exit-code", type=int, default=0, help="after SIGTERM")
@@ -42,6 +43,8 @@ for record in read_until_stopped(consumer, *targets):
     if options.commit == "first":
         consumer.commit(record, asynchronous=False)
     if error := send(producer, targets[record.topic()], b"invoice for " + record.value(), record.key()):
+        if options.skip:
+            continue
         if options.stall:
             stopping.wait()
         sys.exit(str(error))
