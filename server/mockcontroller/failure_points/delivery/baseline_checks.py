@@ -15,6 +15,8 @@ from mockcontroller.failure_points.delivery.output import OutputDifference, form
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.baseline import Baseline
 
+_SHARE_GROUP_ADVICE = "let --setup give its group the group config share.auto.offset.reset=earliest"
+
 
 def check_run(ledger: Ledger) -> None:
     """Check that a run without faults has succeeded."""
@@ -25,6 +27,8 @@ def check_run(ledger: Ledger) -> None:
         preface += f"{explain_missing_connection()}; "
     if ledger.stop is not None and ledger.stop.reason is StopReason.STALLED:
         problem = f"{preface}without any fault the service does not finish: {ledger.stop.unfinished}"
+        if "ShareFetch" in ledger.apis and not ledger.fetched_inputs:
+            problem += f"; {_SHARE_GROUP_ADVICE}"
         raise BaselineFailedError("\n".join([problem, *last_lines(ledger.result.output)]))
     if ledger.result.exit is None:
         preface += "add --service if it runs until it is stopped; otherwise the command must end by itself, but "
@@ -90,7 +94,7 @@ def _explain_missing_output(baseline: Baseline, sources: list[str]) -> str:
     if ledger.fetched_inputs:
         advice.append("it has fetched the input, but may need other records from --input, or write to another cluster")
     elif "ShareFetch" in baseline.apis:
-        advice.append("let --setup give {group} the group config share.auto.offset.reset=earliest")
+        advice.append(_SHARE_GROUP_ADVICE)
     elif baseline.reads_input:
         advice.append("the input is there before it starts, so it needs auto.offset.reset=earliest")
     return "; ".join([f"without any fault {problem}", *advice])
