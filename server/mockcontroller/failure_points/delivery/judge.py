@@ -64,7 +64,7 @@ def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
         if ledger.stop.reason is StopReason.STALLED:
             return True
         # Without complete offsets, a service may keep a position of its own, at which it resumes.
-        is_undecided = ledger.stop.reason is not StopReason.COMMITTED
+        is_undecided = not ledger.has_committed_all
     elif exit_code == 0 and baseline.settings.service:
         # A JVM exits with 0 once an error has ended its last thread.
         is_undecided = ledger.has_unread_records or not ledger.inputs
@@ -83,12 +83,7 @@ def may_skip_records(ledger: Ledger) -> bool:
 
 
 def has_skipped_records(ledger: Ledger, baseline: Baseline) -> bool:
-    """Whether a service that got further input has committed all of it, and still lacks records.
-
-    That input adds or changes records, so no other difference of this run means anything.
-    """
-    if ledger.stop is None or ledger.stop.reason is not StopReason.COMMITTED:
-        return False
+    """Whether a run with further input lacks records. Changed ones may result from the time of that input."""
     difference = compare_with_baseline(Account(ledger), baseline).difference
     return difference.lost.total() > difference.unexpected.total()
 

@@ -241,6 +241,11 @@ class Ledger:
         return self.attempts[-1].stop
 
     @property
+    def has_committed_all(self) -> bool:
+        """Whether a service was stopped because its offsets left nothing unread."""
+        return self.stop is not None and self.stop.reason is StopReason.COMMITTED
+
+    @property
     def has_stalled(self) -> bool:
         """Whether a service stayed alive without finishing, and so ran once more."""
         return self.before_rerun is not None and self.before_rerun.stop is not None

@@ -28,7 +28,7 @@ class RunContext:
     output_command: OutputCommand | None
     case: Case
     has_further_input: bool = False
-    """Whether a service gets further input at its first stall, instead of being stopped."""
+    """Whether a service gets further input when it would first be stopped."""
     attempts: list[Attempt] = field(default_factory=list)
     """Those that have ended."""
     awaits_input: bool = False

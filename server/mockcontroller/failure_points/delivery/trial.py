@@ -83,6 +83,8 @@ class Trial:
         self._baseline = baseline
         self._settings = baseline.settings
         self._summary = Summary(baseline)
+        self._longer_reference: Ledger | None = None
+        """A run without faults that has got further input."""
 
     @classmethod
     async def begin(cls, runner: ApplicationRunner, settings: Settings) -> Trial:
@@ -142,20 +144,26 @@ class Trial:
             ledger = await self._runner.run(case, hold, partial(needs_rerun, case, baseline=self._baseline))
             results.append(self._judge(case, ledger))
             if results[-1].right and may_skip_records(ledger):
-                results += await self._run_with_further_input(case)
+                results += await self._run_with_further_input(case, hold)
             hold = _choose_next_hold(case, hold, ledger) if results[-1].right else None
         return combine_runs(results)
 
-    async def _run_with_further_input(self, case: Case) -> list[Result]:
+    async def _run_with_further_input(self, case: Case, hold: Hold) -> list[Result]:
         """Return a wrong result if the service loses records when input goes on, as it does in production."""
-        ledger = await self._runner.run(case, has_further_input=True)
-        if not has_skipped_records(ledger, self._baseline):
+        ledger = await self._runner.run(case, hold, has_further_input=True)
+        if not ledger.has_committed_all:
             return []
+        # That input changes the output, so the reference must get it too.
+        self._longer_reference = self._longer_reference or await self._runner.run(has_further_input=True)
+        reference = Baseline(self._longer_reference, self._longer_reference, self._settings)
+        if not has_skipped_records(ledger, reference):
+            return []
+        result, remarks = judge_run(case, ledger, reference)
         remark = Remark(
             "without a restart, it got a copy of each partition's first record, and committed past the loss"
         )
-        self._summary.add_run(case, ledger, [remark])
-        return [self._judge(case, ledger)]
+        self._summary.add_run(case, ledger, [*remarks, remark])
+        return [result]
 
     def _judge(self, case: Case, ledger: Ledger) -> Result:
         verdict = judge_run(case, ledger, self._baseline)

@@ -115,9 +115,9 @@ def test_report_says_if_the_last_request_varies():
 @pytest.mark.parametrize(
     ("records", "reason", "shown", "tries"),
     [
-        ("aa", StopReason.COMMITTED, "lost 3/3", 3),
-        ("aabc", StopReason.COMMITTED, "ok", 1),
-        ("xbc", StopReason.COMMITTED, "ok", 1),
+        ("abc", StopReason.COMMITTED, "lost 3/3", 3),
+        ("aabcb", StopReason.COMMITTED, "ok", 1),
+        ("axbc", StopReason.COMMITTED, "ok", 1),
         ("a", StopReason.STALLED, "ok", 1),
     ],
 )
@@ -125,7 +125,10 @@ def test_stalled_service_that_still_polls_is_also_tried_with_further_input(recor
     stalled = build_attempt(exit_code=None)._replace(stop=ServiceStop(StopReason.STALLED, may_go_on=True))
     restarted = replace(COMPLETE, before_rerun=build_run("a", stalled), faults=FaultLog(has_fatal_error=True))
     continued = build_run(records, build_attempt("Produce")._replace(stop=ServiceStop(reason)))
+    ledgers = [restarted, continued] * tries
+    if reason is StopReason.COMMITTED:
+        ledgers.insert(2, build_run("abca"))
 
-    report, _ = run_trial("rejected-write@Produce#1", *[restarted, continued] * tries, service=True, exactly_once=True)
+    report, _ = run_trial("rejected-write@Produce#1", *ledgers, service=True, exactly_once=True)
 
     assert report.results[0].shown == shown

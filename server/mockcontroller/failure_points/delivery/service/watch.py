@@ -45,6 +45,7 @@ class ServiceWatch:
         self._backlog = BacklogReader(run.client, run.traffic)
         self._clock = ActivityClock(trio.current_time())
         self._endless_topics = set(map(run.workspace.expand, pace.endless_topics))
+        self._is_baseline = not run.case and not run.has_further_input
         self._line_count = 0
         self._lines_time = 0.0
         self._busy_request_count = 0
@@ -111,10 +112,10 @@ class ServiceWatch:
             await self._read_lines()
             status = await self._read_status()
         self._history.append((trio.current_time(), status))
-        if status.is_fetched and not self._run.case:
+        if status.is_fetched and self._is_baseline:
             self._find_endless_topics()
         reason = self._pace.choose_stop(status)
-        if reason is StopReason.STALLED and self._run.has_further_input:
+        if reason is not None and self._run.has_further_input:
             await self._write_further_input()
         elif reason is not None and not self._process.is_terminating:
             self._stop = self._conclude(reason, status)
@@ -181,7 +182,7 @@ class ServiceWatch:
         if reason is StopReason.STALLED:
             is_polling = trio.current_time() - self._clock.get_last_change([_POLLS]) < RETRY_WAIT_S
             return ServiceStop(reason, pace.describe_unfinished(status), may_go_on=status.is_fetched and is_polling)
-        if not self._run.case:
+        if self._is_baseline:
             pace.learn_end(status)
         gaps = self._clock.list_gaps(self._sources)
         pauses = [0.0]
@@ -192,7 +193,7 @@ class ServiceWatch:
                 pauses.append(end - start)
             elif statuses:
                 commit_wait_s += end - start
-        if not self._run.case:
+        if self._is_baseline:
             longest_idle_s = max((end - start for start, end in gaps), default=0.0)
             pace.learn_times(longest_pause_s=max(pauses), longest_idle_s=longest_idle_s)
             pace.endless_topics.update(map(self._run.workspace.restore, self._endless_topics))
