@@ -39,6 +39,8 @@ class ClientProcess:
     def __init__(self, timeout: float = math.inf) -> None:
         self.scope = trio.CancelScope(relative_deadline=timeout)
         self.is_terminating = False
+        self.has_late_descendants = False
+        """Whether descendants still ran long after SIGTERM, which the process may not have passed on."""
         self._running_scope = trio.CancelScope()
         self._process: trio.Process | None = None
         self._stdout: IO[bytes] | None = None
@@ -103,8 +105,10 @@ class ClientProcess:
         """
         has_forwarded = False
         while process.returncode is None or has_descendants(process):
-            is_due = process.returncode == -signal.SIGTERM or self.scope.relative_deadline <= _LAST_GRACE_S
+            has_died = process.returncode == -signal.SIGTERM
+            is_due = has_died or self.scope.relative_deadline <= _LAST_GRACE_S
             if is_due and not has_forwarded:
+                self.has_late_descendants = not has_died and has_descendants(process)
                 terminate_descendants(process)
                 has_forwarded = True
             await trio.sleep(_DESCENDANT_POLL_S)

@@ -53,12 +53,12 @@ def terminate_descendants(leader: trio.Process) -> None:
 
 
 def has_descendants(leader: trio.Process) -> bool:
-    """Whether a leader that has exited has left running processes."""
+    """Whether other processes of its session run. Outside Linux, a running leader counts too."""
     if sys.platform != "linux" and hasattr(os, "killpg"):
         with suppress(ProcessLookupError, PermissionError):
             os.killpg(leader.pid, 0)
             return True
-    return any(map(_is_running, _list_session(leader.pid)))
+    return any(map(_is_running, _list_session(leader.pid) - {leader.pid}))
 
 
 def _is_running(pid: int) -> bool:

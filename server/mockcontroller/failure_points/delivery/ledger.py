@@ -134,6 +134,8 @@ class ServiceStop(NamedTuple):
     """Whether a stalled service has fetched all input and still polls, so that it may go on with further input."""
     was_killed: bool = False
     """Whether it did not exit in time after SIGTERM."""
+    has_late_descendants: bool = False
+    """Whether its descendants may not have got that signal in time."""
     busy_request_count: int | None = None
     """The number of its requests until it last read, wrote or committed anything."""
     quiet_s: float = 0.0

@@ -99,7 +99,6 @@ class Supervisor:
         if has_crashed:
             stop = None
         elif stop is not None:
-            stop = stop._replace(was_killed=result.exit is None)
             result = result._replace(exit=None if stop.reason in (StopReason.STALLED, StopReason.DEPLOYMENT) else 0)
         if has_crashed and self._watches_left:
             self._watches_left -= 1
@@ -128,9 +127,12 @@ class Supervisor:
                 nursery.cancel_scope.cancel()
         if run.is_aborted:
             return result._replace(exit=None), None
+        stop = None if watch is None else watch.finish()
         if faults.has_deployed:
-            return result, ServiceStop(StopReason.DEPLOYMENT)
-        return result, None if watch is None else watch.finish()
+            stop = ServiceStop(StopReason.DEPLOYMENT)
+        if stop is not None:
+            stop = stop._replace(was_killed=result.exit is None, has_late_descendants=process.has_late_descendants)
+        return result, stop
 
     async def _verify_death(self) -> None:
         """Raise `BaselineFailedError` if the application has survived its crash, which would hide any loss.

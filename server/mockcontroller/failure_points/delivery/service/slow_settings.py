@@ -19,9 +19,11 @@ def name_slow_settings(ledger: Ledger) -> Iterator[str]:
     stop = ledger.stop
     if stop is None:
         return
+    # Other warnings explain a signal that had no effect.
+    shutdown_s = 0.0 if stop.was_killed or stop.has_late_descendants else stop.shutdown_s
     phases = (
         (stop.commit_wait_s, f"waits to commit; a shorter commit interval ({_name_commit_setting(ledger)})"),
-        (stop.shutdown_s, "shuts down; a shorter poll timeout or fetch wait (such as fetch.max.wait.ms)"),
+        (shutdown_s, "shuts down; a shorter poll timeout or fetch wait (such as fetch.max.wait.ms)"),
         (stop.startup_s, "starts, before its first request; a faster start"),
     )
     for seconds, phrase in phases:
