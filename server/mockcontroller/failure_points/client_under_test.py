@@ -36,8 +36,14 @@ GROUP = "{group}"
 WORK_DIR = "{work_dir}"
 RUN_PLACEHOLDER = re.compile("|".join(map(re.escape, (INPUT_TOPIC, OUTPUT_TOPIC, GROUP))))
 _RUN_PLACEHOLDER_OR_DIRECTORY = re.compile(rf"{RUN_PLACEHOLDER.pattern}|(?<!\$){re.escape(WORK_DIR)}")
-# An assignment whose value is not the placeholder, or Python's `with ... as work_dir`
-_OWN_WORK_DIR = re.compile(r"\bwork_dir\s*=(?![^\n;]*\{work_dir\})|\bas work_dir\b")
+_OWN_WORK_DIR = re.compile(
+    r"""
+    (?: ^ | [\n;] ) \s* work_dir \s* [:=] (?! [^\n;]* \{work_dir\} )  # an assignment of another value
+    | \b (?: as | for ) \s work_dir \b
+    | \b def \s \w+ \( [^)]* \b work_dir \b
+    """,
+    re.VERBOSE,
+)
 
 _DISCONNECT_TIMEOUT_S = 1.0
 

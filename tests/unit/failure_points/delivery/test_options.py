@@ -150,6 +150,9 @@ def test_fault_at_which_an_exit_is_right_gets_a_restart_in_any_case(name, is_nam
     [
         ("{work_dir}/rows", True),
         ("--work_dir={work_dir}", True),
+        ("cd {work_dir}; app --work_dir=.", True),
+        ("for work_dir in 'ab': f'{work_dir}'", False),
+        ("def show(work_dir): f'{work_dir}'", False),
         ("${work_dir}/rows", False),
         ("work_dir = mkdtemp(); print(f'{work_dir}')", False),
     ],
