@@ -35,7 +35,7 @@ def test_fifteen_cases_include_the_one_that_finds_a_defect(defect):
     assert {defect.case, "sigterm@Produce#1"} <= names
 
 
-@pytest.mark.parametrize("apis", [("Produce", "OffsetCommit"), ("OffsetCommit",), ("Fetch",)])
+@pytest.mark.parametrize("apis", [("Produce", "OffsetCommit"), ("OffsetCommit",), ("Fetch",), ("ShareFetch",)])
 def test_all_adds_the_omitted_cases(apis):
     names, omitted_count = list_cases(*apis)
     all_names, _ = list_cases(*apis, faults="all")

@@ -83,6 +83,8 @@ _PRIORITIES = (
     (BROKER_ERRORS, "Fetch", _FIRST),
     (CRASH_AFTER, "ShareFetch", _MIDDLE),
     ("drop=after", "ShareFetch", _FIRST),
+    (SIGTERM, "ShareFetch", _MIDDLE),
+    (CRASH_BEFORE, "ShareAcknowledge", _MIDDLE),
 )
 """The default cases, each with the place of its request. The first ones that apply to a service are run.
 
@@ -117,6 +119,7 @@ def _list_faults(apis: set[str]) -> Iterator[str]:
             yield f"{REBALANCE}@OffsetCommit"
     else:
         yield f"{SIGTERM}@Fetch"
+        yield f"{SIGTERM}@ShareFetch"
 
 
 def _list_busy_requests(ledger: Ledger) -> list[ReceivedRequest]:
