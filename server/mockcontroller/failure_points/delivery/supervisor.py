@@ -109,7 +109,8 @@ class Supervisor:
         run.client.check_brokers()
         requests = self._list_requests()
         await end_sessions(run.client, requests)
-        return Attempt(result, has_crashed, requests, stop)
+        # An application that connects only while it is being ended has not connected in time.
+        return Attempt(result, has_crashed, [] if run.is_aborted else requests, stop)
 
     async def _run_process(
         self, run: RunContext, faults: CaseFaults, companion: Companion
