@@ -64,6 +64,10 @@ def check_baseline(baseline: Baseline) -> None:
     for source, difference in baseline.compare(baseline.second).items():
         if any(difference):
             raise BaselineFailedError(_explain_difference(baseline, source, difference))
+    if not baseline.record_count:
+        raise BaselineFailedError("--compare last: each key ends with a tombstone, so there is no value to judge")
+    if settings.service and baseline.outputs.is_printed and not baseline.first.ledger.inputs:
+        raise BaselineFailedError("the service has no input, so only its log would be judged; add --input-topic")
     if settings.ordered:
         check_order_is_comparable(*((first[topic], second[topic]) for topic in topics))
 

@@ -73,6 +73,7 @@ def test_number_is_read_from_text_or_from_the_bytes_of_a_serializer(value, patte
         ("a=1 a=2", "a=3", "record", "use --compare key"),
         ("=1 =2", "=2", "record", "use --compare key"),
         ("a=1 =2", "a=1 =2", "last", "has a null key"),
+        ("a=1 a=", "a=1 a=", "last", "no value to judge"),
         ("a=2", "a=4", "last", "value='4' instead of 2.*{work_dir}"),
     ],
 )

@@ -3,7 +3,7 @@
 import pytest
 
 from mockcontroller.failure_points.case_runs import BaselineFailedError
-from mockcontroller.failure_points.delivery.baseline_checks import check_run
+from mockcontroller.failure_points.delivery.baseline_checks import check_baseline, check_run
 from mockcontroller.failure_points.delivery.judge import judge_run, needs_rerun
 from mockcontroller.failure_points.delivery.ledger import FaultLog, Outputs, ServiceStop, StopReason
 from mockcontroller.failure_points.delivery.service.cases import select_service_cases
@@ -128,3 +128,8 @@ def test_each_judged_topic_gets_a_rejected_write_and_a_crash():
 
     expected = {f"{fault}@Produce#{nth}" for fault in ("rejected-write", "crash=before") for nth in (1, 2, 12)}
     assert expected <= set(map(format_case, cases))
+
+
+def test_service_without_input_does_not_pass_on_its_log():
+    with pytest.raises(BaselineFailedError, match="add --input-topic"):
+        check_baseline(build_baseline(build_run(["started"], prints=True), service=True))
