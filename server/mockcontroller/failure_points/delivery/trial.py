@@ -152,6 +152,8 @@ class Trial:
         """Return a wrong result if the service loses records when input goes on, as it does in production."""
         ledger = await self._runner.run(case, hold, has_further_input=True)
         if not ledger.has_committed_all:
+            gap = Remark("the service did not finish further input either, so a later commit was not checked")
+            self._summary.add_run(case, ledger, [gap])
             return []
         # That input changes the output, so the reference must get it too.
         self._longer_reference = self._longer_reference or await self._runner.run(has_further_input=True)

@@ -132,3 +132,4 @@ def test_stalled_service_that_still_polls_is_also_tried_with_further_input(recor
     report, _ = run_trial("rejected-write@Produce#1", *ledgers, service=True, exactly_once=True)
 
     assert report.results[0].shown == shown
+    assert any("later commit was not checked" in text for text in report.warnings) == (reason is StopReason.STALLED)
