@@ -85,3 +85,14 @@ def test_stop_without_offsets_is_reported():
 
     assert "fetch positions and a quiet time of 3 s" in warning
     assert not list(learn_pace().describe())
+
+
+def test_second_group_without_commits_gets_the_longer_quiet_time_and_a_warning():
+    one_of_two = COMMITTED._replace(group_count=2)
+
+    pace = learn_pace(one_of_two)
+
+    assert pace.choose_stop(build_status(2, one_of_two)) is None
+    assert pace.choose_stop(build_status(3, one_of_two._replace(finished_group_count=0))) is None
+    assert pace.choose_stop(build_status(3, one_of_two)) is StopReason.QUIET
+    assert "no group offsets show when the service has processed topic orders" in next(pace.describe())

@@ -36,6 +36,11 @@ class TopicBacklog(NamedTuple):
     has_partial_commit: bool = False
     """Whether a group has committed offsets that leave records unread."""
 
+    @property
+    def is_committed(self) -> bool:
+        """Whether it has a group, and the offsets of each leave nothing unread."""
+        return 0 < self.group_count == self.finished_group_count
+
 
 @dataclass
 class _Cursor:

@@ -73,6 +73,8 @@ class Pace:
         self.endless_topics: set[str] = set()
         """The topics that it goes on writing without input. Those writes do not delay its stop."""
         self.is_known = False
+        self._topics_without_offsets: list[str] = []
+        """The topics that have no group, or one that does not commit all their records."""
         self._output_count = math.inf
         self._longest_pause_s = 0.0
         self._longest_idle_s = 0.0
@@ -81,6 +83,9 @@ class Pace:
         """Take in the last status of a run without faults."""
         if not self.is_known:
             self.group_counts = {topic: backlog.finished_group_count for topic, backlog in status.backlog.items()}
+            self._topics_without_offsets = [
+                topic for topic, backlog in status.backlog.items() if not backlog.is_committed
+            ]
         self.is_known = True
         self._output_count = min(self._output_count, status.output_count)
 
@@ -135,7 +140,7 @@ class Pace:
 
     def describe(self) -> Iterator[str]:
         """Yield a sentence for each way in which the end of a run is less certain than usual."""
-        topics = [topic for topic, group_count in self.group_counts.items() if not group_count]
+        topics = self._topics_without_offsets
         if self.is_known and (topics or not self.group_counts):
             subject = format_names("topic", topics) if topics else "its input"
             yield (
@@ -158,6 +163,8 @@ class Pace:
         ]
 
     def _has_offsets(self, status: Status) -> bool:
+        if self._topics_without_offsets:
+            return False
         return bool(status.backlog) and all(self._count_groups(*item) for item in status.backlog.items())
 
     def _may_lack_offsets(self, status: Status) -> bool:
