@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from kafkaupgrade.text.wording import format_count
+from kafkaupgrade.text.wording import format_count, format_names
 from mockcontroller.failure_points.delivery.cases import AUTO_COMMIT_WAIT_S
 from mockcontroller.failure_points.delivery.last_values import find_obstacle, have_equal_last_values
 from mockcontroller.failure_points.delivery.ledger import count_texts
@@ -42,6 +42,7 @@ def list_baseline_warnings(baseline: Baseline) -> Iterator[str]:
         yield from _warn_of_output(account)
     if baseline.settings.service and baseline.outputs.is_printed:
         yield "only its printed lines were judged; if it writes a file or a database, judge that with --output-command"
+    yield from _warn_of_missing_input(account.ledger)
     yield from _warn_of_input(account.ledger, exactly_once=baseline.settings.exactly_once)
 
 
@@ -126,6 +127,19 @@ def _hardly_depends_on_input(account: Account) -> bool:
     searched = inputs[:_SEARCHED_INPUT_COUNT]
     visible_count = sum(lines.contains(entry.value) or lines.contains(entry.key) for entry in searched)
     return visible_count < _MIN_VISIBLE_SHARE * len(searched)
+
+
+def _warn_of_missing_input(ledger: Ledger) -> Iterator[str]:
+    read_topics = set(ledger.fetched).difference(ledger.input_topics, ledger.outputs.topics, ledger.other_topics)
+    empty_topics = {topic for topic in read_topics & ledger.logs.keys() if not ledger.logs[topic].entries}
+    # A topic that it has written and then deleted is missing too.
+    missing_topics = set(ledger.missing_topics).difference(ledger.other_topics)
+    topics = sorted(topic for topic in empty_topics | missing_topics if not is_state_topic(topic))
+    if topics:
+        yield (
+            f"the application asks for the empty or missing {format_names('topic', topics)}, so no case shows what it "
+            "does with records from there; --input-topic gives a topic records"
+        )
 
 
 def _warn_of_input(ledger: Ledger, *, exactly_once: bool) -> Iterator[str]:

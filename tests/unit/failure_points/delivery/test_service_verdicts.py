@@ -4,6 +4,7 @@ import pytest
 
 from mockcontroller.failure_points.case_runs import BaselineFailedError
 from mockcontroller.failure_points.delivery.baseline_checks import check_baseline, check_run
+from mockcontroller.failure_points.delivery.baseline_warnings import list_baseline_warnings
 from mockcontroller.failure_points.delivery.judge import judge_run, needs_rerun
 from mockcontroller.failure_points.delivery.ledger import FaultLog, Outputs, ServiceStop, StopReason
 from mockcontroller.failure_points.delivery.service.cases import select_service_cases
@@ -12,7 +13,7 @@ from mockcontroller.failure_points.points import format_case
 from mockcontroller.node.plan import Plan
 from tests.clients.relay_defects import DEFECTS
 
-from .runs import RELAY, build_attempt, build_baseline, build_case, build_run, build_write
+from .runs import RELAY, build_attempt, build_baseline, build_case, build_log, build_run, build_write
 
 PLAN = Plan.of({"real_brokers": 2, "proxy_brokers": True})
 DROP = build_case("drop=before@Produce#1")
@@ -133,3 +134,14 @@ def test_each_judged_topic_gets_a_rejected_write_and_a_crash():
 def test_service_without_input_does_not_pass_on_its_log():
     with pytest.raises(BaselineFailedError, match="add --input-topic"):
         check_baseline(build_baseline(build_run(["started"], prints=True), service=True))
+
+
+def test_pass_names_the_topics_that_gave_no_input():
+    run = build_run("abc", DONE, inputs="abc", missing_topics=["returns"])
+    for topic in ("refunds", "app-counts-changelog"):
+        run.fetched[topic] = []
+        run.logs[topic] = build_log("")
+
+    (warning,) = list_baseline_warnings(build_baseline(run, service=True))
+
+    assert "empty or missing topics refunds, returns" in warning
