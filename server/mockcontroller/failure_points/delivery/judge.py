@@ -82,12 +82,6 @@ def may_skip_records(ledger: Ledger) -> bool:
     return stop is not None and stop.may_go_on
 
 
-def has_skipped_records(ledger: Ledger, baseline: Baseline) -> bool:
-    """Whether a run with further input lacks records. Changed ones may result from the time of that input."""
-    difference = compare_with_baseline(Account(ledger), baseline).difference
-    return difference.lost.total() > difference.unexpected.total()
-
-
 def _has_ended_early(ledger: Ledger, baseline: Baseline) -> bool:
     reference = baseline.first.ledger
     keeps_group = any(group in baseline.second.ledger.groups for group in reference.groups)

@@ -14,6 +14,7 @@ from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.failure_points.case_runs import Progress, combine_runs, count_progress, needs_run
 from mockcontroller.failure_points.client_under_test import ClientUnderTest, Command
 from mockcontroller.failure_points.commands import has_fixed_address
+from mockcontroller.failure_points.delivery.acknowledgements import Account
 from mockcontroller.failure_points.delivery.application import Application
 from mockcontroller.failure_points.delivery.baseline import Baseline
 from mockcontroller.failure_points.delivery.baseline_checks import check_baseline, check_run
@@ -25,7 +26,8 @@ from mockcontroller.failure_points.delivery.cases import (
     select_cases,
 )
 from mockcontroller.failure_points.delivery.cluster_options import add_defaults, bind_both_loopbacks
-from mockcontroller.failure_points.delivery.judge import has_skipped_records, judge_run, may_skip_records, needs_rerun
+from mockcontroller.failure_points.delivery.findings import compare_with_baseline
+from mockcontroller.failure_points.delivery.judge import judge_run, may_skip_records, needs_rerun
 from mockcontroller.failure_points.delivery.ledger import Ledger
 from mockcontroller.failure_points.delivery.output_command import OutputCommandError
 from mockcontroller.failure_points.delivery.remarks import Remark
@@ -83,7 +85,7 @@ class Trial:
         self._baseline = baseline
         self._settings = baseline.settings
         self._summary = Summary(baseline)
-        self._longer_reference: Ledger | None = None
+        self._longer_reference: Baseline | None = None
         """A run without faults that has got further input."""
 
     @classmethod
@@ -152,13 +154,18 @@ class Trial:
         """Return a wrong result if the service loses records when input goes on, as it does in production."""
         ledger = await self._runner.run(case, hold, has_further_input=True)
         if not ledger.has_committed_all:
-            gap = Remark("the service did not finish further input either, so a later commit was not checked")
-            self._summary.add_run(case, ledger, [gap])
+            self._report_unchecked_commit(case, ledger, "the service did not finish further input either")
             return []
-        # That input changes the output, so the reference must get it too.
-        self._longer_reference = self._longer_reference or await self._runner.run(has_further_input=True)
-        reference = Baseline(self._longer_reference, self._longer_reference, self._settings)
-        if not has_skipped_records(ledger, reference):
+        reference = await self._run_longer_reference()
+        if reference is None:
+            self._report_unchecked_commit(case, ledger, "the service did not finish further input without faults")
+            return []
+        difference = compare_with_baseline(Account(ledger), reference).difference
+        if not difference.lost:
+            return []
+        if difference.lost.total() <= difference.unexpected.total():
+            # Changed records may result from the time of that input.
+            self._report_unchecked_commit(case, ledger, "further input gave other records than without faults")
             return []
         result, remarks = judge_run(case, ledger, reference)
         remark = Remark(
@@ -166,6 +173,17 @@ class Trial:
         )
         self._summary.add_run(case, ledger, [*remarks, remark])
         return [result]
+
+    async def _run_longer_reference(self) -> Baseline | None:
+        """Return a reference that has got the further input too, or ``None`` if its run has failed."""
+        if self._longer_reference is None:
+            ledger = await self._runner.run(has_further_input=True)
+            if ledger.has_committed_all:
+                self._longer_reference = Baseline(ledger, ledger, self._settings)
+        return self._longer_reference
+
+    def _report_unchecked_commit(self, case: Case, ledger: Ledger, reason: str) -> None:
+        self._summary.add_run(case, ledger, [Remark(f"{reason}, so a later commit was not checked")])
 
     def _judge(self, case: Case, ledger: Ledger) -> Result:
         verdict = judge_run(case, ledger, self._baseline)

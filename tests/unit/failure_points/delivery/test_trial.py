@@ -112,24 +112,28 @@ def test_report_says_if_the_last_request_varies():
     assert report.coverage.not_tried[:3] == ["move", "broker-crash", "Produce after #1, which only some runs send"]
 
 
+def build_stopped_run(records, reason=StopReason.COMMITTED):
+    return build_run(records, build_attempt("Produce")._replace(stop=ServiceStop(reason)))
+
+
 @pytest.mark.parametrize(
-    ("records", "reason", "shown", "tries"),
+    ("continued", "reference", "shown", "is_checked"),
     [
-        ("abc", StopReason.COMMITTED, "lost 3/3", 3),
-        ("aabcb", StopReason.COMMITTED, "ok", 1),
-        ("axbc", StopReason.COMMITTED, "ok", 1),
-        ("a", StopReason.STALLED, "ok", 1),
+        (build_stopped_run("abc"), build_stopped_run("abca"), "lost 3/3", True),
+        (build_stopped_run("aabcb"), build_stopped_run("abca"), "ok", True),
+        (build_stopped_run("axbc"), build_stopped_run("abca"), "ok", False),
+        (build_stopped_run("a"), build_stopped_run("a", StopReason.STALLED), "ok", False),
+        (build_stopped_run("a", StopReason.STALLED), None, "ok", False),
     ],
 )
-def test_stalled_service_that_still_polls_is_also_tried_with_further_input(records, reason, shown, tries):
+def test_stalled_service_that_still_polls_is_also_tried_with_further_input(continued, reference, shown, is_checked):
     stalled = build_attempt(exit_code=None)._replace(stop=ServiceStop(StopReason.STALLED, may_go_on=True))
     restarted = replace(COMPLETE, before_rerun=build_run("a", stalled), faults=FaultLog(has_fatal_error=True))
-    continued = build_run(records, build_attempt("Produce")._replace(stop=ServiceStop(reason)))
-    ledgers = [restarted, continued] * tries
-    if reason is StopReason.COMMITTED:
-        ledgers.insert(2, build_run("abca"))
+    ledgers = [restarted, continued] * (1 if shown == "ok" else 3)
+    if reference is not None:
+        ledgers.insert(2, reference)
 
     report, _ = run_trial("rejected-write@Produce#1", *ledgers, service=True, exactly_once=True)
 
     assert report.results[0].shown == shown
-    assert any("later commit was not checked" in text for text in report.warnings) == (reason is StopReason.STALLED)
+    assert any("later commit was not checked" in text for text in report.warnings) != is_checked
