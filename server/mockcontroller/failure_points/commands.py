@@ -1,7 +1,7 @@
 """Builds the commands that ``every-fault`` is given: the client, the setup and the output command.
 
 A command needs a placeholder for the cluster's address, or it would run against some other cluster. The exceptions
-are defined here. All functions raise `OptionError`.
+are defined here. An invalid command raises `OptionError`.
 """
 
 from __future__ import annotations

@@ -162,10 +162,9 @@ def _build_client(name: str, value: object, build_command: Callable[[list[str]],
 
 def add_broker_listener(options: Mapping[str, Any], commands: Sequence[Command]) -> dict[str, Any]:
     """Return the options with a broker listener on any port, if a command needs one and they have none."""
-    relies_on_address = has_fixed_address(with_scenario(options)) and not all(
-        command.wants_broker for command in commands
-    )
-    if any(command.wants_broker for command in commands) and not relies_on_address:
+    has_placeholder = [command.wants_broker for command in commands]
+    relies_on_address = has_fixed_address(with_scenario(options)) and not all(has_placeholder)
+    if any(has_placeholder) and not relies_on_address:
         return {"broker_listen": "127.0.0.1:0", **options}
     return dict(options)
 

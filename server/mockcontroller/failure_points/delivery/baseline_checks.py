@@ -21,10 +21,10 @@ _SHARE_GROUP_ADVICE = "let --setup give its group the group config share.auto.of
 def check_run(ledger: Ledger) -> None:
     """Check that a run without faults has succeeded."""
     if not ledger.requests and ledger.result.exit in (0, None):
-        raise BaselineFailedError(explain_missing_connection(ledger.result.output))
+        raise BaselineFailedError(_explain_missing_connection(ledger.result.output))
     preface = "".join(f"{advice}; " for advice in _advise_on_missing_topics(ledger))
     if not ledger.requests:
-        preface += f"{explain_missing_connection()}; "
+        preface += f"{_explain_missing_connection()}; "
     if ledger.stop is not None and ledger.stop.reason is StopReason.STALLED:
         problem = f"{preface}without any fault the service does not finish: {ledger.stop.unfinished}"
         if "ShareFetch" in ledger.apis and not ledger.fetched_inputs:
@@ -35,7 +35,7 @@ def check_run(ledger: Ledger) -> None:
     check_success(ledger.result, f"{preface}without any fault it")
 
 
-def explain_missing_connection(output: str = "") -> str:
+def _explain_missing_connection(output: str = "") -> str:
     """Return the error for an application that has not connected, with the end of its ``output``."""
     problem = (
         "it sent no request to the brokers in time, so it may have used another cluster; check that it connects to "

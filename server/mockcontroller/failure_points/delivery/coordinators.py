@@ -1,4 +1,4 @@
-"""Prepares the coordinators for an attempt, and ends the sessions and transactions that it leaves.
+"""Prepares the coordinators for an attempt, and removes the sessions, transactions and groups that it leaves.
 
 Kafka would end a session after 45 seconds by default, and a transaction after 60. Ending them only saves that wait.
 """
@@ -63,7 +63,7 @@ async def prepare_coordinators(client: DirectClient) -> None:
 async def end_sessions(client: DirectClient, requests: Sequence[ReceivedRequest]) -> None:
     """Remove the group members, and abort the open transactions, of the ended process that sent these requests."""
     await remove_members(client, requests)
-    for transactional_id in collect_ids(requests, {"InitProducerId"}, "transactional_id"):
+    for transactional_id in _collect_ids(requests, {"InitProducerId"}, "transactional_id"):
         await _abort_transaction(client, transactional_id)
 
 
@@ -76,7 +76,7 @@ async def remove_members(client: DirectClient, requests: Sequence[ReceivedReques
             heartbeats[body.group_id, body.member_id] = body
 
     was_member = False
-    for group in collect_ids(requests, {"JoinGroup"}, "group_id"):
+    for group in _collect_ids(requests, {"JoinGroup"}, "group_id"):
         was_member |= await _remove_classic_members(client, group, requests)
     for heartbeat in heartbeats.values():
         was_member |= await _leave_by_heartbeat(client, heartbeat)
@@ -104,7 +104,7 @@ async def _delete_group(client: DirectClient, group: str) -> None:
     raise TimeoutError(f"group {group} still has a member after {TIMEOUT_S:g} s; does another instance run?")
 
 
-def collect_ids(requests: Sequence[ReceivedRequest], apis: Collection[str], field: str) -> set[str]:
+def _collect_ids(requests: Sequence[ReceivedRequest], apis: Collection[str], field: str) -> set[str]:
     """Return the values of a field in the requests of these APIs."""
     return set(filter(None, (getattr(request.body, field) for request in requests if request.api in apis)))
 

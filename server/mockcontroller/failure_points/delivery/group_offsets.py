@@ -2,24 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection
 from typing import TYPE_CHECKING
 
 from kafkaproto.messages import OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest, OffsetFetchResponse
 from kafkaproto.messages.offset_commit_request import OffsetCommitRequestPartition, OffsetCommitRequestTopic
 from kafkaproto.messages.offset_fetch_request import OffsetFetchRequestGroup
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.failure_points.delivery.coordinators import collect_ids
 
 if TYPE_CHECKING:
-    from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.failure_points.delivery.direct_client import DirectClient
     from mockcontroller.failure_points.delivery.ledger import Partition
-
-
-def collect_committing_groups(requests: Sequence[ReceivedRequest]) -> set[str]:
-    """Return the groups for which these requests commit offsets."""
-    return collect_ids(requests, {"OffsetCommit", "TxnOffsetCommit"}, "group_id")
 
 
 async def read_committed_offsets(

@@ -10,7 +10,7 @@ import trio
 
 from kafkaproto.constants import COORDINATOR_TOPICS
 from kafkaproto.records import BatchError, iter_batches
-from mockcontroller.failure_points.delivery.group_offsets import collect_committing_groups, read_committed_offsets
+from mockcontroller.failure_points.delivery.group_offsets import read_committed_offsets
 from mockcontroller.failure_points.delivery.ledger import (
     NO_OFFSET,
     Entry,
@@ -60,7 +60,7 @@ class LedgerBuilder:
         if 0 in collect_acks(requests):
             await self._topics.wait_until_quiet(self._client.find_topics(written_names), _UNACKNOWLEDGED_QUIET_S)
         logs = await self._read_logs(written_names)
-        groups = collect_committing_groups(requests)
+        groups = set[str]().union(*self._traffic.positions.committing_groups.values())
         offsets = await read_committed_offsets(self._client, groups)
         writes = [self._decode_write(batch) for batch in self._traffic.sent]
         rename = self._reader.restore_placeholders

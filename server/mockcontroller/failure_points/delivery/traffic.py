@@ -185,8 +185,9 @@ class Traffic:
         batch.topic_id = self._get_topics().id_of(batch.topic)
         batch.base_offset = base_offset
         batch.state = WriteState.ACKNOWLEDGED
-        self._acknowledged_count += _count_records(batch.data)
-        self.written_counts[batch.topic] += _count_records(batch.data)
+        record_count = _count_records(batch.data)
+        self._acknowledged_count += record_count
+        self.written_counts[batch.topic] += record_count
         self.activity.writes[batch.topic] += 1
         self.activity.unacknowledged_count -= 1
         for header in _iter_headers(batch.data):

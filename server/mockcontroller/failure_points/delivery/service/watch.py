@@ -23,6 +23,7 @@ _LINES_INTERVAL_S = 1.0
 _ENDLESS_S = 20.0
 """A topic is endless if it is still written this long after all other activity has ended."""
 _ENDLESS_WRITES = 4
+"""In how many different seconds an endless topic must have been written."""
 
 # The sources of the clock are the written topics and these. No topic has a space in its name.
 _CONNECTION = "first request"
