@@ -248,6 +248,11 @@ class Ledger:
         return self.stop is not None and self.stop.reason is StopReason.COMMITTED
 
     @property
+    def has_caught_up(self) -> bool:
+        """Whether a service was stopped because it had read and committed as much as it does without faults."""
+        return self.stop is not None and self.stop.reason in (StopReason.COMMITTED, StopReason.QUIET)
+
+    @property
     def has_stalled(self) -> bool:
         """Whether a service stayed alive without finishing, and so ran once more."""
         return self.before_rerun is not None and self.before_rerun.stop is not None

@@ -152,8 +152,8 @@ class Trial:
 
     async def _run_with_further_input(self, case: Case, hold: Hold) -> list[Result]:
         """Return a wrong result if the service loses records when input goes on, as it does in production."""
-        ledger = await self._runner.run(case, hold, has_further_input=True)
-        if not ledger.has_committed_all:
+        ledger = await self._runner.run(case, hold, _may_resume, has_further_input=True)
+        if not ledger.has_caught_up:
             self._report_unchecked_commit(case, ledger, "the service did not finish further input either")
             return []
         reference = await self._run_longer_reference()
@@ -178,7 +178,7 @@ class Trial:
         """Return a reference that has got the further input too, or ``None`` if its run has failed."""
         if self._longer_reference is None:
             ledger = await self._runner.run(has_further_input=True)
-            if ledger.has_committed_all:
+            if ledger.has_caught_up:
                 self._longer_reference = Baseline(ledger, ledger, self._settings)
         return self._longer_reference
 
@@ -195,6 +195,11 @@ async def _run_without_faults(runner: ApplicationRunner) -> Ledger:
     ledger = await runner.run()
     check_run(ledger)
     return ledger
+
+
+def _may_resume(ledger: Ledger) -> bool:
+    """Whether a service that is done has a reader without offsets, which a restart would give its records again."""
+    return ledger.has_caught_up and not ledger.has_committed_all
 
 
 def _choose_next_hold(case: Case, hold: Hold, ledger: Ledger) -> Hold | None:

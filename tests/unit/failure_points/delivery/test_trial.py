@@ -120,6 +120,7 @@ def build_stopped_run(records, reason=StopReason.COMMITTED):
     ("continued", "reference", "shown", "is_checked"),
     [
         (build_stopped_run("abc"), build_stopped_run("abca"), "lost 3/3", True),
+        (build_stopped_run("abc", StopReason.QUIET), build_stopped_run("abca", StopReason.QUIET), "lost 3/3", True),
         (build_stopped_run("aabcb"), build_stopped_run("abca"), "ok", True),
         (build_stopped_run("axbc"), build_stopped_run("abca"), "ok", False),
         (build_stopped_run("a"), build_stopped_run("a", StopReason.STALLED), "ok", False),
