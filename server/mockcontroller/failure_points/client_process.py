@@ -18,8 +18,8 @@ from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, has_descendant
 OUTPUT_BYTES = 20_000
 """How much of the end of a client's output is kept."""
 _DESCENDANT_POLL_S = 0.05
-_LAST_GRACE_S = 5.0
-"""This long before they are killed, descendants get SIGTERM in any case."""
+_LAST_GRACE_S = 3.0
+"""This long before they are killed, descendants get SIGTERM in any case. A held write is released before that."""
 
 
 class ClientResult(NamedTuple):

@@ -138,7 +138,7 @@ def _warn_of_missing_input(ledger: Ledger) -> Iterator[str]:
     if topics:
         yield (
             f"the application asks for the empty or missing {format_names('topic', topics)}, so no case shows what it "
-            "does with records from there; --input-topic gives a topic records"
+            "does with records from there; add --input-topic for any that it reads"
         )
 
 

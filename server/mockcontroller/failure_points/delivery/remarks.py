@@ -55,7 +55,7 @@ def _list_service_remarks(case: Case, ledger: Ledger) -> Iterator[Remark]:
         yield Remark("the service did not exit in time after SIGTERM, and was killed")
     if any(attempt.stop is not None and attempt.stop.has_late_descendants for attempt in ledger.attempts):
         text = "processes of the command still ran long after SIGTERM, so their shutdown was not checked"
-        yield Remark(text, "let a script pass the signal on, or start the service with exec")
+        yield Remark(text, "either they shut down slowly, or a script must pass the signal on or use exec")
     for point in (injection.point for injection in case if injection.point.api == "Produce"):
         topics = {write.topic for write in ledger.writes if write.nth == point.nth}
         if topics and topics <= set(ledger.endless_topics):
