@@ -38,7 +38,7 @@ RUN_PLACEHOLDER = re.compile("|".join(map(re.escape, (INPUT_TOPIC, OUTPUT_TOPIC,
 _RUN_PLACEHOLDER_OR_DIRECTORY = re.compile(rf"{RUN_PLACEHOLDER.pattern}|(?<!\$){re.escape(WORK_DIR)}")
 _OWN_WORK_DIR = re.compile(
     r"""
-    (?: ^ | [\n;] ) \s* work_dir \s* [:=] (?! [^\n;]* \{work_dir\} )  # an assignment of another value
+    (?<! [-\w.] ) work_dir \s* [:=] (?! [^\n;]* \{work_dir\} )  # an assignment of another value
     | \b (?: as | for ) \s work_dir \b
     | \b def \s \w+ \( [^)]* \b work_dir \b
     """,

@@ -2,10 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.client_under_test import INPUT_TOPIC, OUTPUT_TOPIC, Command
+from mockcontroller.failure_points.client_under_test import (
+    INPUT_TOPIC,
+    OUTPUT_TOPIC,
+    WORK_DIR,
+    Command,
+    select_run_placeholders,
+)
 from mockcontroller.failure_points.commands import build_output_command, has_fixed_names, has_own_state
 from mockcontroller.failure_points.delivery.input_records import load_input_records
 from mockcontroller.failure_points.delivery.ledger import Outputs
@@ -39,6 +46,16 @@ class Application:
         self.outputs = Outputs(output_topics, self.output_command is not None, is_undecided)
         self._check_input()
         self._check_output()
+
+    def describe(self) -> Iterator[str]:
+        """Yield a sentence if a command's text may have been meant as a placeholder."""
+        commands = filter(None, (self.command, self.setup, self.output_command))
+        words = [word.replace(f"${WORK_DIR}", "") for command in commands for word in command.words]
+        if any(WORK_DIR in select_run_placeholders(word).sub("", word) for word in words):
+            yield (
+                f"{WORK_DIR} was passed as it is to a script with a variable of that name; "
+                f"for a new directory in each run, rename the variable"
+            )
 
     def count_restarts(self, case: Case) -> int:
         """Return how often the application may run again after an error. Without faults, it must succeed at once."""

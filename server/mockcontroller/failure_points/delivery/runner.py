@@ -95,7 +95,7 @@ class ApplicationRunner:
                     ledger = await self._try_run(run, hold, needs_rerun)
             await self._topics.delete()
         self._is_exploring = False
-        notes = [*self._topics.start.describe(), *self._pace.describe()]
+        notes = [*self._application.describe(), *self._topics.start.describe(), *self._pace.describe()]
         return replace(ledger, notes=notes, endless_topics=set(self._pace.endless_topics))
 
     async def _try_run(self, run: RunContext, hold: Hold, needs_rerun: Callable[[Ledger], bool]) -> Ledger | None:

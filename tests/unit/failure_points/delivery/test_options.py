@@ -153,6 +153,8 @@ def test_fault_at_which_an_exit_is_right_gets_a_restart_in_any_case(name, is_nam
         ("cd {work_dir}; app --work_dir=.", True),
         ("for work_dir in 'ab': f'{work_dir}'", False),
         ("def show(work_dir): f'{work_dir}'", False),
+        ("'{work_dir}/rows'.format(work_dir=path)", False),
+        ("base = work_dir = mkdtemp(); f'{work_dir}'", False),
         ("${work_dir}/rows", False),
         ("work_dir = mkdtemp(); print(f'{work_dir}')", False),
     ],
@@ -161,3 +163,12 @@ def test_work_directory_makes_the_setup_run_each_time(argument, is_per_run):
     application = Application(Command([*CONSUMER, argument]), Command(["prepare", "{bootstrap_server}"]), Settings())
 
     assert application.has_setup_per_run == is_per_run
+
+
+@pytest.mark.parametrize(
+    ("script", "warning_count"), [("def run(work_dir): pass\nrun('{work_dir}')", 1), ("ls {work_dir} ${work_dir}", 0)]
+)
+def test_placeholder_that_is_taken_for_a_variable_gets_a_warning(script, warning_count):
+    application = Application(Command(["sh", "-c", script, "{bootstrap_server}"]), None, Settings())
+
+    assert len(list(application.describe())) == warning_count
