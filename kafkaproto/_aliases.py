@@ -71,6 +71,7 @@ NAMES = {
         "add_format": "kafkaproto.tools.output_format:add_format",
         "one_line": "kafkaproto.tools.output_format:one_line",
     },
+    "kafkaproto.records.backend": {"encode_records": "kafkaproto.records.record_encoder:encode_records"},
     "kafkaproto.captures.capture": {"Dialogue": "CapturedConnection"},
     "kafkaproto.captures.formatter": {"Teller": "ExchangeFormatter"},
     "kafkaproto.captures.packets": {

@@ -1,7 +1,8 @@
-from collections.abc import Callable, Mapping
-from typing import Any, Self, TypeVar
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, Generic, Self, TypeVar
 
 _P = TypeVar("_P")
+_Batch = TypeVar("_Batch")
 
 def plain_json(value: object, /) -> str: ...
 def count_records(data: bytes, position: int, /) -> tuple[int, int]: ...
@@ -33,4 +34,22 @@ class Records:
         pair: type[_P],
         /,
     ) -> tuple[tuple[_P, ...], int]: ...
-    def write(self, records: object, base_offset: int, base_timestamp: int, /) -> bytes: ...
+
+class Batches(Generic[_Batch]):
+    def __new__(cls, records: Records, batch: type[_Batch], compressors: object, decompressors: object, /) -> Self: ...
+    def read_header(self, data: bytes, position: int, verify: bool, limit: int, /) -> _Batch | None: ...
+    def __call__(self, batch: _Batch, /) -> Iterator[Any]: ...
+    def read_records(self, batch: _Batch, /) -> list[Any] | None: ...
+    def write(
+        self,
+        records: object,
+        base_offset: int,
+        leader_epoch: int,
+        attributes: int,
+        base_timestamp: int,
+        log_append_time: int,
+        producer_id: int,
+        producer_epoch: int,
+        base_sequence: int,
+        /,
+    ) -> bytes | None: ...

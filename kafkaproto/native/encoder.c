@@ -16,7 +16,7 @@ int grow(Output *out, Py_ssize_t size) {
 /* The bytes object, or the exception if a value was rejected. */
 PyObject *finish(Output *out, int written) {
     PyObject *data = written ? PyBytes_FromStringAndSize((char *)out->start, out->p - out->start) : reject(out->state);
-    if (out->start != out->first) PyMem_Free(out->start);
+    discard(out);
     return data;
 }
 

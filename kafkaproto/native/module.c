@@ -154,7 +154,6 @@ static PyObject *Program_from_json(PyObject *object, PyObject *form) {
     return convert_whole((Program *)object, struct_from_json, form);
 }
 
-#define FAST(function) (PyCFunction)(void (*)(void))(function)
 static PyMethodDef Program_methods[] = {
     {"decode", FAST(Program_decode), METH_FASTCALL, "(data, offset) -> (message, offset after it)"},
     {"decode_frame", decode_frame, METH_O, "(frame) -> an object with header and body"},
@@ -170,7 +169,7 @@ static PyType_Slot Program_slots[] = {
 static PyType_Spec Program_spec = {
     "kafkaproto.native._native.Program", sizeof(Program), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_HAVE_GC, Program_slots};
 
-static PyObject *imported(const char *module, const char *name) {
+PyObject *imported(const char *module, const char *name) {
     PyObject *found = PyImport_ImportModule(module), *value = found ? PyObject_GetAttrString(found, name) : NULL;
     Py_XDECREF(found);
     return value;
@@ -195,7 +194,9 @@ static int fill_module(PyObject *module) {
     if (!fill_state(state)) return -1;
     state->program_type = (PyTypeObject *)PyType_FromModuleAndSpec(module, &Program_spec, NULL);
     if (!state->program_type || PyModule_AddType(module, state->program_type) < 0) return -1;
-    PyType_Spec *others[] = {&records_spec, &requests_spec};
+    state->records_type = (PyTypeObject *)PyType_FromModuleAndSpec(module, &records_spec, NULL);
+    if (!state->records_type || PyModule_AddType(module, state->records_type) < 0) return -1;
+    PyType_Spec *others[] = {&batches_spec, &requests_spec};
     for (int i = 0; i < 2; i++) {
         PyObject *type = PyType_FromModuleAndSpec(module, others[i], NULL);
         int added = type && PyModule_AddType(module, (PyTypeObject *)type) == 0;
@@ -208,6 +209,7 @@ static int fill_module(PyObject *module) {
 static int visit_module(PyObject *module, visitproc visit, void *arg) {
     State *state = PyModule_GetState(module);
     Py_VISIT((PyObject *)state->program_type);
+    Py_VISIT((PyObject *)state->records_type);
     Py_VISIT(state->refused);
     Py_VISIT((PyObject *)state->unknown_tag);
     Py_VISIT((PyObject *)state->uuid_type);
@@ -219,6 +221,7 @@ static int visit_module(PyObject *module, visitproc visit, void *arg) {
 static int clear_module(PyObject *module) {
     State *state = PyModule_GetState(module);
     Py_CLEAR(state->program_type);
+    Py_CLEAR(state->records_type);
     Py_CLEAR(state->refused);
     Py_CLEAR(state->no_items);
     Py_CLEAR(state->unknown_tag);

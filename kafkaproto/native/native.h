@@ -23,7 +23,7 @@ enum { MAX_TEXT = 32767, MAX_ELEMENTS = 1000000, MAX_TAGS = 10000, MAX_TAG = INT
 
 /* Per-interpreter state. */
 typedef struct {
-    PyTypeObject *program_type;
+    PyTypeObject *program_type, *records_type;
     PyObject *refused;
     PyObject *no_items; /* the empty tuple, of which there is only one */
     PyTypeObject *unknown_tag;
@@ -84,6 +84,9 @@ struct Struct {
 /* An object's slot at an offset. */
 #define SLOT(object, at) (*(PyObject **)((char *)(object) + (at)))
 
+/* A function with the signature of METH_FASTCALL, for a table of methods. */
+#define FAST(function) (PyCFunction)(void (*)(void))(function)
+
 static inline PyObject *kept(PyObject *object) {
     Py_INCREF(object);
     return object;
@@ -139,6 +142,9 @@ PyObject *finish(Output *out, int written);
 /* module.c: set Refused, unless there is an exception already.  Returns NULL. */
 PyObject *reject(const State *state);
 
+/* module.c: an attribute of a module, or NULL with an exception. */
+PyObject *imported(const char *module, const char *name);
+
 /* module.c: the deallocator of our types.  Each type's tp_clear drops its references. */
 void free_object(PyObject *object);
 
@@ -148,11 +154,11 @@ const Struct *struct_of(const State *state, PyObject *program);
 /* module.c: the method of a Program that reads a whole frame. */
 PyObject *decode_frame(PyObject *program, PyObject *frame);
 
-/* json_text.c and records.c: the functions of the module. */
+/* json_text.c and batches.c: the functions of the module. */
 PyObject *plain_json(PyObject *module, PyObject *value);
 PyObject *count_records(PyObject *module, PyObject *args);
 
-/* records.c and requests.c: their types. */
-extern PyType_Spec records_spec, requests_spec;
+/* batches.c, records.c and requests.c: their types. */
+extern PyType_Spec batches_spec, records_spec, requests_spec;
 
 #endif

@@ -1,16 +1,8 @@
 /* The records of a batch.  Their numbers are varints in zigzag form, with 32 or 64 bits: 0, -1, 1, -2 and so on are
  * written as 0, 1, 2, 3. */
-#include "values.h"
+#include "records.h"
 
-enum { OFFSET, TIMESTAMP, KEY, VALUE, HEADERS, ATTRIBUTES };
-static const char *const NAMES[ATTRIBUTES] = {"offset", "timestamp", "key", "value", "headers"};
-
-typedef struct {
-    PyObject_HEAD
-    const State *state;
-    PyTypeObject *record, *header;
-    Py_ssize_t at[ATTRIBUTES];
-} Records;
+static const char *const NAMES[RECORD_SLOTS] = {"offset", "timestamp", "key", "value", "headers"};
 
 static PyObject *Records_new(PyTypeObject *type, PyObject *args, PyObject *keywords) {
     PyObject *record, *header;
@@ -20,8 +12,12 @@ static PyObject *Records_new(PyTypeObject *type, PyObject *args, PyObject *keywo
     if (!self) return NULL;
     self->state = PyType_GetModuleState(type);
     self->record = (PyTypeObject *)kept(record), self->header = (PyTypeObject *)kept(header);
-    for (int i = 0; self && i < ATTRIBUTES; i++)
+    for (int i = 0; self && i < RECORD_SLOTS; i++)
         if ((self->at[i] = slot_of(self->record, NAMES[i])) < 0) Py_CLEAR(self);
+    PyObject *size = self ? PyObject_GetAttrString(record, "__basicsize__") : NULL;
+    if (size) self->record_size = PyLong_AsSize_t(size);
+    else Py_CLEAR(self);
+    Py_XDECREF(size);
     return (PyObject *)self;
 }
 
@@ -106,13 +102,29 @@ static PyObject *read_record(Input *in, const Records *self, int64_t base_offset
     /* A sum beyond 64 bits is left to Python's unbounded integers. */
     if (__builtin_add_overflow(offset, base_offset, &offset) || __builtin_add_overflow(timestamp, base_timestamp, &timestamp))
         return NULL;
-    PyObject *made = new_object(self->record);
+    /* Unlike new_object, this does not register it with the garbage collector, which `untracked` would have to undo. */
+    PyObject *made = PyObject_GC_New(PyObject, self->record);
+    if (made) memset(made + 1, 0, self->record_size - sizeof(PyObject));
     if (made && (SLOT(made, self->at[OFFSET]) = PyLong_FromLongLong(offset)) &&
         (SLOT(made, self->at[TIMESTAMP]) = PyLong_FromLongLong(timestamp)) &&
         (SLOT(made, self->at[KEY]) = read_sized(in, 0)) && (SLOT(made, self->at[VALUE]) = read_sized(in, 0)) &&
-        (SLOT(made, self->at[HEADERS]) = read_headers(in, self)) && in->p == end) return untracked(made);
+        (SLOT(made, self->at[HEADERS]) = read_headers(in, self)) && in->p == end) return made;
     Py_XDECREF(made);
     return NULL;
+}
+
+PyObject *read_records(Input *in, const Records *self, int64_t count, int64_t base_offset, int64_t base_timestamp) {
+    enum { MIN_RECORD_SIZE = 7 };
+    if (!self->record || count < 0 || count > left(in) / MIN_RECORD_SIZE) return NULL;
+    int was_on = PyGC_Disable(); /* as for messages */
+    PyObject *records = PyList_New((Py_ssize_t)count);
+    for (Py_ssize_t i = 0; records && i < count; i++) {
+        PyObject *record = read_record(in, self, base_offset, base_timestamp);
+        if (record) PyList_SetItem(records, i, record);
+        else Py_CLEAR(records);
+    }
+    if (was_on) PyGC_Enable();
+    return records;
 }
 
 static PyObject *Records_read(PyObject *object, PyObject *args) {
@@ -123,16 +135,9 @@ static PyObject *Records_read(PyObject *object, PyObject *args) {
     if (!PyArg_ParseTuple(args, "SnnLL", &data, &start, &count, &base_offset, &base_timestamp)) return NULL;
     const uint8_t *first = (const uint8_t *)PyBytes_AsString(data);
     Py_ssize_t size = PyBytes_Size(data);
-    if (!self->record || start < 0 || start > size || count < 0 || count > size - start) return reject(self->state);
+    if (start < 0 || start > size) return reject(self->state);
     Input in = {self->state, first + start, first + size};
-    int was_on = PyGC_Disable(); /* as for messages */
-    PyObject *records = PyList_New(count);
-    for (Py_ssize_t i = 0; records && i < count; i++) {
-        PyObject *record = read_record(&in, self, base_offset, base_timestamp);
-        if (record) PyList_SetItem(records, i, record);
-        else Py_CLEAR(records);
-    }
-    if (was_on) PyGC_Enable();
+    PyObject *records = read_records(&in, self, count, base_offset, base_timestamp);
     return records ? Py_BuildValue("Nn", records, (Py_ssize_t)(in.p - first)) : reject(self->state);
 }
 
@@ -208,7 +213,7 @@ static int write_headers(Output *out, const Records *self, PyObject *headers) {
     int written = items_of(headers, &items) && write_number(out, items.count);
     for (Py_ssize_t i = 0; written && i < items.count; i++) {
         PyObject *header = item(&items, i);
-        if (Py_TYPE(header) != self->header) return 0;
+        if ((Py_TYPE(header) != self->header && !PyTuple_CheckExact(header)) || PyTuple_Size(header) != 2) return 0;
         PyObject *key = PyTuple_GetItem(header, 0);
         Py_ssize_t size;
         const char *text = PyUnicode_Check(key) ? PyUnicode_AsUTF8AndSize(key, &size) : NULL;
@@ -218,74 +223,42 @@ static int write_headers(Output *out, const Records *self, PyObject *headers) {
     return written;
 }
 
-/* The delta from the base, if both fit into 64 bits. */
-static int read_delta(PyObject *number, int64_t base, int64_t *delta) {
-    if (!number || !PyLong_Check(number)) return 0;
-    int overflow;
-    long long value = PyLong_AsLongLongAndOverflow(number, &overflow);
-    return !overflow && !__builtin_sub_overflow(value, base, delta);
-}
-
-/* `previous` is the previous record's offset delta.  Offsets must ascend. */
-static int write_record(Output *out, const Records *self, PyObject *record, const int64_t base[2], int64_t *previous) {
+/* `extent` describes the previous records.  Offsets must ascend. */
+static int write_record(Output *out, const Records *self, PyObject *record, Extent *extent) {
     if (Py_TYPE(record) != self->record) return 0;
-    PyObject *held[ATTRIBUTES];
-    for (int i = 0; i < ATTRIBUTES; i++)
+    PyObject *held[RECORD_SLOTS];
+    for (int i = 0; i < RECORD_SLOTS; i++)
         if (!(held[i] = SLOT(record, self->at[i]))) return 0;
     int64_t offset, timestamp;
-    if (!read_delta(held[OFFSET], base[0], &offset) || !read_delta(held[TIMESTAMP], base[1], &timestamp)) return 0;
-    if (offset <= *previous || offset > INT32_MAX) return 0;
-    *previous = offset;
+    if (!get_int64(held[OFFSET], &offset) || !get_int64(held[TIMESTAMP], &timestamp)) return 0;
+    if (timestamp > extent->max_timestamp) extent->max_timestamp = timestamp;
+    if (__builtin_sub_overflow(offset, extent->base_offset, &offset)) return 0;
+    if (__builtin_sub_overflow(timestamp, extent->base_timestamp, &timestamp)) return 0;
+    if (offset <= extent->last_offset_delta || offset > INT32_MAX) return 0;
+    extent->last_offset_delta = offset;
     Py_ssize_t behind_size = reserve(out);
     return behind_size > 0 && write_bytes(out, "", 1) && write_number(out, timestamp) && write_number(out, offset) &&
            write_sized(out, held[KEY]) && write_sized(out, held[VALUE]) && write_headers(out, self, held[HEADERS]) &&
            fill(out, behind_size, zigzag(out->p - out->start - behind_size));
 }
 
-static PyObject *Records_write(PyObject *object, PyObject *args) {
-    const Records *self = (Records *)object;
-    PyObject *records;
-    long long base_offset, base_timestamp;
-    if (!PyArg_ParseTuple(args, "OLL", &records, &base_offset, &base_timestamp)) return NULL;
-    const int64_t base[] = {base_offset, base_timestamp};
-    int64_t previous = -1;
-    Output out;
-    begin(&out, self->state);
-    int was_on = PyGC_Disable(), written = self->record && PyList_CheckExact(records);
-    for (Py_ssize_t i = 0; written && i < PyList_Size(records); i++)
-        written = write_record(&out, self, PyList_GetItem(records, i), base, &previous);
+int write_records(Output *out, const Records *self, const Items *records, Extent *extent) {
+    extent->last_offset_delta = -1;
+    extent->max_timestamp = INT64_MIN;
+    int was_on = PyGC_Disable(), written = 1;
+    for (Py_ssize_t i = 0; written && i < records->count; i++) written = write_record(out, self, item(records, i), extent);
     if (was_on) PyGC_Enable();
-    return finish(&out, written);
+    return written;
 }
 
 static PyMethodDef Records_methods[] = {
     {"read", Records_read, METH_VARARGS, "(data, start, count, base offset, base timestamp) -> (records, offset after them)"},
     {"read_metadata", Records_read_metadata, METH_VARARGS,
      "(data, start, count, {first bytes: (program, version)}, type of pairs) -> ((message, version) pairs, offset after them)"},
-    {"write", Records_write, METH_VARARGS, "(records, base offset, base timestamp) -> bytes"},
     {0}};
 static PyType_Slot Records_slots[] = {
     {Py_tp_new, Records_new}, {Py_tp_dealloc, free_object}, {Py_tp_traverse, Records_traverse},
     {Py_tp_clear, Records_clear},
-    {Py_tp_methods, Records_methods}, {Py_tp_doc, "Reads and writes the records of batches."}, {0}};
+    {Py_tp_methods, Records_methods}, {Py_tp_doc, "Reads the records of batches."}, {0}};
 PyType_Spec records_spec = {
     "kafkaproto.native._native.Records", sizeof(Records), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_HAVE_GC, Records_slots};
-
-
-/* As count_records in kafkaproto/records/backend.py. */
-PyObject *count_records(PyObject *module, PyObject *args) {
-    enum { LENGTH_AT = 8, MAGIC_AT = 16, FLAGS_AT = 22, COUNT_AT = 57, HEADER_SIZE = 61, CONTROL = 0x20 };
-    const char *data;
-    Py_ssize_t size, position;
-    long long total = 0;
-    (void)module;
-    if (!PyArg_ParseTuple(args, "y#n", &data, &size, &position)) return NULL;
-    while (position >= 0 && size - position >= HEADER_SIZE) {
-        const uint8_t *p = (const uint8_t *)data + position;
-        int64_t length = LENGTH_AT + 4 + (int64_t)(int32_t)get32(p + LENGTH_AT), count = (int32_t)get32(p + COUNT_AT);
-        if (p[MAGIC_AT] != 2 || p[FLAGS_AT] & CONTROL || count < 0 || length < HEADER_SIZE || length > size - position) break;
-        total += count;
-        position += (Py_ssize_t)length;
-    }
-    return Py_BuildValue("Ln", total, position);
-}

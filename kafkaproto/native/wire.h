@@ -57,6 +57,10 @@ static inline void begin(Output *out, const State *state) {
     out->end = out->first + sizeof out->first;
 }
 
+static inline void discard(Output *out) {
+    if (out->start != out->first) PyMem_Free(out->start);
+}
+
 static inline uint8_t *put_varint(uint8_t *p, uint64_t value) {
     for (; value > 127; value >>= 7) *p++ = (uint8_t)(value | 128);
     *p++ = (uint8_t)value;

@@ -1,4 +1,4 @@
-"""Selects the fastest available implementation for reading and writing the records of a batch.
+"""Selects the fastest available implementation for reading and writing batches and their records.
 
 The C codec is used if it is available. For any input that it rejects, the Python implementation takes over, and either
 handles the input or reports the error.
@@ -7,17 +7,18 @@ handles the input or reports the error.
 from __future__ import annotations
 
 import struct
-from collections.abc import Sequence
 from typing import TYPE_CHECKING, TypeVar
 
 from kafkaproto.errors import Refused
 from kafkaproto.native import backend
-from kafkaproto.records import record_decoder, record_encoder
+from kafkaproto.records import record_decoder
+from kafkaproto.records.compression import COMPRESSORS, DECOMPRESSORS
 from kafkaproto.records.record import Header, Record
 
 if TYPE_CHECKING:
     from kafkaproto.native import _native
 
+_Batch = TypeVar("_Batch")
 P = TypeVar("P")
 """The caller's type for a pair of a decoded message and its version."""
 Programs = dict[bytes, "tuple[_native.Program, int]"]
@@ -79,18 +80,17 @@ if backend == "native":
         except Refused:
             return None
 
-    def encode_records(records: Sequence[Record], base_offset: int, base_timestamp: int) -> bytes:
-        """Encode records like ``record_encoder.encode_records``, using the C codec where possible."""
-        try:
-            return _in_c.write(records, base_offset, base_timestamp)
-        except Exception:
-            # An unusual value can cause any exception. The Python encoder handles the value or reports a precise error.
-            return record_encoder.encode_records(records, base_offset, base_timestamp)
+    def build_batch_codec(batch_class: type[_Batch]) -> _native.Batches[_Batch] | None:
+        """Return the C codec for whole batches. Its methods return ``None`` for what they leave to Python."""
+        return _native.Batches(_in_c, batch_class, COMPRESSORS, DECOMPRESSORS)
 
 else:
     count_records = _count_records
     read_records = record_decoder.read_records
-    encode_records = record_encoder.encode_records
+
+    def build_batch_codec(batch_class: type[_Batch]) -> _native.Batches[_Batch] | None:
+        """Return ``None``, because there is no C codec."""
+        return None
 
     def read_metadata(
         data: bytes, start: int, count: int, programs: Programs, pair: type[P]

@@ -18,7 +18,7 @@ from functools import cache
 from itertools import chain
 from typing import ClassVar
 
-from kafkaproto.records.backend import P, Programs, read_metadata, read_records
+from kafkaproto.records.backend import P, Programs, build_batch_codec, read_metadata, read_records
 from kafkaproto.records.compression import DECOMPRESSED_LIMIT, Compression, TooLargeError, decompress
 from kafkaproto.records.errors import BatchCutShortError, BatchError, ChecksumError, DecompressedSizeError, MagicError
 from kafkaproto.records.record import Record
@@ -159,6 +159,9 @@ class RecordBatch:
 
         Raises ``BatchError`` for an invalid record, and ``DecompressedSizeError`` if the records exceed ``limit``.
         """
+        return self._iter_in_chunks()
+
+    def _iter_in_chunks(self) -> Iterator[Record]:
         return chain.from_iterable(self._iter_chunks())
 
     def _iter_chunks(self) -> Iterator[list[Record]]:
@@ -171,6 +174,8 @@ class RecordBatch:
 
     def records(self) -> list[Record]:
         """Decode all records at once. Raises the same errors as iteration."""
+        if IN_C is not None and (records := IN_C.read_records(self)) is not None:
+            return records
         data, pos, origin = self._isolate_records()
         records, pos = self._decode_records(data, pos, origin, first_index=0, count=self.count)
         self.check_end(origin + pos, origin + len(data))
@@ -253,6 +258,13 @@ class RecordBatch:
             raise BatchError(f"{end - pos} bytes left over after {self.count} records", ("records", pos))
 
 
+IN_C = build_batch_codec(RecordBatch)
+"""Handles valid batches of format 2 in one call each. The Python code handles all others, and explains errors."""
+if IN_C is not None:
+    # This falls back to ``_iter_in_chunks``.
+    RecordBatch.__iter__ = IN_C  # type: ignore[method-assign]
+
+
 def _compute_checksum(data: bytes, position: int, size: int) -> int:
     # A memoryview avoids copying the batch, which can be large.
     checksummed = memoryview(data)[position + ATTRIBUTES_AT : position + size]
@@ -299,6 +311,9 @@ def decode_batch(
 
     Raises ``BatchError`` or a subclass. An invalid record is detected only when the records are decoded.
     """
+    if IN_C is not None and (batch := IN_C.read_header(data, position, verify, limit)) is not None:
+        return batch
+
     data = bytes(data)
     size = batch_size(data[position : position + _HEADER_START.size], position, legacy=legacy)
     if size > len(data) - position:
@@ -331,8 +346,12 @@ def iter_batches(
     ``BatchCutShortError`` is raised.
     """
     data = bytes(data)
-    while position < len(data):
-        batch = decode_batch(data, position, verify=verify, limit=limit, legacy=legacy)
+    end = len(data)
+    while position < end:
+        # The call of decode_batch would be a large part of a small batch's time.
+        batch = None if IN_C is None else IN_C.read_header(data, position, verify, limit)
+        if batch is None:
+            batch = decode_batch(data, position, verify=verify, limit=limit, legacy=legacy)
         yield batch
         position += batch.size
 

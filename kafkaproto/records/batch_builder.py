@@ -7,12 +7,13 @@ from collections.abc import Sequence
 from operator import attrgetter
 
 from kafkaproto.errors import EncodeError
-from kafkaproto.records.backend import encode_records
 from kafkaproto.records.batch import (
     ATTRIBUTES_AT,
+    COMPRESSION_MASK,
     CONTROL,
     DELETE_HORIZON,
     HEADER,
+    IN_C,
     LENGTH_END,
     LOG_APPEND_TIME,
     MAGIC,
@@ -20,6 +21,7 @@ from kafkaproto.records.batch import (
 )
 from kafkaproto.records.compression import Compression, compress
 from kafkaproto.records.record import Record
+from kafkaproto.records.record_encoder import encode_records
 
 _get_timestamp = attrgetter("timestamp")
 _INT32_LIMIT = 2**31
@@ -46,8 +48,6 @@ def encode_batch(
 
     Raises ``EncodeError`` for offsets that do not ascend, numbers out of range, and a batch over 2 GiB.
     """
-    from crc32c import crc32c
-
     if base_offset is None:
         base_offset = records[0].offset if records else 0
 
@@ -64,12 +64,30 @@ def encode_batch(
         base_timestamp = delete_horizon_ms
         attributes |= DELETE_HORIZON
 
-    if log_append_time is None:
-        max_timestamp = max(map(_get_timestamp, records), default=-1)
-    else:
+    max_timestamp = -1
+    if log_append_time is not None:
         max_timestamp = log_append_time
         attributes |= LOG_APPEND_TIME
 
+    if IN_C is not None and 0 <= compression <= COMPRESSION_MASK:
+        data = IN_C.write(
+            records,
+            base_offset,
+            leader_epoch,
+            attributes,
+            base_timestamp,
+            max_timestamp,
+            producer_id,
+            producer_epoch,
+            base_sequence,
+        )
+        if data is not None:
+            return data
+
+    from crc32c import crc32c
+
+    if log_append_time is None:
+        max_timestamp = max(map(_get_timestamp, records), default=-1)
     body = compress(compression, encode_records(records, base_offset, base_timestamp))
     last_offset_delta = records[-1].offset - base_offset if records else 0
     if last_offset_delta >= _INT32_LIMIT or len(body) + HEADER.size >= _INT32_LIMIT:

@@ -14,9 +14,16 @@ import struct
 import zlib
 from collections.abc import Callable
 from enum import IntEnum
+from functools import cache
+from typing import Any
 
 DECOMPRESSED_LIMIT = 64 * 1024 * 1024
 """The default limit on the decompressed size of the records of one batch, in bytes."""
+
+GZIP_LEVEL = 6
+ZSTD_LEVEL = 3
+LZ4_LEVEL = 0
+"""The fast mode. Like the other levels, it is what Kafka's producer uses by default."""
 
 XERIAL_MAGIC = b"\x82SNAPPY\x00"
 _XERIAL_VERSION = 1
@@ -27,7 +34,9 @@ _INT32 = struct.Struct(">i")
 LZ4_MAGIC = b"\x04\x22\x4d\x18"
 _GZIP_WBITS = 31
 """The value of ``wbits`` that selects the gzip framing and the largest window."""
-_MIN_BUFFER_BYTES = 64 * 1024
+_MIN_BUFFER_BYTES = 1024 * 1024
+_SPARE_BUFFERS: dict[int, bytearray] = {}
+"""An unused buffer of the smallest size, by that size. Allocating one takes longer than to decompress a small batch."""
 _EXPECTED_COMPRESSION_RATIO = 4
 _BUFFER_GROWTH = 8
 
@@ -48,23 +57,7 @@ class TooLargeError(ValueError):
 
 def compress(compression: Compression, data: bytes) -> bytes:
     """Compress encoded records into a form that Kafka can read."""
-    match compression:
-        case Compression.GZIP:
-            compressor = zlib.compressobj(wbits=_GZIP_WBITS)
-            return compressor.compress(data) + compressor.flush()
-        case Compression.SNAPPY:
-            return _compress_snappy(data)
-        case Compression.LZ4:
-            import cramjam
-
-            frame = cramjam.lz4.Compressor(block_linked=False)
-            frame.compress(data)
-            return bytes(frame.finish())
-        case Compression.ZSTD:
-            import cramjam
-
-            return bytes(cramjam.zstd.compress(data))
-    return data
+    return COMPRESSORS[compression](data) if compression in COMPRESSORS else data
 
 
 def decompress(compression: Compression, data: bytes, limit: int = DECOMPRESSED_LIMIT) -> bytes:
@@ -72,22 +65,19 @@ def decompress(compression: Compression, data: bytes, limit: int = DECOMPRESSED_
 
     Raises ``TooLargeError`` if the result would exceed ``limit`` bytes, and ``ValueError`` for invalid data.
     """
-    match compression:
-        case Compression.GZIP:
-            return _decompress_gzip(data, limit)
-        case Compression.SNAPPY:
-            return _decompress_snappy(data, limit)
-        case Compression.LZ4:
-            if data[: len(LZ4_MAGIC)] != LZ4_MAGIC:
-                raise ValueError("not an lz4 frame")
-            import cramjam
+    return DECOMPRESSORS[compression](data, limit) if compression in DECOMPRESSORS else data
 
-            return _decompress_into(cramjam.lz4.decompress_into, data, limit)
-        case Compression.ZSTD:
-            import cramjam
 
-            return _decompress_into(cramjam.zstd.decompress_into, data, limit)
-    return data
+@cache
+def _import_cramjam() -> Any:
+    """Import ``cramjam`` on first use. The result is cached, because even a repeated import statement takes time."""
+    import cramjam
+
+    return cramjam
+
+
+def _compress_gzip(data: bytes) -> bytes:
+    return zlib.compress(data, GZIP_LEVEL, _GZIP_WBITS)
 
 
 def _decompress_gzip(data: bytes, limit: int) -> bytes:
@@ -110,6 +100,27 @@ def _decompress_gzip(data: bytes, limit: int) -> bytes:
     return b"".join(parts)
 
 
+def _compress_lz4(data: bytes) -> bytes:
+    # The batch has a checksum, so Kafka too writes none for the content.
+    frame = _import_cramjam().lz4.Compressor(level=LZ4_LEVEL, content_checksum=False, block_linked=False)
+    frame.compress(data)
+    return bytes(frame.finish())
+
+
+def _decompress_lz4(data: bytes, limit: int) -> bytes:
+    if data[: len(LZ4_MAGIC)] != LZ4_MAGIC:
+        raise ValueError("not an lz4 frame")
+    return _decompress_into(_import_cramjam().lz4.decompress_into, data, limit)
+
+
+def _compress_zstd(data: bytes) -> bytes:
+    return bytes(_import_cramjam().zstd.compress(data, ZSTD_LEVEL))
+
+
+def _decompress_zstd(data: bytes, limit: int) -> bytes:
+    return _decompress_into(_import_cramjam().zstd.decompress_into, data, limit)
+
+
 def _decompress_into(decompress_into: Callable[[bytes, bytearray], int], data: bytes, limit: int) -> bytes:
     """Decompress into ever larger buffers, until the data fit or the buffer has reached ``limit``.
 
@@ -117,7 +128,8 @@ def _decompress_into(decompress_into: Callable[[bytes, bytearray], int], data: b
     """
     capacity = min(limit, max(_MIN_BUFFER_BYTES, _EXPECTED_COMPRESSION_RATIO * len(data)))
     while True:
-        buffer = bytearray(capacity)
+        # The buffer is removed while it is in use, so that no other thread gets it.
+        buffer = _SPARE_BUFFERS.pop(capacity, None) or bytearray(capacity)
         try:
             size = decompress_into(data, buffer)
         except Exception as error:
@@ -127,7 +139,10 @@ def _decompress_into(decompress_into: Callable[[bytes, bytearray], int], data: b
                 raise TooLargeError(limit) from None
             capacity = min(limit, _BUFFER_GROWTH * capacity)
         else:
-            return bytes(memoryview(buffer)[:size])
+            return memoryview(buffer)[:size].tobytes()
+        finally:
+            if len(buffer) == _MIN_BUFFER_BYTES:
+                _SPARE_BUFFERS[_MIN_BUFFER_BYTES] = buffer
 
 
 def _is_buffer_full(error: Exception) -> bool:
@@ -136,8 +151,7 @@ def _is_buffer_full(error: Exception) -> bool:
 
 
 def _compress_snappy(data: bytes) -> bytes:
-    import cramjam
-
+    cramjam = _import_cramjam()
     parts = [XERIAL_HEADER]
     for start in range(0, len(data), _XERIAL_BLOCK_BYTES):
         block = bytes(cramjam.snappy.compress_raw(data[start : start + _XERIAL_BLOCK_BYTES]))
@@ -171,11 +185,24 @@ def _decompress_snappy(data: bytes, limit: int) -> bytes:
 
 
 def _decompress_snappy_block(block: bytes, limit: int) -> bytes:
-    import cramjam
-
+    cramjam = _import_cramjam()
     try:
         if cramjam.snappy.decompress_raw_len(block) > limit:
             raise TooLargeError(limit)
         return bytes(cramjam.snappy.decompress_raw(block))
     except cramjam.DecompressionError as error:
         raise ValueError(str(error)) from None
+
+
+COMPRESSORS: dict[int, Callable[[bytes], bytes]] = {
+    Compression.GZIP.value: _compress_gzip,
+    Compression.SNAPPY.value: _compress_snappy,
+    Compression.LZ4.value: _compress_lz4,
+    Compression.ZSTD.value: _compress_zstd,
+}
+DECOMPRESSORS: dict[int, Callable[[bytes, int], bytes]] = {
+    Compression.GZIP.value: _decompress_gzip,
+    Compression.SNAPPY.value: _decompress_snappy,
+    Compression.LZ4.value: _decompress_lz4,
+    Compression.ZSTD.value: _decompress_zstd,
+}

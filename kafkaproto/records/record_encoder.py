@@ -46,11 +46,11 @@ def encode_records(records: Iterable[Record], base_offset: int, base_timestamp: 
     previous_time_delta = previous_key_size = previous_value_size = previous_uncached_size = -2
     prefix = key_size_varint = value_size_varint = b""
 
-    for record in records:
+    for index, record in enumerate(records):
         offset_delta = record.offset - base_offset
         time_delta = record.timestamp - base_timestamp
         if offset_delta <= previous_offset_delta:
-            raise EncodeError("offsets must ascend from the base offset", f"records[{record.offset}].offset")
+            raise EncodeError("offsets must ascend from the base offset", f"records[{index}].offset")
         previous_offset_delta = offset_delta
 
         key = record.key

@@ -28,6 +28,7 @@ from tests.bench import (
     planner,
     proxy,
     real_brokers,
+    record_batches,
     request_log,
     rollout,
     rollout_bytes,
@@ -40,6 +41,7 @@ from tests.bench.rows import Row
 
 _PARTS = (
     "codec",
+    record_batches.PART,
     "start",
     "server",
     "clusters",
@@ -71,6 +73,7 @@ def main() -> int:
         comparison = f" against {row.against}" if row.against else ""
         print(f"{row.what:<72} {figures}  {row.unit}{comparison}", flush=True)
     more_targets = (
+        *record_batches.TARGETS,
         *inspection.TARGETS,
         *explain_usage.TARGETS,
         *planner.TARGETS,
@@ -98,6 +101,8 @@ def main() -> int:
 def _measure_parts(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[Row]:
     if "codec" in parts:
         yield from codec.measure_rows(rounds)
+    if record_batches.PART in parts:
+        yield from record_batches.measure_rows(rounds)
     if "start" in parts:
         yield from starting.measure_rows()
         yield from compilation.measure_rows()

@@ -7,8 +7,9 @@ import _testcapi
 import random
 from collections.abc import Callable
 
-from kafkaproto.records import Header, Record
+from kafkaproto.records import DECOMPRESSED_LIMIT, Header, Record, decode_batch, encode_batch
 from kafkaproto.records.backend import _in_c
+from kafkaproto.records.batch import HEADER, IN_C
 from tests.golden.corpora import walk_structs
 from tests.property.all_paths import get_codec
 from tests.property.random_messages import random_message
@@ -17,6 +18,7 @@ SEED = 5
 VERSIONS_BY_MESSAGE = {"MetadataResponse": 12, "ApiVersionsResponse": 4, "CreateTopicsRequest": 7}
 ALLOCATIONS_TO_FAIL = range(1, 400)
 START_OF_DATA = 0
+HEADER_ARGUMENT_COUNT = 8
 
 
 def count_memory_errors(function: Callable[..., object], *arguments: object) -> int:
@@ -46,12 +48,14 @@ def fail_message_allocations(rng: random.Random, name: str, version: int) -> int
 def fail_record_allocations() -> int:
     """Write and read records with failing allocations, and return the number of MemoryErrors."""
     records = [Record(b"x" * 3000, key=b"key", headers=(Header("a", b"b"),), offset=offset) for offset in range(5)]
-    base_offset = 0
-    base_timestamp = 0
-    data = _in_c.write(records, base_offset, base_timestamp)
-    write_errors = count_memory_errors(_in_c.write, records, base_offset, base_timestamp)
-    read_errors = count_memory_errors(_in_c.read, data, START_OF_DATA, len(records), base_offset, base_timestamp)
-    return write_errors + read_errors
+    data = encode_batch(records, log_append_time=1000)
+    calls = [
+        (IN_C.write, records, *[0] * HEADER_ARGUMENT_COUNT),
+        (IN_C.read_header, data, START_OF_DATA, True, DECOMPRESSED_LIMIT),
+        (iter, decode_batch(data)),
+        (_in_c.read, data, HEADER.size, len(records), 0, 0),
+    ]
+    return sum(count_memory_errors(*call) for call in calls)
 
 
 def main() -> None:

@@ -21,12 +21,12 @@ from pathlib import Path
 import pytest
 
 from kafkaproto import Message
-from kafkaproto.errors import Refused
+from kafkaproto.errors import EncodeError, Refused
 from kafkaproto.messages import ApiVersionsResponse, MetadataRequest, UnregisterControllerRequest
 from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
 from kafkaproto.native import backend
-from kafkaproto.records import BatchError, Header, Record, decode_batch, encode_batch
+from kafkaproto.records import BatchError, Compression, Header, Record, decode_batch, encode_batch
 from kafkaproto.records.batch import HEADER
 from tests.property.all_paths import get_codec
 from tests.property.random_messages import PAIRS, random_damage, random_message
@@ -139,7 +139,8 @@ def build_batches(rng: random.Random) -> list[bytes]:
     records = [Record(b"value", key=b"key", headers=[Header("a", b"b")], offset=offset) for offset in range(20)]
     intact = encode_batch(records)
     damaged = [intact[: HEADER.size] + random_damage(rng, intact[HEADER.size :]) for _ in range(50)]
-    return [intact, *damaged]
+    compressed = encode_batch(records, compression=Compression.GZIP, log_append_time=1000)
+    return [intact, *damaged, *[compressed] * 10]
 
 
 def count_blocks() -> int:
@@ -157,8 +158,9 @@ def test_neither_successful_nor_rejected_calls_leak_memory(seed: int) -> None:
             with suppress(Refused):
                 call()
         for data in batches:
-            with suppress(BatchError):
-                decode_batch(data, verify=False).records()
+            with suppress(BatchError, EncodeError):
+                batch = decode_batch(data, verify=False)
+                encode_batch(list(batch), compression=batch.compression)
 
     def measure_growth() -> int:
         before = count_blocks()

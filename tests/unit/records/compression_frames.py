@@ -25,7 +25,9 @@ _NEW_LZ4_FRAME_PROBABILITY = 0.3
 
 def xxhash32(data):
     """Return the checksum that ends an LZ4 frame."""
-    return compress(Compression.LZ4, data)[-4:]
+    frame = cramjam.lz4.Compressor(content_checksum=True)
+    frame.compress(data)
+    return bytes(frame.finish())[-4:]
 
 
 def build_lz4_block(data):

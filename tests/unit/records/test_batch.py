@@ -167,3 +167,10 @@ def test_reading_a_batch_does_not_copy_the_batches_before_it() -> None:
         assert peak < len(filler) // 2
     finally:
         tracemalloc.stop()
+
+
+@pytest.mark.parametrize(("offsets", "path"), [((5, 6, 9, 7), "records[3].offset"), ((0, 0), "records[1].offset")])
+def test_offset_that_does_not_ascend_is_located_by_its_index(offsets, path):
+    with pytest.raises(EncodeError, match="must ascend") as caught:
+        encode_batch([Record(b"v", offset=offset) for offset in offsets])
+    assert caught.value.path == path

@@ -170,3 +170,10 @@ def test_unknown_codec_is_rejected(codec_id: int) -> None:
         decode_batch(seal(data)).records()
     assert caught.value.path == "attributes"
     assert caught.value.offset == ATTRIBUTES_AT
+
+
+def test_lz4_uses_the_fast_mode():
+    data = b"".join(b"order %d of customer %d;" % (number, number * 7919 % 1000) for number in range(1000))
+    fast_block = bytes(cramjam.lz4.compress_block(data, store_size=False))
+
+    assert fast_block in compress(Compression.LZ4, data)
