@@ -32,7 +32,13 @@ class AdminClient(Blocking):
     """
 
     def request(
-        self, message: Message, answer: type[R], *, final: Collection[int] = (), version: int | None = None
+        self,
+        message: Message,
+        answer: type[R],
+        *,
+        final: Collection[int] = (),
+        version: int | None = None,
+        node: int | None = None,
     ) -> R:
         """Send any request to the active controller, or to a broker if the client has bootstrap servers.
 
@@ -44,8 +50,12 @@ class AdminClient(Blocking):
 
         Raises ``AdminError`` for a top-level error code. The caller must check nested error codes, such as the code of
         each topic. Error codes in ``final`` are not retried.
+
+        ``node`` is the id of the node to send to instead, such as a partition's leader. It is a controller if the
+        client has bootstrap controllers, and otherwise a broker. The call waits until the cluster lists that node. An
+        error that refers to another node, such as NOT_COORDINATOR, is not retried.
         """
-        return self._do(self._admin.request, message, answer, final=final, version=version)
+        return self._do(self._admin.request, message, answer, final=final, version=version, node=node)
 
     def describe_cluster(self, *, include_fenced_brokers: bool = False) -> ClusterDescription:
         """Return the cluster's id and nodes.

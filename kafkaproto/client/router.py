@@ -59,6 +59,11 @@ _INCONCLUSIVE_ERRORS = (
     ErrorCode.UNKNOWN_SERVER_ERROR,
 )
 """Errors that Kafka also returns for a write that is already appended."""
+_WRONG_NODE_ERRORS = {
+    BROKERS: (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NOT_COORDINATOR),
+    CONTROLLERS: (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NOT_CONTROLLER),
+}
+"""Errors that a retry at the same node would get again. A broker forwards, so its NOT_CONTROLLER is transient."""
 
 
 class RequestRouter:
@@ -116,7 +121,13 @@ class RequestRouter:
 
     @diagnose_arguments
     async def request(
-        self, message: Message, answer: type[R], *, final: Collection[int] = (), version: int | None = None
+        self,
+        message: Message,
+        answer: type[R],
+        *,
+        final: Collection[int] = (),
+        version: int | None = None,
+        node: int | None = None,
     ) -> R:
         """Send any request to the active controller, or to a broker if the client has bootstrap servers.
 
@@ -128,14 +139,26 @@ class RequestRouter:
 
         Raises ``AdminError`` for a top-level error code. The caller must check nested error codes, such as the code of
         each topic. Error codes in ``final`` are not retried.
+
+        ``node`` is the id of the node to send to instead, such as a partition's leader. It is a controller if the
+        client has bootstrap controllers, and otherwise a broker. The call waits until the cluster lists that node. An
+        error that refers to another node, such as NOT_COORDINATOR, is not retried.
         """
         _check_message_types(message, answer)
         require_type("version", version, int | None)
         if version is not None:
             require_valid_version(type(message), version)
+        require_type("node", node, int | None)
+        if node is not None:
+            if node < 0:
+                raise ConfigError("node", f"expected a node id, got {node}")
+            final = {*final, *_WRONG_NODE_ERRORS[self._endpoint_type]}
 
         async def attempt(deadline: float) -> R:
-            connection = await self._connect_for_writing(deadline)
+            if node is None:
+                connection = await self._connect_for_writing(deadline)
+            else:
+                connection = await self._connect_to_listed(node, deadline)
             if version is None:
                 lowest = connection.list_common_versions(type(message))[0]
                 # A program may override ``version_of`` to limit the version.
