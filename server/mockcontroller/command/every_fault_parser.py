@@ -131,7 +131,8 @@ def _add_case_options(parser: argparse.ArgumentParser) -> None:
         "NOT_COORDINATOR; with --real-brokers there are also move, "
         "crash[=before|after], 'crash=before delay=SECONDS', rejected-write, rebalance and the slow broker-crash, "
         "and with --service 'sigterm [delay=SECONDS]'; a service gets only a few default cases, unless this is 'all'; "
-        f"default: {DEFAULT_FAULTS}, or with --real-brokers {','.join(DEFAULT_DELIVERY_FAULTS)}",
+        f"default: {DEFAULT_FAULTS}, and at brokers stale-read, which only warns unless you name it; "
+        f"or with --real-brokers {','.join(DEFAULT_DELIVERY_FAULTS)}",
     )
     group.add_argument(
         "--setup",

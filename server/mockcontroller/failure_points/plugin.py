@@ -44,7 +44,7 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
             pytest.fail(report.error, pytrace=False)
         # These come last, since a filter may turn the first one into an exception.
         for warning in report.warnings:
-            warnings.warn(warning, stacklevel=3)
+            _warn(warning)
         return report
 
     def run(function: Callable[[Any], object] | Sequence[str], **options: Any) -> Report:
@@ -58,6 +58,20 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
         return check_report(await aevery_fault(function, **options))
 
     return run if request.node.get_closest_marker("trio") is None else run_in_trio
+
+
+def _warn(text: str) -> None:
+    """Issue a warning at the test's line. That of ``stale-read`` never raises, so that suites which pass still do."""
+    from mockcontroller.options.faults import STALE_READ
+
+    with warnings.catch_warnings():
+        try:
+            warnings.warn(text, stacklevel=4)
+        except UserWarning:
+            if not text.startswith(STALE_READ):
+                raise
+            warnings.simplefilter("always")
+            warnings.warn(text, stacklevel=4)
 
 
 def _check_result(result: Result, report: Report) -> None:

@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.failure_points.broker_apis import ROUTED_APIS, TRANSIENT_ERRORS
-from mockcontroller.options.api_names import api_keys
+from mockcontroller.options.api_names import api_keys, is_metadata_write
 from mockcontroller.options.fault_syntax import parse_fault, split_parameters
 from mockcontroller.options.fault_values import parse_seconds
-from mockcontroller.options.faults import ACTIONS
+from mockcontroller.options.faults import ACTIONS, STALE_READ
 from mockcontroller.options.table import suggest_name
 
 if TYPE_CHECKING:
@@ -126,7 +126,7 @@ class Injection(NamedTuple):
     @property
     def never_ends(self) -> bool:
         """Whether the fault lasts as long as the run."""
-        repeats_forever = self.words.get("times", 1) is None
+        repeats_forever = self.words.get("times", 1) is None and not self.is_stale_read
         holds_forever = self.words.get("hold", False) or self.words.get("commit") == "hold"
         return repeats_forever or holds_forever
 
@@ -134,6 +134,11 @@ class Injection(NamedTuple):
     def is_follower_error(self) -> bool:
         """Whether the user asked for NOT_CONTROLLER, which stands for a follower's error for this API."""
         return "error" in self.words and parse_fault(self.fault).get("error") == "NOT_CONTROLLER"
+
+    @property
+    def is_stale_read(self) -> bool:
+        """Whether brokers lag behind the request, which is a write."""
+        return "stale_read" in self.words
 
     @property
     def kills(self) -> bool:
@@ -211,6 +216,11 @@ class FaultSpec(NamedTuple):
                     parameters["delay"] = _SIGTERM_HOLD_S
                 elif fault not in DELIVERY_FAULTS:
                     parameters |= parse_fault(fault)
+                if "stale_read" in parameters:
+                    if not is_metadata_write(point.api):
+                        continue
+                    if "times" not in split_parameters(fault):
+                        parameters["times"] = 1
                 if parameters.get("error") == "NOT_CONTROLLER":
                     # Only a follower returns this error, and for some APIs it returns another one, or none.
                     if request.refusal is None:
@@ -273,7 +283,7 @@ def _check_action(fault: str, text: str) -> None:
     if parameters.get("api") == ALL_FAULTS:
         raise OptionError(f"--faults {text}: {ALL_FAULTS} must stand alone, and requires --real-brokers")
     if "api" in parameters:
-        suggestion = suggest_name(parameters["api"], {*ACTIONS, BROKER_ERRORS, *DELIVERY_FAULTS})
+        suggestion = suggest_name(parameters["api"], {*ACTIONS, STALE_READ, BROKER_ERRORS, *DELIVERY_FAULTS})
         raise OptionError(f"--faults {text}: unknown fault {parameters['api']}{suggestion}")
     request_selectors = parse_fault(parameters).keys() - ACTIONS - {"times"}
     if request_selectors:
@@ -287,6 +297,8 @@ def check_faults(text: str, *, has_real_brokers: bool = False) -> None:
     for name in list_fault_names(text):
         if _find_action(name) in DELIVERY_FAULTS and not has_real_brokers:
             raise OptionError(f"--faults {name}: requires --real-brokers")
+        if has_real_brokers and "stale_read" in split_parameters(name):
+            raise OptionError(f"--faults {name}: applies only to mock brokers, so omit --real-brokers")
 
 
 def list_fault_names(text: str) -> list[str]:
@@ -349,7 +361,7 @@ def sample_pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[
 def _fits_retry(first: Injection, other: Injection) -> bool:
     """Whether ``other`` can hit the retry of ``first``. An error fits only the APIs that return it."""
     is_unrouted_error = (other.fault, other.point.api) == (_UNROUTED_FAULT, "InitProducerId")
-    if other.is_follower_error or is_unrouted_error or other.reaches_application:
+    if other.is_follower_error or is_unrouted_error or other.reaches_application or other.is_stale_read:
         return other.point.api == first.point.api
     return other.fault not in _BROKER_FAULTS.values() or other.fault == _BROKER_FAULTS.get(first.point.api)
 

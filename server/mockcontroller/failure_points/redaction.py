@@ -15,7 +15,7 @@ from mockcontroller.node.real_brokers.properties import parse_property_option
 from mockcontroller.options.node_settings import read
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.report import Report
+    from mockcontroller.failure_points.report import Report, Result
 
 # The last word of a secret's name, such as password, passwd or passphrase. "pass" must not be the end of a longer word.
 _NAME = r"(?:pass(?:w(?:or)?d|phrase)|(?<![a-z])pass|secret|token|keystore\.key)"
@@ -50,12 +50,15 @@ class Redactor:
 
     def report(self, report: Report) -> Report:
         """Return the report without passwords in the client's output, in its warnings, or in the error of the run."""
-        results = [
-            result._replace(output=self.text(result.output), difference=[*map(self.text, result.difference)])
-            for result in report.results
-        ]
-        error = None if report.error is None else self.text(report.error)
-        return report._replace(results=results, warnings=[*map(self.text, report.warnings)], error=error)
+        return report._replace(
+            results=[*map(self._redact_result, report.results)],
+            advisories=[*map(self._redact_result, report.advisories)],
+            warnings=[*map(self.text, report.warnings)],
+            error=None if report.error is None else self.text(report.error),
+        )
+
+    def _redact_result(self, result: Result) -> Result:
+        return result._replace(output=self.text(result.output), difference=[*map(self.text, result.difference)])
 
 
 def _build_pattern(secret: str) -> str:

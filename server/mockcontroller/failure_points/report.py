@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import enum
 import io
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaupgrade.text.wording import format_count
@@ -130,6 +130,8 @@ class Result(NamedTuple):
     """The partitions, such as ``orders-0``, that the fault left without a replica. The client is then not blamed."""
     delivery: Delivery | None = None
     """The details of a run with real brokers."""
+    stale_apis: Collection[str] = ()
+    """The APIs that got a stale response."""
 
     @property
     def is_counted(self) -> bool:
@@ -228,6 +230,8 @@ class Report(NamedTuple):
     """The command that reproduces each case, by its name. There is none if the client is a function."""
     coverage: Coverage | None = None
     """With real brokers, the records and topics that were judged, and what was not tried."""
+    advisories: Sequence[Result] = ()
+    """The default cases of ``stale-read``. They are not among ``results``, and a failure is only a warning."""
 
     @property
     def judged(self) -> list[str]:
@@ -277,10 +281,13 @@ class Report(NamedTuple):
             "cases": [result.as_json() for result in self.results],
             "wrong": len(self.wrong),
             "judged": self.judged,
+            "warnings": list(self.warnings),
         }
         if self.record_count is not None:
             form["undisturbed"]["records"] = self.record_count
-            form.update(warnings=list(self.warnings), error=self.error)
+            form["error"] = self.error
+        else:
+            form["advisories"] = [result.as_json() for result in self.advisories]
         if self.coverage is not None:
             form["coverage"] = self.coverage._asdict()
         return form
@@ -326,6 +333,8 @@ class Report(NamedTuple):
         offline_count = sum(bool(result.offline) for result in self.results)
         if offline_count:
             totals.append(f"{offline_count} {OFFLINE}")
+        if warning_count := sum(not result.right for result in self.advisories):
+            totals.append(format_count(warning_count, "warning"))
         noun = "case" if len(self.results) == 1 else "cases"
         if self.record_count is not None:
             noun += f" with {format_count(self.record_count, 'output record')}"

@@ -19,14 +19,18 @@ if TYPE_CHECKING:
 def print_tables(report: Report, console: Console) -> None:
     """Print the cases with one fault. Faults that an application must handle have a second table, to fit a terminal."""
     has_real_brokers = report.record_count is not None
-    general: dict[tuple[Point, str], Result] = {}
-    special: dict[tuple[Point, str], Result] = {}
+    general: dict[tuple[Point, str], Text] = {}
+    special: dict[tuple[Point, str], Text] = {}
     for result in report.results:
         if len(result.case) == 1:
             (injection,) = result.case
             is_special = injection.reaches_application or injection.action == SIGTERM
-            results_by_cell = special if has_real_brokers and is_special else general
-            results_by_cell[injection.point, injection.fault] = result
+            cells = special if has_real_brokers and is_special else general
+            cells[injection.point, injection.fault] = Text(*_format_cell(result))
+    for result in report.advisories:
+        (injection,) = result.case
+        cell = _format_cell(result) if result.right else ("warning", "yellow")
+        general[injection.point, injection.fault] = Text(*cell)
     if general:
         console.print(_build_table(_merge_error_columns(general) if has_real_brokers else general))
     if general and special:
@@ -35,31 +39,25 @@ def print_tables(report: Report, console: Console) -> None:
         console.print(_build_table(special))
 
 
-def _build_table(results_by_cell: dict[tuple[Point, str], Result]) -> Table:
-    points = dict.fromkeys(point for point, _ in results_by_cell)
-    faults = dict.fromkeys(fault for _, fault in results_by_cell)
+def _build_table(cells: dict[tuple[Point, str], Text]) -> Table:
+    points = dict.fromkeys(point for point, _ in cells)
+    faults = dict.fromkeys(fault for _, fault in cells)
     table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0))
     for heading in ("request", *faults):
         table.add_column(heading, no_wrap=True)
     for point in points:
-        cells = [_format_cell(results_by_cell.get((point, fault))) for fault in faults]
-        table.add_row(str(point), *(Text(text, style) for text, style in cells))
+        table.add_row(str(point), *(cells.get((point, fault), "") for fault in faults))
     return table
 
 
-def _merge_error_columns(results_by_cell: dict[tuple[Point, str], Result]) -> dict[tuple[Point, str], Result]:
+def _merge_error_columns(cells: dict[tuple[Point, str], Text]) -> dict[tuple[Point, str], Text]:
     """Put all errors into one column, unless a request has several. A column for each would not fit a terminal."""
-    merged = {
-        (point, "error" if fault.startswith("error=") else fault): result
-        for (point, fault), result in results_by_cell.items()
-    }
-    return merged if len(merged) == len(results_by_cell) else results_by_cell
+    merged = {(point, "error" if fault.startswith("error=") else fault): cell for (point, fault), cell in cells.items()}
+    return merged if len(merged) == len(cells) else cells
 
 
-def _format_cell(result: Result | None) -> tuple[str, str]:
+def _format_cell(result: Result) -> tuple[str, str]:
     """Return the text and the style of a table cell."""
-    if result is None:
-        return "", ""
     if not result.is_counted:
         return result.shown, "dim"
     if result.is_tolerated:

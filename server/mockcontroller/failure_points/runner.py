@@ -45,6 +45,12 @@ from mockcontroller.failure_points.points import (
 from mockcontroller.failure_points.report import Report, Result
 from mockcontroller.failure_points.settings import Settings
 from mockcontroller.failure_points.slots import Slots
+from mockcontroller.failure_points.stale_cases import (
+    build_advisory_cases,
+    check_brokers_are_used,
+    warn_of_advisories,
+    warn_of_late_reads,
+)
 from mockcontroller.faults.fault import Fault
 
 if TYPE_CHECKING:
@@ -152,25 +158,37 @@ class _Trial:
         cases = build_cases(self._settings.faults or DEFAULT_FAULTS, requests)
         if self._settings.pairs:
             cases += sample_pairs(cases, self._settings.pairs, self._plan.seed)
-        results: dict[int, Result] = {}
-
-        async def run_and_report(case_index: int, case: Case) -> None:
-            results[case_index] = await run_case(partial(self._run_case_once, case, judge), self._settings.repeat)
-            self._report_progress(count_progress(results.values(), len(cases)))
-
-        self._report_progress(Progress(done=0, total=len(cases), wrong=0))
-        async with trio.open_nursery() as nursery:
-            for case_index, case in enumerate(cases):
-                nursery.start_soon(run_and_report, case_index, case)
+        check_brokers_are_used(cases, requests)
+        results = await self._run_cases(cases, judge, self._report_progress)
+        # These run apart from the others, whose load could delay a read until the lag has ended.
+        advisory_cases = [] if self._settings.faults else build_advisory_cases(requests)
+        advisories = await self._run_cases(advisory_cases, judge, report_progress=lambda _: None)
+        late_reads = warn_of_late_reads([*results, *advisories], requests)
         return Report(
             points=[request.point for request in requests],
-            results=[results[case_index] for case_index in range(len(cases))],
+            results=results,
             seconds=trio.current_time() - start_time,
             changes_state=judge.changes_state,
             compares_output=self._settings.compare_output,
             has_output=judge.has_output,
-            warnings=self._list_warnings(),
+            warnings=[*self._list_warnings(), *warn_of_advisories(advisories), *late_reads],
+            advisories=advisories,
         )
+
+    async def _run_cases(
+        self, cases: Sequence[Case], judge: Judge, report_progress: Callable[[Progress], None]
+    ) -> list[Result]:
+        results: dict[int, Result] = {}
+
+        async def run_and_report(case_index: int, case: Case) -> None:
+            results[case_index] = await run_case(partial(self._run_case_once, case, judge), self._settings.repeat)
+            report_progress(count_progress(results.values(), len(cases)))
+
+        report_progress(Progress(done=0, total=len(cases), wrong=0))
+        async with trio.open_nursery() as nursery:
+            for case_index, case in enumerate(cases):
+                nursery.start_soon(run_and_report, case_index, case)
+        return [results[case_index] for case_index in range(len(cases))]
 
     def _list_warnings(self) -> list[str]:
         client = self._client_under_test
@@ -202,8 +220,9 @@ class _Trial:
     async def _run_case_once(self, case: Case, judge: Judge) -> Result:
         """Run and judge a case. A failure that offline partitions may excuse is tested again with them online."""
         async with self._start_cluster() as cluster:
-            run, all_triggered = await self._run_with_faults(cluster, case)
-            result = await judge.judge(case, cluster, run, all_triggered=all_triggered)
+            run, faults = await self._run_with_faults(cluster, case)
+            result = await judge.judge(case, cluster, run, all_triggered=all(fault.hits for fault in faults))
+            result = result._replace(stale_apis={api for fault in faults for api in fault.stale_apis})
             survivor_id = min(cluster.cluster.nodes, default=None)
         is_excused_failure = bool(result.offline) and result.exit != 0
         if not is_excused_failure or survivor_id is None:
@@ -211,15 +230,15 @@ class _Trial:
         is_own_failure = await self._fails_with_partitions_online(case, result.offline, survivor_id)
         return result._replace(offline=(), wrong=1) if is_own_failure else result
 
-    async def _run_with_faults(self, cluster: AnyCluster, case: Case) -> tuple[ClientRun, bool]:
-        """Return the run, and whether all of the case's faults triggered. They are removed afterwards."""
+    async def _run_with_faults(self, cluster: AnyCluster, case: Case) -> tuple[ClientRun, list[Fault]]:
+        """Return the run, and the case's faults, which are removed afterwards."""
         faults = [Fault(injection.words) for injection in case]
         for fault in faults:
             cluster.cluster.faults.add(fault)
         run = await self._runner.run(cluster)
         for fault in faults:
             fault.remove()
-        return run, all(fault.hits for fault in faults)
+        return run, faults
 
     async def _fails_with_partitions_online(self, case: Case, offline: Sequence[str], survivor_id: int) -> bool:
         """Whether the client also fails when these partitions survive the fault. This is the control experiment."""

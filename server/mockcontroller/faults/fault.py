@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from itertools import count
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, Self
 
 import trio
 
@@ -13,9 +13,12 @@ from kafkaproto.kraft.metadata.image import Image
 from mockcontroller.exchange.received import ReceivedRequest
 from mockcontroller.faults.failures import call_user_function
 from mockcontroller.faults.patterns import TopicLookup, add_topic_names, find_batch, find_no_topic, matches
-from mockcontroller.options.api_names import api_keys
+from mockcontroller.options.api_names import api_keys, is_metadata_write
 from mockcontroller.options.fault_syntax import format_fault, parse_fault
 from mockcontroller.options.faults import PARAMETERS
+
+if TYPE_CHECKING:
+    from mockcontroller.faults.stale_reads import DelayedReplica
 
 _ids = count(1)
 
@@ -36,6 +39,10 @@ class Fault:
         """How often it has triggered."""
         self.image: Image | None = None
         """With ``lag``: the metadata that matching requests see."""
+        self.replica: DelayedReplica | None = None
+        """With ``stale_read``: the metadata that brokers respond from."""
+        self.stale_apis: set[str] = set()
+        """The APIs to which it has given a stale response."""
         self.find_topic: TopicLookup = find_no_topic
         """Lets a topic's name in a pattern match its id."""
         self.failure: str | None = None
@@ -117,6 +124,7 @@ class Fault:
         """Release the requests that it holds, and stop holding later ones."""
         self._released.set()
         self.image = None
+        self.replica = None
         while self._release_callbacks:
             callback = self._release_callbacks.pop()
             callback()
@@ -136,6 +144,8 @@ class Fault:
             return False
         if "item" in parameters and find_batch(self._build_form(request), parameters["item"]) is None:
             return False
+        if "stale_read" in parameters:
+            return is_metadata_write(request.api) and not self._released.is_set()
         if "lag" in parameters:
             # Only a broker responds from a replica of the metadata, and a release lets it catch up.
             return request.listener == "broker" and not self._released.is_set()
@@ -149,7 +159,8 @@ class Fault:
             and parameters.get("version", request.api_version) == request.api_version
             and parameters.get("client_id", request.client_id) == request.client_id
             and parameters.get("principal", request.principal) == request.principal
-            and parameters.get("node", request.node_id) == request.node_id
+            # With stale_read, the node is the one that lags, and not the one that gets the write.
+            and ("stale_read" in parameters or self["node"] in (None, request.node_id))
         )
 
     def _satisfies(

@@ -6,7 +6,7 @@ A request is recorded in ``received`` before any fault applies, and the log name
 from __future__ import annotations
 
 import logging
-from collections.abc import Awaitable, Collection
+from collections.abc import Awaitable, Collection, Iterator
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
@@ -20,9 +20,12 @@ from mockcontroller.faults.error_responses import can_deliver_error
 from mockcontroller.faults.failures import attribute_failure
 from mockcontroller.faults.registry import Layer
 from mockcontroller.faults.routes import Route, is_broker_client_id
+from mockcontroller.faults.stale_reads import DelayedReplica, HidingResponder
 from mockcontroller.handlers.envelope import find_forwarded
+from mockcontroller.options.api_names import is_forwarded
 
 if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.image import Image
     from mockcontroller.controller.controller import Controller
     from mockcontroller.decisions.results import ForwardedRequest
     from mockcontroller.faults.fault import Fault
@@ -56,6 +59,7 @@ class FaultInjector:
         """Pass the request to the controller, unless it triggers a fault."""
         request = self._describe(context)
         context = self._apply_lag(request, context)
+        responder = self._hide_write(request)
 
         # A fault may match the request itself or, in an Envelope, the request that it carries.
         forwarded = None
@@ -70,31 +74,50 @@ class FaultInjector:
 
         trigger = self._faults.find_trigger(layers)
         if trigger is None:
-            return self._controller.answer(context)
+            return responder.answer(context)
         fault, matched_request = trigger
-        fault.hit()
-        logger.info(
-            "%s: %s v%d triggers a fault: %s",
-            matched_request.peer,
-            matched_request.api,
-            matched_request.api_version,
-            fault,
-        )
+        _record_hit(fault, matched_request)
         if forwarded is None or matched_request is request:
-            return FaultActions(self._controller, self._quorum).apply(fault, context)
+            return FaultActions(responder, self._quorum).apply(fault, context)
         return self._apply_inside_envelope(fault, context, forwarded)
 
     def _apply_lag(self, request: ReceivedRequest, context: RequestContext) -> RequestContext:
-        """Return the context with stale metadata if the request triggers a ``lag`` fault, and unchanged otherwise."""
-        fault = self._faults.find_due_fault(request, lag=True)
-        if fault is None:
+        """Return the context with the oldest metadata that a fault gives this request, or unchanged if none does."""
+        images = dict(self._iter_stale_images(request))
+        if not images:
             return context
-        if fault.image is None:
-            with attribute_failure(fault):
-                fault.image = self._quorum.state.committed.clone()
-        stale_context = replace(context, stale_image=fault.image)
-        fault.hit()
-        return stale_context
+        fault = min(images, key=lambda fault: images[fault].end_offset)
+        is_behind = images[fault].end_offset < self._quorum.state.committed.end_offset
+        if is_behind and not is_forwarded(request.api):
+            fault.stale_apis.add(request.api)
+            logger.info("%s: %s v%d gets a stale response: %s", request.peer, request.api, request.api_version, fault)
+        return replace(context, stale_image=images[fault])
+
+    def _iter_stale_images(self, request: ReceivedRequest) -> Iterator[tuple[Fault, Image]]:
+        lag = self._faults.find_due_fault(request, lag=True)
+        if lag is not None:
+            if lag.image is None:
+                with attribute_failure(lag):
+                    lag.image = self._quorum.state.committed.clone()
+            yield lag, lag.image
+            lag.hit()
+        if request.listener != "broker":
+            return
+        for fault in self._faults.values():
+            if fault.replica is not None and fault["node"] in (None, request.node_id):
+                image = fault.replica.find_image()
+                if image is not None:
+                    yield fault, image
+
+    def _hide_write(self, request: ReceivedRequest) -> Responder:
+        """Return the responder for this request, which hides its change from the brokers that must lag."""
+        responder = self._controller
+        for fault in self._faults.list_due_stale_reads(request):
+            if fault.replica is None:
+                fault.replica = DelayedReplica(self._quorum, fault["stale_read"])
+            responder = HidingResponder(responder, fault.replica)
+            _record_hit(fault, request)
+        return responder
 
     def _find_route(self, context: RequestContext) -> Route:
         if context.client.proxied:
@@ -124,3 +147,8 @@ class FaultInjector:
         inner = await FaultActions(self._envelope_reader, self._quorum).apply(fault, forwarded.context)
         with attribute_failure(fault):
             return wrap_response(forwarded, inner, context.request.api_version)
+
+
+def _record_hit(fault: Fault, request: ReceivedRequest) -> None:
+    fault.hit()
+    logger.info("%s: %s v%d triggers a fault: %s", request.peer, request.api, request.api_version, fault)

@@ -21,6 +21,7 @@ from mockcontroller.faults.error_placement import is_item_error
 from mockcontroller.faults.routes import is_broker_client_id
 from mockcontroller.options.api_names import api_keys
 from mockcontroller.options.api_versions import list_api_versions
+from mockcontroller.options.faults import LAGS, PARAMETERS
 
 if TYPE_CHECKING:
     from kafkaproto.protocol.releases import ReleaseFacts
@@ -94,10 +95,10 @@ class FaultReach:
     def _check_proxied_actions(self, parameters: Mapping[str, Any], node_id: int | None) -> None:
         """Raise `OptionError` for a ``lag`` or ``commit`` action that cannot work at a real broker's proxy."""
         controller_id = self.nodes[0].node_id
-        if "lag" in parameters:
+        if lag := _name_lag(parameters):
             raise OptionError(
-                "fault: lag cannot be used with --proxy-brokers, since a real broker responds from its own metadata; "
-                f"hold its replication instead: Fetch node={controller_id} hold times=always"
+                f"fault: {lag} cannot be used with --proxy-brokers, since a real broker responds from its own "
+                f"metadata; hold its replication instead: Fetch node={controller_id} hold times=always"
             )
         if "commit" in parameters and node_id in self.broker_ids:
             raise OptionError(f"fault: commit cannot be used with node={node_id}, since only a controller commits")
@@ -114,10 +115,11 @@ class FaultReach:
 
     def _list_warnings(self, parameters: Mapping[str, Any]) -> Iterator[str]:
         """Yield the fault's warnings in order of precedence. Only the first is reported."""
-        if "lag" in parameters and self.broker_ids:
-            yield "lag does not apply to real brokers; use --broker-listen without --real-brokers"
-        if "lag" in parameters and "broker" not in self._listener_kinds:
-            yield "lag applies to broker listeners, so it needs --broker-listen"
+        lag = _name_lag(parameters)
+        if lag and self.broker_ids:
+            yield f"{lag} does not apply to real brokers; use --broker-listen without --real-brokers"
+        if lag and "broker" not in self._listener_kinds:
+            yield f"{lag} applies to broker listeners, so it needs --broker-listen"
         is_secured = any(listener.protocol != "PLAINTEXT" for listener in self.listeners)
         if parameters.get("principal", ANONYMOUS) != ANONYMOUS and not is_secured:
             yield f"every client is {ANONYMOUS}, so principal needs --sasl-user or client certificates"
@@ -212,3 +214,7 @@ class FaultReach:
         # Unlike a mock node, Kafka 3.9 serves the versions that 4.0 removed.
         keys = list_api_versions(release, listener="broker")
         return {key: (release.apis[key].min, release.apis[key].max) for key in keys}
+
+
+def _name_lag(parameters: Mapping[str, Any]) -> str | None:
+    return next((PARAMETERS[name].spelling for name in LAGS if name in parameters), None)

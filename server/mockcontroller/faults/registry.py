@@ -91,12 +91,17 @@ class FaultRegistry(Mapping[int, Fault]):
         """Count the request, and return the oldest fault that is due. A fault counts only its first matching layer."""
         due = []
         for fault in self._by_id.values():
-            if fault["lag"] != lag:
+            if fault["lag"] != lag or fault["stale_read"]:
                 continue
             matched = next((layer for layer in layers if layer.matches(fault)), None)
             if matched is not None and fault.count_match():
                 due.append(Trigger(fault, matched.request))
         return due[0] if due else None
+
+    def list_due_stale_reads(self, request: ReceivedRequest) -> list[Fault]:
+        """Count the request, and return each ``stale_read`` that is due. All apply, since their brokers may differ."""
+        matching = [fault for fault in self._by_id.values() if fault["stale_read"] and Layer(request).matches(fault)]
+        return [fault for fault in matching if fault.count_match()]
 
     def clear(self) -> None:
         """Remove all faults."""

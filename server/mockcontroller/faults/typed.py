@@ -20,6 +20,7 @@ class FaultOptions(TypedDict, total=False):
     times: int | None
     optional: bool
     lag: bool
+    stale_read: float | bool
     delay: float
     hold: bool
     elect: int | bool

@@ -19,3 +19,16 @@ def api_keys() -> Mapping[str, int]:
         if entry.kind is MessageKind.REQUEST and entry.api_key is not None:
             keys[entry.name.removesuffix("Request")] = entry.api_key
     return keys
+
+
+def is_forwarded(api: str) -> bool:
+    """Whether a broker leaves this API to the controller, so that its response is never stale."""
+    from kafkaproto.protocol.releases import RELEASES, release_facts
+
+    facts = release_facts(RELEASES[-1]).apis.get(api_keys().get(api, -1))
+    return facts is not None and facts.forwardable
+
+
+def is_metadata_write(api: str) -> bool:
+    """Whether a client changes the metadata log with this API."""
+    return is_forwarded(api) and api not in ("DescribeQuorum", "ListPartitionReassignments", "AllocateProducerIds")

@@ -15,7 +15,8 @@ from typing import Any
 
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.text_files import parse_json
-from mockcontroller.options.faults import ACTIONS, MODIFIERS, PARAMETERS
+from mockcontroller.options.api_names import is_metadata_write
+from mockcontroller.options.faults import ACTIONS, LAGS, MODIFIERS, PARAMETERS
 from mockcontroller.options.table import suggest_name
 
 _PARAMETER = re.compile(r"\s*(?P<name>[^\s=]+)(?:=(?P<value>\S*))?")
@@ -23,9 +24,11 @@ _PARAMETER = re.compile(r"\s*(?P<name>[^\s=]+)(?:=(?P<value>\S*))?")
 _PLAIN_VALUE = re.compile(r'[^\s{"]\S*')
 """A value that needs no JSON quoting."""
 
+_NAMES_BY_SPELLING = {parameter.spelling: name for name, parameter in PARAMETERS.items()}
+
 _RESPONSE_ACTIONS = ("error", "edit", "throttle_time_ms", "corrupt", "truncate")
 _INEFFECTIVE_WITH: Mapping[str, tuple[str, ...]] = {
-    "lag": tuple(sorted(ACTIONS - {"lag"})),
+    **{name: tuple(sorted(ACTIONS - {name})) for name in LAGS},
     "error": ("commit",),
     "drop=before": ("commit", *_RESPONSE_ACTIONS),
     "drop=after": _RESPONSE_ACTIONS,
@@ -41,18 +44,19 @@ def parse_fault(said: str | Mapping[str, object]) -> dict[str, Any]:
     raw_parameters = split_parameters(said) if isinstance(said, str) else said
     parameters = _parse_values(raw_parameters)
     _check_prerequisites(parameters)
-    # The parameter is removed first, so that lag=false does not count as an action.
-    has_lag = parameters.pop("lag", False)
-    if has_lag:
-        # A lagging broker stays behind until it is released, so ``times`` defaults to None, which means always.
-        parameters = {"times": None, "lag": True, **parameters}
+    for name in LAGS:
+        # The parameter is removed first, so that lag=false does not count as an action.
+        if value := parameters.pop(name, False):
+            # A broker lags until it is released, so ``times`` defaults to None, which means always.
+            parameters = {"times": None, name: value, **parameters}
     _check_actions(parameters)
     return parameters
 
 
 def _parse_values(raw_parameters: Mapping[str, object]) -> dict[str, object]:
     parameters = {}
-    for name, value in raw_parameters.items():
+    for spelling, value in raw_parameters.items():
+        name = _NAMES_BY_SPELLING.get(spelling, spelling)
         definition = PARAMETERS.get(name)
         if definition is None:
             suggestion = suggest_name(name, PARAMETERS)
@@ -64,7 +68,7 @@ def _parse_values(raw_parameters: Mapping[str, object]) -> dict[str, object]:
             parameters[name] = definition.read(value)
         except ValueError as error:
             may_be_long = "JSON" in definition.metavar or name in ("message", "client_id")
-            subject = name if may_be_long else f"{name}={value}"
+            subject = name if may_be_long else f"{definition.spelling}={value}"
             raise OptionError(f"fault: {subject}: {error}") from None
     return parameters
 
@@ -77,6 +81,9 @@ def _check_prerequisites(parameters: Mapping[str, object]) -> None:
     # Field names can be validated only against the response of a known API.
     if edits_fields and "api" not in parameters:
         raise OptionError("fault: edit requires an API")
+    api = parameters.get("api")
+    if parameters.get("stale_read") and api is not None and not is_metadata_write(str(api)):
+        raise OptionError(f"fault: stale-read follows a write of metadata, such as CreateTopics, and {api} is none")
 
 
 def _check_actions(parameters: Mapping[str, object]) -> None:
@@ -90,7 +97,7 @@ def _check_actions(parameters: Mapping[str, object]) -> None:
     for action, ineffective_actions in _INEFFECTIVE_WITH.items():
         conflicts = [name for name in ineffective_actions if name in parameters]
         if action in present and conflicts:
-            raise OptionError(f"fault: {', '.join(conflicts)}: has no effect with {action}")
+            raise OptionError(f"fault: {', '.join(conflicts)}: has no effect with {action.replace('_', '-')}")
 
 
 def check_nodes(words: Mapping[str, object], node_ids: Collection[int]) -> None:
@@ -108,7 +115,7 @@ def split_parameters(text: str) -> dict[str, object]:
     parameters: dict[str, object] = {}
     position = 0
     while match := _PARAMETER.match(text, position):
-        name = match["name"]
+        name = _NAMES_BY_SPELLING.get(match["name"], match["name"])
         value: object = match["value"]
         position = match.end()
         if value is None and not parameters and name not in PARAMETERS:
@@ -139,7 +146,7 @@ def _read_json_value(name: str, text: str, start: int) -> tuple[object, int]:
 def format_fault(words: Mapping[str, object]) -> str:
     """Format a fault's parameters (``words``) as a string, in the order of `PARAMETERS`."""
     names = [name for name in PARAMETERS if name in words and words[name] is not False]
-    return " ".join(_format_parameter(name, words[name]) for name in names)
+    return " ".join(_format_parameter(PARAMETERS[name].spelling, words[name]) for name in names)
 
 
 def _format_parameter(name: str, value: object) -> str:

@@ -12,6 +12,9 @@ from collections.abc import Callable, Mapping
 from mockcontroller.options.api_names import api_keys
 from mockcontroller.options.table import suggest_name
 
+STALE_READ_S = 1.0
+"""Long enough for a client to connect to another broker, and shorter than clients usually wait."""
+
 _STRING_MAX_BYTES = 32_767
 """The longest string that the protocol can carry."""
 _MAX_API_VERSION = 2**15 - 1
@@ -79,6 +82,16 @@ def parse_seconds(value: object) -> float:
         raise ValueError(reason) from None
     if isinstance(value, bool) or not 0 <= seconds < math.inf:
         raise ValueError(reason)
+    return seconds
+
+
+def parse_lag_seconds(value: object) -> float:
+    """Parse a positive duration. True stands for the default, and false for no lag, which is 0."""
+    if isinstance(value, bool) or value in ("true", "false"):
+        return STALE_READ_S if parse_boolean(value) else 0
+    seconds = parse_seconds(value)
+    if not seconds:
+        raise ValueError("expected a number of seconds above 0")
     return seconds
 
 

@@ -11,6 +11,8 @@ from typing import Any, NamedTuple
 
 from mockcontroller.options import fault_values
 
+STALE_READ = "stale-read"
+
 _HELP_WIDTH = 100
 _HELP_INDENT = " " * 24
 
@@ -31,12 +33,17 @@ class FaultParameter(NamedTuple):
     """The description of the default in the manual."""
 
     @property
+    def spelling(self) -> str:
+        """Its name in a string. Both forms are accepted everywhere."""
+        return STALE_READ if self.name == "stale_read" else self.name
+
+    @property
     def form(self) -> str:
         """The parameter as help shows it: ``hold``, ``delay=SECONDS`` or ``elect[=ID]``."""
         if not self.metavar:
             return self.name
         if self.metavar.startswith("["):
-            return f"{self.name}[={self.metavar.removeprefix('[')}"
+            return f"{self.spelling}[={self.metavar.removeprefix('[')}"
         return f"{self.name}={self.metavar}"
 
 
@@ -107,7 +114,7 @@ _TABLE = (
         read=fault_values.parse_times,
         annotation="int | None",
         default=1,
-        otherwise="1; always with lag",
+        otherwise="1; always with lag or stale-read",
     ),
     FaultParameter(
         "optional",
@@ -125,6 +132,15 @@ _TABLE = (
         read=fault_values.parse_boolean,
         annotation="bool",
         default=False,
+    ),
+    FaultParameter(
+        "stale_read",
+        metavar="[SECONDS]",
+        help=f"broker listeners show a write only this long after its response, by default "
+        f"{fault_values.STALE_READ_S:g} second; node selects the broker, and the other parameters select the writes; "
+        "stale_read in Python",
+        read=fault_values.parse_lag_seconds,
+        annotation="float | bool",
     ),
     FaultParameter(
         "delay",
@@ -238,6 +254,8 @@ _FIRST_ACTION_INDEX = _NAMES.index("optional") + 1
 
 ACTIONS = frozenset(_NAMES[_FIRST_ACTION_INDEX:]).difference(MODIFIERS)
 """The parameters that are actions."""
+LAGS = ("lag", "stale_read")
+"""The actions that make brokers respond from old metadata. Each applies in addition to any other fault."""
 
 
 def format_parameter_help() -> str:

@@ -122,4 +122,4 @@ async def test_lag_triggers_on_every_broker_api_and_changes_no_error(autojump_cl
 
 
 def test_every_action_but_lag_is_in_the_table_of_checks() -> None:
-    assert {action.partition("=")[0] for action in CHECKS_BY_ACTION} == ACTIONS - {"lag"}
+    assert {action.partition("=")[0] for action in CHECKS_BY_ACTION} == ACTIONS - {"lag", "stale_read"}

@@ -1,0 +1,82 @@
+"""The fault ``stale-read``: a ``lag`` that begins with each write, and ends some time after its response."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import trio
+
+from mockcontroller.exchange.requests import Reply, RequestContext
+
+if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.image import Image
+    from mockcontroller.faults.actions import Quorum, Responder
+
+
+@dataclass
+class _HiddenWrite:
+    """The log is hidden from ``offset`` on, until ``deadline``."""
+
+    offset: int
+    deadline: float = math.inf
+
+
+class DelayedReplica:
+    """The metadata of a broker that applies each write ``seconds`` after its response, in the order of the log.
+
+    It has one image, which replays the log. A copy for each write would take too much memory in a large cluster.
+    """
+
+    def __init__(self, quorum: Quorum, seconds: float) -> None:
+        self._quorum = quorum
+        self._seconds = seconds
+        self._writes: list[_HiddenWrite] = []
+        self._image: Image | None = None
+
+    @contextmanager
+    def hide_write(self) -> Iterator[None]:
+        """Hide what is committed inside the block. If nothing is, there is no lag."""
+        committed = self._quorum.state.committed
+        if self.find_image() is None:
+            self._image = committed.clone()
+        write = _HiddenWrite(committed.end_offset)
+        self._writes.append(write)
+        try:
+            yield
+        finally:
+            has_changed = self._quorum.state.committed.end_offset > write.offset
+            write.deadline = trio.current_time() + self._seconds if has_changed else -math.inf
+
+    def find_image(self) -> Image | None:
+        """Return the metadata before the oldest hidden write, or ``None`` if the broker has caught up."""
+        now = trio.current_time()
+        while self._writes and self._writes[0].deadline <= now:
+            del self._writes[0]
+        log = self._quorum.state.raft.log
+        # A snapshot from a remote leader replaces the log. A real broker would load it too.
+        if not self._writes or self._image is None or self._image.end_offset < log.start_offset:
+            self._image = None
+        elif self._image.end_offset < self._writes[0].offset:
+            for batch in log.between(self._image.end_offset, self._writes[0].offset):
+                self._image.replay(batch)
+        return self._image
+
+
+class HidingResponder:
+    """Passes a write on, and hides it in a replica. So the lag begins only once any other fault lets the write pass."""
+
+    def __init__(self, responder: Responder, replica: DelayedReplica) -> None:
+        self.node_id = responder.node_id
+        self.schema_set = responder.schema_set
+        self._responder = responder
+        self._replica = replica
+
+    async def answer(self, context: RequestContext) -> Reply:
+        """Return the response to the write."""
+        with self._replica.hide_write():
+            response = self._responder.answer(context)
+            return response if isinstance(response, Reply) else await response

@@ -1,0 +1,105 @@
+"""``every-fault`` tells a client that reads its write once from one that waits for it."""
+
+import sys
+from pathlib import Path
+
+import pytest
+
+from kafkaproto.client.blocking import AdminClient
+from kafkaproto.kraft.controller_rules.options import OptionError
+from mockcontroller import every_fault
+from mockcontroller.failure_points.junit import write_junit
+
+pytest_plugins = ["pytester"]
+
+BROKERS = {"broker_listen": "127.0.0.1:0"}
+CASE = "stale-read@AlterClientQuotas#1"
+
+
+def set_quota(mock, *, is_patient=False):
+    with AdminClient(bootstrap_servers=mock.bootstrap_server) as admin:
+        admin.alter_client_quotas({"user": "alice"}, {"producer_byte_rate": 1})
+        while not admin.describe_client_quotas({"user": "alice"}):
+            assert is_patient
+
+
+@pytest.mark.parametrize(("is_patient", "seconds", "shown"), [(False, 60, "false-failure 20/20"), (True, 0.05, "ok")])
+def test_only_a_client_that_reads_once_is_wrong(is_patient, seconds, shown):
+    report = every_fault(
+        lambda mock: set_quota(mock, is_patient=is_patient), faults=f"stale-read={seconds}", repeat=20, **BROKERS
+    )
+
+    assert [result.shown for result in report.results] == [shown]
+    assert not report.advisories
+
+
+def test_default_case_only_warns(tmp_path):
+    report = every_fault(set_quota, **BROKERS)
+    write_junit(report, tmp_path / "junit.xml", "quota")
+
+    form = report.as_json()
+    assert (form["wrong"], len(form["cases"])) == (0, 12)
+    assert [case["outcome"] for case in form["advisories"]] == ["false-failure"]
+    assert form["warnings"][0].startswith(f"{CASE}: it failed although")
+    assert "warning" in next(line for line in str(report).splitlines() if line.startswith("AlterClientQuotas#1"))
+    assert (tmp_path / "junit.xml").read_text().count("<testcase") == 12
+
+
+def test_warning_does_not_fail_a_suite_that_turns_warnings_into_errors(pytester, monkeypatch):
+    monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[3]))
+    pytester.makepyfile(f"""
+        from {__name__} import BROKERS, set_quota
+
+        def test_quota(every_fault):
+            every_fault(set_quota, **BROKERS)
+    """)
+
+    result = pytester.runpytest_subprocess("-W", "error::UserWarning")
+
+    assert result.ret == pytest.ExitCode.OK
+    assert CASE in result.stdout.str()
+
+
+def test_read_after_the_lag_is_reported_as_not_checked():
+    report = every_fault(set_quota, faults="stale-read=0.000001", **BROKERS)
+
+    (warning,) = report.warnings
+    assert "no response to DescribeClientQuotas was stale, so that was not checked" in warning
+
+
+def test_pairs_have_the_lag_only_at_writes():
+    report = every_fault(set_quota, faults="stale-read,drop=after@ApiVersions", pairs=100, **BROKERS)
+
+    apis = {injection.point.api for result in report.results for injection in result.case if injection.is_stale_read}
+    assert apis == {"AlterClientQuotas"}
+
+
+def test_client_of_controllers_cannot_pass_without_being_tested():
+    def create_quota(mock):
+        with AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
+            admin.alter_client_quotas({"user": "alice"}, {"producer_byte_rate": 1})
+
+    with pytest.raises(OptionError, match="sent no request to a broker"):
+        every_fault(create_quota, faults="stale-read")
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "kafka-configs BROKERS --alter --topic orders --add-config retention.ms=1000",
+        "kafka-configs BROKERS --alter --user alice --add-config producer_byte_rate=1",
+        "kafka-features BROKERS disable --feature group.version",
+        "kafka-cluster unregister-controller BROKERS --id 9990",
+    ],
+)
+def test_own_tools_pass(command):
+    tool, *arguments = command.replace("BROKERS", "--bootstrap-server {bootstrap_server}").split()
+
+    report = every_fault(
+        [str(Path(sys.executable).with_name(tool)), *arguments],
+        faults="stale-read",
+        topic=["orders"],
+        register=["9990=4.4"],
+    )
+
+    assert {result.shown for result in report.results} == {"ok"}
