@@ -268,8 +268,10 @@ def _plan_single_node(options: Mapping[str, Any]) -> Plan:
 
 @name_keywords()
 def _plan_cluster(options: Mapping[str, Any]) -> Plan:
+    # A scenario without nodes describes a cluster of one node.
+    has_scenario = options.get("scenario") is not None
     options = with_scenario(options)
-    if options.get("nodes") is None:
+    if options.get("nodes") is None and not has_scenario:
         raise OptionError('nodes is required, as in nodes="3000=4.2/patched,3001=4.2/vanilla"')
     return _plan_embedded(options)
 

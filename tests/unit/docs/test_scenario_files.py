@@ -10,8 +10,8 @@ import jsonschema  # type: ignore[import-untyped]
 import pytest
 
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller import running_cluster
-from mockcontroller.options.scenario import SCHEMA, list_scenarios
+from mockcontroller import arunning_cluster, running_cluster
+from mockcontroller.options.scenario import SCHEMA, list_scenarios, read_scenario
 
 
 def test_each_scenario_matches_the_json_schema() -> None:
@@ -24,6 +24,32 @@ def test_json_schema_rejects_an_unknown_option() -> None:
     schema = json.loads(SCHEMA.read_text("utf-8"))
     with pytest.raises(jsonschema.ValidationError):
         jsonschema.validate({"options": {"nods": "3000=4.4"}}, schema)
+
+
+def count_nodes(scenario: str) -> int:
+    options = read_scenario(scenario)
+    return len(options["nodes"]) if "nodes" in options else 1
+
+
+@pytest.mark.parametrize("name", list_scenarios())
+def test_running_cluster_starts_each_scenario(name: str) -> None:
+    with running_cluster(scenario=name) as cluster:
+        assert len(cluster.bootstrap.split(",")) == count_nodes(name)
+        assert 3000 in cluster.nodes
+
+
+@pytest.mark.parametrize("name", list_scenarios())
+async def test_arunning_cluster_starts_each_scenario(name: str) -> None:
+    async with arunning_cluster(scenario=name) as cluster:
+        assert len(cluster.bootstrap.split(",")) == count_nodes(name)
+        assert 3000 in cluster.nodes
+
+
+def test_cluster_of_a_single_node_scenario_keeps_its_state_across_a_restart() -> None:
+    with running_cluster(scenario="stale-controllers") as cluster:
+        cluster.kill(3000)
+        cluster.start(3000)
+        assert sorted(cluster.registrations) == [3000, 9990, 9991]
 
 
 def test_explicit_options_override_the_scenario() -> None:
