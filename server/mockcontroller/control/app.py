@@ -35,6 +35,7 @@ if TYPE_CHECKING:
 
     from kafkaproto.protocol.addresses import Address
     from mockcontroller.control.clusters import Clusters
+    from mockcontroller.listener.server import OpenListener
 
 DESCRIPTION = Path(__file__).with_name("openapi.json")
 """The OpenAPI description, which ``make generate`` writes."""
@@ -82,10 +83,21 @@ async def serve(
 
     Raises ``ListenError`` if the address can't be listened on.
     """
+    await serve_on(await open_control_port(address), clusters, token, task_status=task_status)
+
+
+async def open_control_port(address: Address) -> OpenListener:
+    """Bind the control port. Raises ``ListenError``."""
     # The port is opened like the only listener of a node, whose id is irrelevant here.
     node_id = 0
     listeners_by_node = await listen_for([node_id], [ListenerConfig("CONTROL", "controller", address)])
-    listener = listeners_by_node[node_id][0]
+    return listeners_by_node[node_id][0]
+
+
+async def serve_on(
+    listener: OpenListener, clusters: Clusters, token: str | None, *, task_status: trio.TaskStatus[str]
+) -> None:
+    """Serve as `serve` does, on a port that is already bound, and close it at the end."""
     local_address = loopback_of(listener.config.listen)
     guard = Guard(local_address, token)
     config = Config()

@@ -6,13 +6,15 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from mockcontroller.control.app import serve
+from mockcontroller.control.app import open_control_port, serve_on
 from mockcontroller.control.auth import check_token
 from mockcontroller.control.clusters import Clusters
+from mockcontroller.node.ports import close_listeners
 
 if TYPE_CHECKING:
     from kafkaproto.protocol.addresses import Address
     from mockcontroller.embedded.cluster import AsyncMockCluster
+    from mockcontroller.listener.server import OpenListener
     from mockcontroller.node.plan import Plan
 
 
@@ -38,13 +40,24 @@ class ControlService:
     async def start_in(self, nursery: trio.Nursery) -> None:
         """Start in a nursery, and run there until `stop`. Raises ``ListenError`` if an address can't be listened on."""
         self._clusters = Clusters(nursery, self._max_request_history)
-        if self._first_plan is not None:
-            await self._clusters.start(self._first_plan)
-        self._url = await nursery.start(self._serve, self._clusters)
+        listener = None
+        try:
+            # A configured port is bound before the nodes search for free ones, and any free port only after theirs.
+            if self._address.port:
+                listener = await open_control_port(self._address)
+            if self._first_plan is not None:
+                await self._clusters.start(self._first_plan)
+            if listener is None:
+                listener = await open_control_port(self._address)
+            self._url = await nursery.start(self._serve, listener, self._clusters)
+        except BaseException:
+            if listener is not None:
+                await close_listeners([[listener]])
+            raise
 
-    async def _serve(self, clusters: Clusters, *, task_status: trio.TaskStatus[str]) -> None:
+    async def _serve(self, listener: OpenListener, clusters: Clusters, *, task_status: trio.TaskStatus[str]) -> None:
         with self._cancel_scope:
-            await serve(clusters, self._address, self._token, task_status=task_status)
+            await serve_on(listener, clusters, self._token, task_status=task_status)
 
     def stop(self) -> None:
         """Stop serving. The clusters first respond to the requests that they have received."""

@@ -180,8 +180,9 @@ class Cluster:
         """
         self._nursery = nursery
         node_ids = [node.node_id for node in self.plan.nodes]
+        proxies = () if self.plan.real_brokers is None else self.plan.real_brokers.proxies
         try:
-            open_listeners = await listen_for(node_ids, self.plan.listeners)
+            open_listeners = await listen_for(node_ids, self.plan.listeners, reserved=proxies)
         except BaseException:
             self._close_files()
             raise

@@ -29,27 +29,31 @@ class ListenError(OSError):
         super().__init__(f"can't listen on {address}: {_describe_bind_error(error)}")
 
 
-async def listen_for(node_ids: Sequence[int], configs: Iterable[ListenerConfig]) -> dict[int, tuple[OpenListener, ...]]:
+async def listen_for(
+    node_ids: Sequence[int], configs: Iterable[ListenerConfig], *, reserved: Iterable[ListenerConfig] = ()
+) -> dict[int, tuple[OpenListener, ...]]:
     """Open every listener for each node, and return them by node id, with the bound ports in their configs.
 
     The first node gets the configured addresses, and each later node the next free ports. Where a port is 0, each
-    node gets any free port. Raises `ListenError` if a listener cannot be opened, after closing the others.
+    node gets any free port. No node gets the address of a ``reserved`` listener, which the caller opens afterwards.
+    Raises `ListenError` if a listener cannot be opened, after closing the others.
     """
-    listeners: dict[int, tuple[OpenListener, ...]] = dict.fromkeys(node_ids, ())
+    rows: list[tuple[ListenerConfig, list[OpenListener]]] = [(config, []) for config in configs]
+    reserved_rows: list[tuple[ListenerConfig, list[OpenListener]]] = [(config, []) for config in reserved]
     try:
-        for config in configs:
-            first_port = config.listen.port
-            last_port = first_port
-            for node_id in node_ids:
-                listener = await _open_in_range(config, first_port, last_port)
-                listeners[node_id] += (listener,)
-                if config.listen.port != _ANY_PORT:
-                    first_port = listener.config.listen.port + 1
-                    last_port = min(first_port + _PORTS_TRIED, PORT_MAX)
+        # The configured ports come first, since a search for a free port could take one of them.
+        for config, listeners in rows + reserved_rows:
+            if node_ids and config.listen.port != _ANY_PORT:
+                listeners.append(await _open_next(config, listeners))
+        for config, listeners in rows:
+            while len(listeners) < len(node_ids):
+                listeners.append(await _open_next(config, listeners))
     except BaseException:
-        await close_listeners(listeners.values())
+        await close_listeners(listeners for _, listeners in rows)
         raise
-    return listeners
+    finally:
+        await close_listeners(listeners for _, listeners in reserved_rows)
+    return {node_id: tuple(listeners[index] for _, listeners in rows) for index, node_id in enumerate(node_ids)}
 
 
 async def close_listeners(listeners_of_nodes: Iterable[Iterable[OpenListener]]) -> None:
@@ -76,6 +80,14 @@ def hold_ports(ports: Iterable[int]) -> ExitStack:
             except OSError as error:
                 raise ListenError(address, error) from error
         return sockets.pop_all()
+
+
+async def _open_next(config: ListenerConfig, predecessors: Sequence[OpenListener]) -> OpenListener:
+    """Open a listener for one more node, given the same listener of the nodes before it."""
+    if not predecessors or config.listen.port == _ANY_PORT:
+        return await _open_in_range(config, config.listen.port, config.listen.port)
+    first_port = predecessors[-1].config.listen.port + 1
+    return await _open_in_range(config, first_port, min(first_port + _PORTS_TRIED, PORT_MAX))
 
 
 async def _open_in_range(config: ListenerConfig, first_port: int, last_port: int) -> OpenListener:

@@ -20,6 +20,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.real_kafka.process import reserve_port
 from mockcontroller.state.raft import NO_LEADER, UNKNOWN_ADDRESS
+from tests.adjacent_ports import reserve_adjacent_addresses
 from tests.unit.command.process import MockProcess, run_mock_controller
 from tests.unit.command.socket_client import describe_cluster, send_request
 
@@ -79,6 +80,24 @@ def test_first_node_takes_the_given_port_and_the_others_the_next_free_ports() ->
         assert ports[0] == first_port
         assert ports == sorted(ports)
         assert taken_port not in ports
+
+
+@pytest.mark.parametrize(("option", "key"), [("--broker-listen", "bootstrap_server"), ("--control", "control")])
+def test_later_nodes_skip_the_port_of_another_option(option: str, key: str) -> None:
+    first, second = reserve_adjacent_addresses()
+    with MockProcess("--nodes", NODES, "--listen", first, option, second) as mock:
+        assert mock.ready["nodes"]["3000"] == first
+        assert mock.ready[key].split(",")[0].endswith(second)
+
+
+def test_later_nodes_skip_the_port_of_another_named_listener() -> None:
+    first, second = reserve_adjacent_addresses()
+    listeners = f"listeners=A://{first},B://{second}"
+    protocols = "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT,CONTROLLER:PLAINTEXT"
+    with MockProcess("--nodes", NODES, "--override", listeners, "--override", protocols) as mock:
+        addresses_of_a = mock.ready["bootstrap_server"].split(",")
+    assert addresses_of_a[0] == first
+    assert second not in addresses_of_a
 
 
 def test_first_port_in_use_exits_with_1() -> None:

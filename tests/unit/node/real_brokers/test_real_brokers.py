@@ -13,10 +13,11 @@ from http import HTTPStatus
 
 import pytest
 
-from mockcontroller import running
+from mockcontroller import running, running_cluster
 from mockcontroller.node.cluster import RealBrokerError
 from mockcontroller.node.ports import ListenError
 from mockcontroller.real_kafka.process import reserve_port, running_nodes
+from tests.adjacent_ports import reserve_adjacent_addresses
 from tests.releases import NEWEST
 from tests.unit.control.harness import control_port
 
@@ -57,6 +58,17 @@ def test_taken_proxy_port_is_reported_before_java_is_needed(without_java):
             running(real_brokers=1, proxy_brokers=True, broker_listen=address),
         ):
             pass
+
+
+def test_later_nodes_skip_the_port_of_a_proxy(install_java):
+    """Java starts only once the proxies are bound, so its failure shows that their port was free."""
+    install_java("exit 1")
+    first, second = reserve_adjacent_addresses()
+    with (
+        pytest.raises(RealBrokerError),
+        running_cluster(nodes="1=4.4,2=4.4", listen=first, broker_listen=second, real_brokers=1, proxy_brokers=True),
+    ):
+        pass
 
 
 def test_proxy_ports_are_closed_after_a_failed_start(install_java):
