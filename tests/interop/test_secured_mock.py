@@ -128,7 +128,11 @@ def invalid_certificates(start_tls_mock, authority, tmp_path_factory):
     return [
         Rejection(untrusted_server, TLS_ERROR, reason="it doesn't accept this listener's certificate"),
         Rejection(expired_server, TLS_ERROR, reason="it doesn't accept this listener's certificate"),
-        Rejection(expired_client, TLS_ERROR, reason="its certificate is rejected: certificate has expired"),
+        Rejection(
+            expired_client,
+            TLS_ERROR,
+            reason="certificate has expired; renew it, or its CA in the trust store if that has expired",
+        ),
         Rejection(anonymous_client, TLS_ERROR, reason="it has no certificate, and this listener requires one"),
     ]
 

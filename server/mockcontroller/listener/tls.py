@@ -26,6 +26,23 @@ _MESSAGES_BY_REASON: Mapping[str, str] = {
 }
 """Clearer messages, by OpenSSL's reason name. They follow the client's name in the log, so "it" is the client."""
 
+_REMEDIES_BY_VERIFY_CODE: Mapping[int, str] = {
+    # CERT_HAS_EXPIRED
+    10: "renew it, or its CA in the trust store if that has expired",
+    # DEPTH_ZERO_SELF_SIGNED_CERT. Ahead of its CA, the certificate would be taken for the issuer of the CA's others.
+    18: (
+        "unlike Kafka, OpenSSL also says so of a version 1 certificate with the subject of its CA; "
+        "add the client's certificate to the trust store, after the CA's"
+    ),
+    # EE_KEY_TOO_SMALL
+    66: "Kafka may accept it, but OpenSSL needs an RSA key of at least 2048 bits",
+    # CA_KEY_TOO_SMALL
+    67: "Kafka may accept it, but OpenSSL needs a CA with an RSA key of at least 2048 bits",
+    # CA_MD_TOO_WEAK
+    68: "Kafka may accept it, but for OpenSSL, reissue it with SHA-256",
+}
+"""The remedies for certificates that Java may accept, by the number of OpenSSL's ``X509_V_ERR_`` constant."""
+
 _HANDSHAKE_LOCK = trio.lowlevel.RunVar[trio.Lock]("TLS handshakes")
 
 
@@ -131,6 +148,8 @@ class _RecordingContext:
 
 def _describe_error(error: ssl.SSLError) -> str:
     if isinstance(error, ssl.SSLCertVerificationError):
-        return f"its certificate is rejected: {error.verify_message}"
+        message = f"its certificate is rejected: {error.verify_message}"
+        remedy = _REMEDIES_BY_VERIFY_CODE.get(error.verify_code)
+        return message if remedy is None else f"{message}; {remedy}"
     name = error.reason or "unknown reason"
     return _MESSAGES_BY_REASON.get(name) or f"the TLS handshake failed: {name.replace('_', ' ').lower()}"

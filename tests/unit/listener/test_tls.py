@@ -13,6 +13,9 @@ import pytest
 import trio
 import trio.testing
 import trustme
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import rsa
 
 from kafkaproto.security.stores import ssl_context
 from mockcontroller.listener.server import Server
@@ -129,7 +132,64 @@ async def test_expired_certificate_is_rejected(client_context, certificates, cap
     past = datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC)
     certificates.authority.issue_cert("alice", not_after=past).configure_cert(client_context)
     assert "CERTIFICATE_EXPIRED" in await connect_and_expect_alert(client_context, certificates)
-    assert caplog.messages == [f"{PEER_NAME}: closed: its certificate is rejected: certificate has expired"]
+    (message,) = caplog.messages
+    assert message.startswith(f"{PEER_NAME}: closed: its certificate is rejected: certificate has expired; renew it")
+
+
+def issue_bare_certificate(certificates, client_context, *, subject=None, key_size=2048):
+    """Give the client a certificate, by default with the subject of its CA, and return it as PEM.
+
+    Like a version 1 certificate, it has no extensions, so only the name identifies its issuer.
+    """
+    authority = x509.load_pem_x509_certificate(certificates.authority.cert_pem.bytes())
+    authority_key = serialization.load_pem_private_key(certificates.authority.private_key_pem.bytes(), password=None)
+    key = rsa.generate_private_key(public_exponent=65537, key_size=key_size)
+    builder = x509.CertificateBuilder(
+        issuer_name=authority.subject,
+        subject_name=authority.subject if subject is None else x509.Name.from_rfc4514_string(subject),
+        public_key=key.public_key(),
+        serial_number=x509.random_serial_number(),
+        not_valid_before=authority.not_valid_before_utc,
+        not_valid_after=authority.not_valid_after_utc,
+    )
+    pem = serialization.Encoding.PEM
+    certificate = builder.sign(authority_key, hashes.SHA256()).public_bytes(pem)
+    private_key = key.private_bytes(pem, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
+    path = certificates.directory / "bare.pem"
+    path.write_bytes(private_key + certificate)
+    client_context.load_cert_chain(path)
+    return certificate
+
+
+async def test_certificate_with_the_subject_of_its_ca_gets_a_remedy_that_works(tmp_path, caplog) -> None:
+    certificates = Certificates(tmp_path, trustme.CA(key_type=trustme.KeyType.RSA))
+    namesake = ssl_context(certificates.write_trust_store(), server_side=False)
+    certificate = issue_bare_certificate(certificates, namesake)
+    other_client = ssl_context(certificates.write_trust_store(), server_side=False)
+    issue_bare_certificate(certificates, other_client, subject="CN=alice")
+
+    await connect_and_expect_alert(namesake, certificates)
+    (message,) = caplog.messages
+    assert message.endswith("subject of its CA; add the client's certificate to the trust store, after the CA's")
+
+    trust_store = tmp_path / "both.pem"
+    trust_store.write_bytes(certificates.authority.cert_pem.bytes() + certificate)
+    settings = {"ssl_client_auth": "required", "ssl_truststore_location": str(trust_store)}
+    for context in (namesake, other_client):
+        async with (
+            open_client(build_server(PrincipalRecorder(), certificates, **settings)) as client,
+            trio.SSLStream(client.stream, context, server_hostname="localhost", https_compatible=True) as stream,
+        ):
+            await stream.send_all(build_requests(1))
+            assert await stream.receive_some() == build_responses(1)
+
+
+async def test_certificate_with_a_short_key_gets_a_remedy(client_context, certificates, caplog) -> None:
+    client_context.set_ciphers("DEFAULT:@SECLEVEL=0")
+    issue_bare_certificate(certificates, client_context, subject="CN=alice", key_size=1024)
+    await connect_and_expect_alert(client_context, certificates)
+    (message,) = caplog.messages
+    assert message.endswith("needs an RSA key of at least 2048 bits")
 
 
 async def test_distrusting_client_that_sends_an_alert_is_logged(certificates, other_authority, caplog) -> None:

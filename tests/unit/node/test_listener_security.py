@@ -250,5 +250,5 @@ async def test_expired_client_certificate_is_logged_promptly(tmp_path, caplog) -
         caplog,
         options={"override": tls},
         client_settings=certificates.write_trust_store() | expired,
-        reason="its certificate is rejected: certificate has expired",
+        reason="certificate has expired; renew it, or its CA in the trust store if that has expired",
     )
