@@ -146,6 +146,12 @@ class Controller:
         """The lowest and highest supported version by API key, for each kind of listener."""
         return self._state.gates
 
+    def explain_missing_version(self, listener: ListenerKind, api_key: int, version: int) -> str | None:
+        """Return why an API version is not served although the real release serves it, or else ``None``."""
+        from mockcontroller.options.api_versions import explain_missing_version
+
+        return explain_missing_version(self._state.facts, listener, api_key, version)
+
     def check_of(self, api_key: int, listener: ListenerKind = "controller") -> RequestCheck | None:
         """Return the handler's check that can reject a request before it is dispatched, or ``None``."""
         from mockcontroller.handlers.registry import handler_of

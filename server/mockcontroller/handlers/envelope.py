@@ -14,6 +14,8 @@ A broker forwards the request of a client, which is handled as if the client had
 from __future__ import annotations
 
 import ipaddress
+import logging
+from contextlib import suppress
 
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.messages import DefaultPrincipalData, EnvelopeRequest, EnvelopeResponse
@@ -27,14 +29,34 @@ from mockcontroller.broker_role.forwarding import EMPTY_VERSION_RANGE, FORWARDED
 from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.error_messages import fit_error_messages
-from mockcontroller.exchange.requests import RequestContext
+from mockcontroller.exchange.requests import RequestContext, format_api
 from mockcontroller.handlers.registry import USUAL_OPERATIONS, decides_itself, handler_of
+from mockcontroller.options.api_versions import explain_missing_version
 from mockcontroller.state.node import NodeState
+
+_log = logging.getLogger("mockcontroller.controller")
 
 
 @decides_itself(ApiKey.ENVELOPE, left_out="custom principal serialization")
 def envelope(node: NodeState, context: RequestContext) -> ControllerResult | ForwardedRequest:
     """Unwrap the request, and wrap its response."""
+    result = _unwrap(node, context)
+    if not isinstance(result, ForwardedRequest):
+        _warn_of_missing_version(node, context)
+    return result
+
+
+def _warn_of_missing_version(node: NodeState, context: RequestContext) -> None:
+    outer = context.request.body
+    assert isinstance(outer, EnvelopeRequest)
+    with suppress(KafkaProtoError):
+        key, version = peek(with_length(outer.request_data))
+        reason = explain_missing_version(node.facts, "controller", key, version)
+        if reason is not None and key in FORWARDED:
+            _log.warning("the forwarded %s version %d is not supported; %s", format_api(key), version, reason)
+
+
+def _unwrap(node: NodeState, context: RequestContext) -> ControllerResult | ForwardedRequest:
     outer = context.request.body
     assert isinstance(outer, EnvelopeRequest)
     try:
@@ -61,7 +83,7 @@ def find_forwarded(node: NodeState, context: RequestContext) -> ForwardedRequest
         return None
     if not node.permits(context, USUAL_OPERATIONS[ApiKey.ENVELOPE], quietly=True):
         return None
-    result = envelope(node, context)
+    result = _unwrap(node, context)
     return result if isinstance(result, ForwardedRequest) else None
 
 

@@ -106,6 +106,7 @@ class Connection:
 
     * ``gate`` maps each API key that this listener serves to its lowest and highest version.
     * ``check_of`` returns an API key's request check, if any. A request that fails the check closes the connection.
+    * ``explain_missing`` returns why ``gate`` lacks an API key and version, if the log should say so.
     * ``max_frame`` is the largest frame in bytes, without its length prefix. It may be changed at any time.
 
     ``gate`` and ``check_of`` are consulted once per API key and version.
@@ -116,6 +117,7 @@ class Connection:
         "_closed",
         "_correlation_id",
         "_decoders",
+        "_explain_missing",
         "_get_check",
         "_position",
         "_received_eof",
@@ -132,11 +134,13 @@ class Connection:
         gate: Mapping[int, tuple[int, int]],
         *,
         check_of: Callable[[int], RequestCheck | None] = lambda _: None,
+        explain_missing: Callable[[int, int], str | None] = lambda _key, _version: None,
         max_frame: int = default_of("max_frame_bytes"),
     ) -> None:
         self._schema_set = schema_set
         self._supported_versions = gate
         self._get_check = check_of
+        self._explain_missing = explain_missing
         self.max_frame = max_frame
         # A received chunk of complete frames is sliced directly. If a frame is incomplete, the buffer becomes a
         # bytearray, and the next chunks are appended to it.
@@ -301,13 +305,13 @@ class Connection:
         api_key, version = _KEY_AND_VERSION.unpack(key_and_version)
         versions = self._supported_versions.get(api_key)
         if versions is None:
-            raise _RejectedError(f"{format_api(api_key)} is not served on this listener")
+            raise self._build_rejection(api_key, version, "is not served on this listener")
 
         lowest, highest = versions
         if not lowest <= version <= highest:
             if api_key != ApiKey.API_VERSIONS:
-                raise _RejectedError(
-                    f"{format_api(api_key)} version {version} is not supported ({lowest} to {highest} are)"
+                raise self._build_rejection(
+                    api_key, version, f"version {version} is not supported ({lowest} to {highest} are)"
                 )
             # This decoder is not cached, since a client could fill the memory with versions that don't exist.
             return self._read_unknown_api_versions
@@ -318,6 +322,11 @@ class Connection:
             decode = partial(_decode_and_check, decode, check)
         self._decoders[key_and_version] = decode
         return decode
+
+    def _build_rejection(self, api_key: int, version: int, problem: str) -> _RejectedError:
+        message = f"{format_api(api_key)} {problem}"
+        reason = self._explain_missing(api_key, version)
+        return _RejectedError(message if reason is None else f"{message}; {reason}")
 
     def _take_frame(self, buffer: bytearray, start: int, end: int) -> bytes:
         self._position = end

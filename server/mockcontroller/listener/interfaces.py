@@ -24,6 +24,9 @@ class RequestHandler(Protocol):
     def gates(self) -> Mapping[ListenerKind, Mapping[int, tuple[int, int]]]:
         """The lowest and highest supported version by API key, for each kind of listener."""
 
+    def explain_missing_version(self, listener: ListenerKind, api_key: int, version: int, /) -> str | None:
+        """Return why an API version is not served although the real release serves it, or else ``None``."""
+
     def check_of(self, api_key: int, listener: ListenerKind, /) -> RequestCheck | None:
         """Return the API's request check, if any. A request that fails the check closes the connection."""
 

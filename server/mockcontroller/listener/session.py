@@ -112,6 +112,7 @@ class ClientSession:
             controller.schema_set,
             controller.gates[listener.kind],
             check_of=lambda key: controller.check_of(key, listener.kind),
+            explain_missing=lambda key, version: controller.explain_missing_version(listener.kind, key, version),
             max_frame=limits.max_frame_bytes,
         )
         self._responses = ResponseQueue(stream)

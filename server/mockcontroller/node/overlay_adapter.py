@@ -48,6 +48,10 @@ class OverlayAdapter:
         """The version range of each served API, by kind of listener."""
         return self._controller.gates
 
+    def explain_missing_version(self, listener: ListenerKind, api_key: int, version: int) -> str | None:
+        """Return why an API version is not served although the real release serves it, or else ``None``."""
+        return self._controller.explain_missing_version(listener, api_key, version)
+
     def check_of(self, api_key: int, listener: ListenerKind) -> RequestCheck | None:
         """Return the API's request check, if it has one, adapted to the overlay's messages."""
         check = self._controller.check_of(api_key, listener)

@@ -44,6 +44,17 @@ def list_api_versions(
     return dict(sorted(version_ranges.items()))
 
 
+def explain_missing_version(facts: ReleaseFacts, listener: ListenerKind, api_key: int, version: int) -> str | None:
+    """Return why the mock lacks an API version that the real release serves, or ``None`` for any other version."""
+    api = facts.apis.get(api_key)
+    if is_since(facts.release, "4.0") or api is None or listener not in api.listeners:
+        return None
+    kept = release_facts("4.0").apis[api_key]
+    if api.min <= version <= api.max and not kept.min <= version <= kept.max:
+        return f"Kafka {facts.release} serves it, but the mock lacks the versions that 4.0 removed"
+    return None
+
+
 def _list_overlay_versions(overlay: str | Path, listener: ListenerKind) -> dict[int, tuple[int, int]]:
     version_ranges = {}
     for entry in overlay_entries(overlay):

@@ -51,6 +51,9 @@ class StandIn:
     def gates(self) -> Mapping[ListenerKind, Mapping[int, tuple[int, int]]]:
         return {"controller": get_controller_api_versions()}
 
+    def explain_missing_version(self, listener: ListenerKind, api_key: int, version: int) -> str | None:
+        return None
+
     def check_of(self, api_key: int, listener: ListenerKind) -> RequestCheck | None:
         return None
 
