@@ -8,9 +8,11 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, ConfigResource
 
 from kafkaproto.protocol.addresses import parse_addresses
+from kafkaproto.records import Record, encode_batch
 from mockcontroller import running_cluster
 from mockcontroller.real_kafka.process import reserve_port
 from tests.releases import NEWEST
+from tests.unit.broker_role.requests import send
 
 from .proxy_clients import TIMEOUT_S, build_settings, list_requests
 
@@ -54,6 +56,27 @@ def test_each_broker_advertises_its_own_proxy(cluster, admin, first_port):
     assert addresses[0].port == first_port
     brokers = [metadata.brokers[BROKER_ID], metadata.brokers[SECOND_BROKER_ID]]
     assert [(broker.host, broker.port) for broker in brokers] == list(addresses)
+
+
+def test_injected_leader_error_has_the_hint_of_the_real_broker(cluster):
+    servers = dict(zip((BROKER_ID, SECOND_BROKER_ID), cluster.bootstrap_server.split(","), strict=True))
+    leader_id = cluster.find_leader("orders", 0)
+    leader_server = servers.pop(leader_id)
+    (other_server,) = servers.values()
+    topics = [{"name": "orders", "partition_data": [{"index": 0, "records": encode_batch([Record(b"v")])}]}]
+
+    def produce():
+        response = send(other_server, "Produce", version=10, acks=1, topic_data=topics)
+        (result,) = response.responses[0].partition_responses
+        return result.error_code, result.current_leader, response.node_endpoints
+
+    real = produce()
+    fault = cluster.fault("Produce error=NOT_LEADER_OR_FOLLOWER")
+    assert produce() == real
+    assert fault.hits == 1
+    _, leader, (endpoint,) = real
+    assert leader.leader_id == leader_id
+    assert f"{endpoint.host}:{endpoint.port}" == leader_server
 
 
 def test_replication_bypasses_the_proxies(cluster, admin):

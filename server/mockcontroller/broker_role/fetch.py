@@ -17,7 +17,9 @@ from kafkaproto.messages.fetch_response import (
     NodeEndpoint,
     PartitionData,
 )
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.broker_role.leader_hints import has_leader_hint
 from mockcontroller.broker_role.metadata_cache import MetadataCache
 from mockcontroller.broker_role.replicas import NO_EPOCH, TopicAccess
 from mockcontroller.decisions.results import DeferredResult, ReadResult
@@ -28,11 +30,9 @@ from mockcontroller.state.node import NodeState
 _FOLLOWER_READ_VERSION = 11
 _TOPIC_ID_VERSION = 13
 _REPLICA_STATE_VERSION = 15
-_LEADER_HINT_VERSION = 16
 
 _FULL_FETCH_EPOCHS = (0, -1)
 """The session epochs of a full request: 0 asks for a new session, and -1 for no session."""
-_LEADER_ERRORS = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH)
 _RECHECK_S = 0.25
 """How often a long poll looks for metadata changes, such as a new leader or a deleted topic."""
 
@@ -141,7 +141,7 @@ class _PartitionReader:
             elif self._request.isolation_level and not self._is_follower:
                 # Only a read_committed consumer is sent the aborted transactions.
                 result.aborted_transactions = []
-        elif code in _LEADER_ERRORS and self._version >= _LEADER_HINT_VERSION:
+        elif has_leader_hint(ApiKey.FETCH, self._version, code):
             result.current_leader = LeaderIdAndEpoch(leader_id=partition.leader, leader_epoch=partition.leader_epoch)
             self._hinted_leader_ids.add(partition.leader)
         return result

@@ -109,7 +109,7 @@ class MetadataCache:
         self.brokers: dict[int, Endpoint] = {}
         self.alive: dict[int, Endpoint] = {}
         for broker_id, broker in registrations.items():
-            endpoint = _choose_endpoint(broker, listener)
+            endpoint = choose_endpoint(broker, listener)
             if endpoint is None:
                 continue
             self.brokers[broker_id] = endpoint
@@ -137,7 +137,7 @@ class MetadataCache:
         return self.live.offline(partition)
 
 
-def _choose_endpoint(broker: BrokerRegistration, listener: Endpoint | None) -> Endpoint | None:
+def choose_endpoint(broker: BrokerRegistration, listener: Endpoint | None) -> Endpoint | None:
     """Return the endpoint of ``broker`` to advertise to the clients of a listener of this node, if it has any.
 
     A real broker without a listener of the same name is advertised with its first endpoint of the same security

@@ -12,6 +12,7 @@ import trio
 
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.broker_role.leader_hints import has_leader_hint
 from mockcontroller.exchange.error_messages import fit_error_messages
 from mockcontroller.exchange.requests import NoResponse, Reply, RequestContext
 from mockcontroller.faults.commit_faults import CommitFault
@@ -116,6 +117,12 @@ class FaultActions:
         reply = await self._respond_with_error(fault, context, code, message)
         if not carries_error(reply.body, code):
             _report_missing_error(fault, context)
+        request = context.request
+        if context.client.kind == "broker" and has_leader_hint(request.api_key, request.api_version, code):
+            # Imported late, since few faults need the broker's view of the metadata.
+            from mockcontroller.faults.current_leaders import add_current_leaders
+
+            add_current_leaders(reply.body, code, context, self._quorum.state, self._controller.node_id)
         return reply
 
     async def _respond_with_error(self, fault: Fault, context: RequestContext, code: ErrorCode, message: str) -> Reply:
