@@ -7,7 +7,6 @@ the other configs are parsed from that description. ``builtin_validators`` has t
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from functools import cache
 from typing import Any
@@ -16,14 +15,11 @@ from kafkaproto.config import validators
 from kafkaproto.config.builtin_validators import CLIENT_MATCH, VALIDATORS_BY_DESCRIPTION
 from kafkaproto.config.definitions import NO_DEFAULT, ConfigDef, Importance
 from kafkaproto.config.limits import SWEPT_PARTS, build_validator, get_limits, parse_limits
+from kafkaproto.config.release_history import HISTORY_FILE, load_facts  # noqa: F401 - a released name
 from kafkaproto.config.validators import Validator
 from kafkaproto.config.values import ConfigType
 from kafkaproto.protocol.releases import RELEASES, is_since
 from kafkaproto.schema.config_facts import config_facts
-from kafkaproto.schema.directories import data_directory
-
-HISTORY_FILE = "releases/config-history.jsonl"
-"""How the definitions of earlier releases differ. Functions with a ``release`` argument apply these differences."""
 
 LOG_LEVELS = ("FATAL", "ERROR", "WARN", "INFO", "DEBUG", "TRACE")
 """The levels that a logger can have (KIP-412)."""
@@ -45,36 +41,13 @@ _Facts = Mapping[str, Any]
 
 
 @cache
-def _load_facts(part: str, release: str | None) -> Mapping[str, _Facts]:
-    """Return the facts of each config by name, as of ``release``. ``None`` selects the newest release."""
-    facts_by_name = dict(config_facts(part))
-    if release is None:
-        return facts_by_name
-
-    # The history is ordered newest first, so each line steps further back until the release is reached.
-    for line in data_directory().joinpath(HISTORY_FILE).read_text("utf-8").splitlines():
-        last_release, changed_part, name, differences = json.loads(line)
-        if not is_since(last_release, release):
-            break
-        if changed_part != part:
-            continue
-        if differences is None:
-            # The config does not exist yet in that release.
-            facts_by_name.pop(name, None)
-        else:
-            # The history does not record importance, so a config that was later removed needs a placeholder.
-            facts_by_name[name] = {"importance": "LOW", **facts_by_name.get(name, {}), **differences}
-    return facts_by_name
-
-
-@cache
 def definitions(part: str, release: str | None = None) -> ConfigDef:
     """Return the config definitions of a part: ``broker``, ``topic``, ``group`` or ``client_metrics``.
 
     The result is cached and shared, so the caller must not modify it.
     """
     configs = ConfigDef(listener_overrides=part == "broker")
-    for name, facts in _load_facts(part, release).items():
+    for name, facts in load_facts(part, release).items():
         config_type = ConfigType(facts["type"])
         default = NO_DEFAULT if facts["required"] else facts["default"]
         validator = _choose_validator(part, name, release or RELEASES[-1], facts)
@@ -101,13 +74,13 @@ def topic_configs() -> ConfigDef:
 
 def update_mode(name: str, release: str | None = None) -> str:
     """Return how a running broker can change a config: ``read-only``, ``per-broker`` or ``cluster-wide``."""
-    facts = _load_facts("broker", release).get(name, {})
+    facts = load_facts("broker", release).get(name, {})
     return str(facts.get("update_mode", "read-only"))
 
 
 def broker_synonym(config: str, part: str = "topic", release: str | None = None) -> str | None:
     """Return the name of the broker config that provides the default for a topic or group config, if any."""
-    facts = _load_facts(part, release).get(config, {})
+    facts = load_facts(part, release).get(config, {})
     return facts.get("broker_config")
 
 

@@ -13,8 +13,8 @@ import json
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import pairwise
 
-from kafkaproto.config.builtin import HISTORY_FILE
 from kafkaproto.config.limits import LIMITS_FILE
+from kafkaproto.config.release_history import HISTORY_FILE
 from kafkaproto.kraft.binaries.distribution import KafkaDistribution
 from kafkaproto.protocol.releases import REGISTERING_RELEASES, get_measured_version
 from kafkaproto.schema.directories import data_directory

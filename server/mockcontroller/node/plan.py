@@ -129,6 +129,7 @@ class Plan(NamedTuple):
     def _build(cls, options: Mapping[str, Any]) -> Plan:
         """Build a plan from options whose names and types have been checked, and none of which is ``None``."""
         listeners = listeners_of(options)
+        options = add_property_options(options)
         limits = _build_limits(options)
         faults = _parse_faults(options["fault"]) if "fault" in options else ()
         security = _build_security(options, listeners)
@@ -163,11 +164,33 @@ class Plan(NamedTuple):
             # The brokers are added first, because faults and replica counts are checked against them.
             plan = _add_real_brokers(plan, options)
             _check_against_nodes(plan)
+            _warn_of_unread_properties(options, nodes)
         except BaseException:
             if store is not None:
                 store.close()
             raise
         return plan
+
+
+def add_property_options(options: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the options together with those that ``--config`` and ``--override`` set. An explicit one wins."""
+    if options.keys().isdisjoint(("config", "override")):
+        return options
+    from mockcontroller.options.property_options import read_property_options
+
+    if not isinstance(options.get("nodes", ""), str):
+        # The nodes are counted before they are built, which would exhaust an iterator.
+        options = {**options, "nodes": tuple(options["nodes"])}
+    return {**read_property_options(options), **options}
+
+
+def _warn_of_unread_properties(options: Mapping[str, Any], nodes: Sequence[NodeConfig]) -> None:
+    if "config" not in options:
+        return
+    from mockcontroller.options.ignored_properties import warn_of_unread_properties
+    from mockcontroller.options.node_settings import NodeSettings
+
+    warn_of_unread_properties(NodeSettings(options).list_unread_properties(), nodes)
 
 
 def _choose_first_epoch(options: Mapping[str, Any]) -> int:

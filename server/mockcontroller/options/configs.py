@@ -22,7 +22,7 @@ _TOPIC_NAME_PATTERN = r"[a-zA-Z0-9._-]+"
 
 AUTO_CREATE_TOPICS = "auto.create.topics.enable"
 APPLIED_CONFIGS = (AUTO_CREATE_TOPICS, MIN_INSYNC_REPLICAS)
-"""The properties of ``--config`` and ``--override`` that take effect, besides those of listeners."""
+"""The properties of ``--config`` and ``--override`` that take effect, besides those of listeners and options."""
 
 
 class InitialTopic(NamedTuple):

@@ -35,7 +35,7 @@ NODES_MAX = 100
 REGISTRATIONS_MAX = 10_000
 """The limit for ``--register``, far above the number of controllers in a real cluster."""
 
-_STRING_MAX_BYTES = 32_767
+STRING_MAX_BYTES = 32_767
 """The longest string that the protocol can carry."""
 
 _PATCH_RELEASE = re.compile(r"^(\d+\.\d+)\.\d+$")
@@ -207,8 +207,8 @@ class NodeConfig(NamedTuple):
             static_voters = voters
 
         cluster_id = values["cluster_id"]
-        if cluster_id is not None and not 1 <= len(cluster_id.encode()) <= _STRING_MAX_BYTES:
-            raise OptionError(f"--cluster-id: may not be empty or longer than {_STRING_MAX_BYTES} bytes")
+        if cluster_id is not None and not 1 <= len(cluster_id.encode()) <= STRING_MAX_BYTES:
+            raise OptionError(f"--cluster-id: may not be empty or longer than {STRING_MAX_BYTES} bytes")
         if not listener_name:
             raise OptionError("--listener-name: may not be empty")
 
@@ -269,8 +269,8 @@ def _check_unparsed_values(config: NodeConfig) -> None:
         # Listing the versions parses the option, and raises if it is invalid.
         config.list_api_versions()
     rack = values["broker_rack"] or ""
-    if len(rack.encode()) > _STRING_MAX_BYTES:
-        raise OptionError(f"--broker-rack: may not be longer than {_STRING_MAX_BYTES} bytes")
+    if len(rack.encode()) > STRING_MAX_BYTES:
+        raise OptionError(f"--broker-rack: may not be longer than {STRING_MAX_BYTES} bytes")
 
 
 def _parse_authorizer(options: Mapping[str, Any]) -> AuthorizerConfig | None:

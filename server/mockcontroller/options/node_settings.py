@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import logging
 import re
-import shlex
 from collections.abc import Iterable, Mapping, Sequence
 from os import PathLike
 from typing import TYPE_CHECKING, Any
@@ -28,7 +27,8 @@ from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.schema.config_facts import config_facts, listener_suffix
 from mockcontroller.options.configs import APPLIED_CONFIGS
 from mockcontroller.options.listener_config import ListenerAddresses, ListenerConfig, is_wildcard, loopback_of
-from mockcontroller.options.table import CONTROLLER_SETTINGS, flag
+from mockcontroller.options.property_names import AUTHORIZER, REQUIRED_OPTIONS, select_applied
+from mockcontroller.options.table import flag
 
 if TYPE_CHECKING:
     from kafkaproto.protocol.addresses import Address
@@ -49,19 +49,6 @@ _JAAS = "sasl.jaas.config"
 _PLAINTEXT = SecurityProtocol.PLAINTEXT.name
 _ALWAYS_APPLIED = (LISTENERS, ADVERTISED, PROTOCOLS, "controller.listener.names", *APPLIED_CONFIGS)
 """The settings that take effect whatever the security of the listeners is."""
-_AUTHORIZER = "authorizer.class.name"
-_OPTIONS_NAMED_AS_PROPERTIES = (
-    *CONTROLLER_SETTINGS,
-    "node_id",
-    "broker_rack",
-    "super_users",
-    "allow_everyone_if_no_acl_found",
-)
-_OPTIONS_BY_PROPERTY = {
-    _AUTHORIZER: "authorizer",
-    **{option.replace("_", "."): option for option in _OPTIONS_NAMED_AS_PROPERTIES},
-}
-"""The option that the mock uses in place of each of these properties."""
 
 _log = logging.getLogger("mockcontroller.options")
 
@@ -144,8 +131,8 @@ class NodeSettings:
         return [self._add_security(listener, self._choose_template(listener, listeners)) for listener in listeners]
 
     def warn_of_ignored_overrides(self, listeners: Sequence[ListenerConfig]) -> None:
-        """Warn of each override without an effect. A file gets no warnings, since most of its entries have none."""
-        applied = set(_ALWAYS_APPLIED)
+        """Warn of each override without an effect."""
+        applied = {*_ALWAYS_APPLIED, *select_applied(self._options)}
         for listener in listeners:
             applied.update(self._list_applied(listener))
         already_reported = {*self._list_client_settings(), *self._list_without_listener()}
@@ -153,8 +140,8 @@ class NodeSettings:
         for name in read(config=None, override=self._options.get("override", ())):
             if name in applied or name in already_reported or name.startswith(PROVIDERS):
                 continue
-            if name in _OPTIONS_BY_PROPERTY:
-                advice = f"; use {flag(_OPTIONS_BY_PROPERTY[name])}"
+            if name in REQUIRED_OPTIONS:
+                advice = f"; use {flag(REQUIRED_OPTIONS[name])}"
             elif self._options.get("real_brokers"):
                 # Imported late, since a mock without real brokers does not need it to start.
                 from mockcontroller.options.controller_properties import CONTROLLER_PROPERTIES, describe_remedy
@@ -167,6 +154,21 @@ class NodeSettings:
             else:
                 advice = ""
             _log.warning("ignoring --override %s: it has no effect on this mock%s", name, advice)
+
+    def list_unread_properties(self) -> Settings:
+        """Return the file's properties that the mock does not read, and that no other warning covers."""
+        covered = {
+            *_ALWAYS_APPLIED,
+            *select_applied(self._options),
+            AUTHORIZER,
+            *self._list_without_listener(),
+            *read(config=None, override=self._options.get("override", ())),
+        }
+        return Settings(
+            (name, value)
+            for name, value in self._settings.raw.items()
+            if name not in covered and not _is_security_setting(listener_suffix(name) or name)
+        )
 
     def _list_applied(self, listener: ListenerConfig) -> list[str]:
         """Return the full names of the security settings that the listener uses."""
@@ -288,28 +290,13 @@ class NodeSettings:
             _log.warning("ignoring %s: there is no listener %s", name, _parse_listener_name(name))
 
     def _warn_of_authorizer(self) -> None:
-        """Warn if the settings configure an authorizer, and name the options that would apply that configuration."""
-        raw_settings = {name: value.strip() for name, value in self._settings.raw.items()}
-        if not raw_settings.get(_AUTHORIZER):
-            return
-
-        is_enabled = self._options.get("authorizer") == "standard"
-        missing_arguments = []
-        if not is_enabled:
-            missing_arguments += ["--authorizer", "standard"]
-        if raw_settings.get("super.users") and "super_users" not in self._options:
-            missing_arguments += ["--super-users", raw_settings["super.users"]]
-        allows_everyone = raw_settings.get("allow.everyone.if.no.acl.found", "").lower() == "true"
-        if allows_everyone and "allow_everyone_if_no_acl_found" not in self._options:
-            missing_arguments += ["--allow-everyone-if-no-acl-found"]
-        if not missing_arguments:
-            return
-
-        if is_enabled:
-            problem = "the authorizer's settings are not taken from --config or --override"
-        else:
-            problem = "ACLs are not enforced: authorizer.class.name is not taken from --config or --override"
-        _log.warning("%s; add %s", problem, shlex.join(missing_arguments))
+        """Warn if the settings configure an authorizer that the options do not enable."""
+        is_configured = bool(self._settings.raw.get(AUTHORIZER, "").strip())
+        if is_configured and self._options.get("authorizer") != "standard":
+            _log.warning(
+                "ACLs are not enforced: %s is not taken from --config or --override; add --authorizer standard",
+                AUTHORIZER,
+            )
 
     # Released names.
     places = list_addresses

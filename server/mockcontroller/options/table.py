@@ -199,17 +199,15 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
     "TLS and authentication": (
         Option(
             "config", "FILE",
-            "a node's server.properties; only these are used: auto.create.topics.enable, min.insync.replicas, "
-            "listeners, advertised.listeners, controller.listener.names, listener.security.protocol.map, ssl.*, "
-            "sasl.*, listener.name.*, connections.max.reauth.ms, connection.failed.authentication.delay.ms; "
+            "a node's server.properties; it sets the listeners and their security, auto.create.topics.enable, "
+            "min.insync.replicas, and options such as --num-partitions unless they are given, but not the node's id, "
+            "voters or authorizer; a warning names the ignored properties that would change a response; "
             "log.dirs is never touched; --listen and --broker-listen replace the addresses of the first listeners",
             PATH, scope=Scope.SERVER, otherwise="none",
         ),
         Option(
             "override", "NAME=VALUE",
-            "override a property of --config; may be repeated; besides the listener properties, "
-            "auto.create.topics.enable and min.insync.replicas take effect, in both options and for --real-brokers; "
-            "an override without an effect logs a warning",
+            "override a property of --config; may be repeated; an override without an effect logs a warning",
             REPEATED, scope=Scope.SERVER, otherwise="none",
         ),
         Option(

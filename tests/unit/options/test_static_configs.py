@@ -113,7 +113,7 @@ def test_file_sets_the_configs_and_only_its_invalid_values_get_a_warning(tmp_pat
         pytest.param("listener.name.controller.max.connections", {}, "this mock", id="unused listener setting"),
         pytest.param("listener.name.other.ssl.key.password", {}, "no listener OTHER", id="unknown listener"),
         pytest.param("security.protocol", {}, "a client setting", id="client setting"),
-        pytest.param("num.partitions", {}, "use --num-partitions", id="config with its own option"),
+        pytest.param("node.id", {}, "use --node-id", id="config with its own option"),
         pytest.param(
             "log.retention.ms", {"real_brokers": 1}, "use --real-broker-property", id="config for real brokers"
         ),

@@ -65,10 +65,7 @@ def test_listener_without_host_advertises_loopback():
 @pytest.mark.parametrize(
     ("name", "options", "warning"),
     [
-        pytest.param("bitnami", {}, "add --authorizer standard --super-users User:admin", id="authorizer in the file"),
-        pytest.param(
-            "bitnami", {"authorizer": "standard"}, "add --super-users User:admin", id="super users in the file"
-        ),
+        pytest.param("bitnami", {}, "add --authorizer standard", id="authorizer in the file"),
         pytest.param("stray-client-key", {}, "ignoring sasl.mechanism", id="client setting in a server's file"),
         pytest.param("leftover-listener", {}, "there is no listener EXTERNAL", id="setting of an undefined listener"),
     ],
@@ -80,4 +77,5 @@ def test_ignored_security_settings_get_a_warning(name, options, warning, caplog)
 
 def test_explicit_authorizer_and_super_users_get_no_warning(caplog):
     Plan.of({"config": DATA / "bitnami.properties", "authorizer": "standard", "super_users": "User:bob"})
-    assert not caplog.text
+    (message,) = caplog.messages
+    assert message.endswith("would change responses: controller.quorum.voters, node.id")

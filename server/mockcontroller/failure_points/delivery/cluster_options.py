@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from kafkaproto.kraft.controller_rules.options import OptionError
+from mockcontroller.node.plan import add_property_options
 from mockcontroller.options.table import check
 
 if TYPE_CHECKING:
@@ -47,7 +48,7 @@ def add_defaults(options: Mapping[str, Any]) -> dict[str, Any]:
     }
     # A later value of a property replaces an earlier one.
     all_properties = [*_BROKER_PROPERTIES, *_list_heartbeat_properties(properties), *properties]
-    completed = {**defaults, **options, "real_broker_property": all_properties}
+    completed = {**defaults, **add_property_options(options), "real_broker_property": all_properties}
     if completed["default_replication_factor"] > options["real_brokers"]:
         raise OptionError("--default-replication-factor: must not be above --real-brokers")
     return completed

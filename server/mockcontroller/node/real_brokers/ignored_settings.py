@@ -19,6 +19,7 @@ from mockcontroller.node.real_brokers.properties import OPTION
 from mockcontroller.options.api_versions import list_api_versions
 from mockcontroller.options.controller_properties import CONTROLLER_PROPERTIES, describe_remedy
 from mockcontroller.options.listener_config import LOCAL_HOSTS
+from mockcontroller.options.property_names import LIMIT_PROPERTIES
 from mockcontroller.options.table import default_of, flag
 from mockcontroller.real_kafka.quorum_member import format_property_value
 
@@ -91,16 +92,16 @@ def _list_listener_options(plan: Plan) -> Iterator[tuple[str, str]]:
         if listener.kind == "broker" and is_remapped:
             yield f"the advertised address {advertised}", "they advertise loopback addresses without --proxy-brokers"
 
-    limits = (
-        ("max_frame_bytes", plan.limits.max_frame_bytes, "socket.request.max.bytes"),
-        ("max_connections", plan.limits.max_connections, "max.connections"),
-        ("idle_timeout_ms", round(plan.limits.idle_timeout * 1000), "connections.max.idle.ms"),
-    )
+    limits = {
+        "max_frame_bytes": plan.limits.max_frame_bytes,
+        "max_connections": plan.limits.max_connections,
+        "idle_timeout_ms": round(plan.limits.idle_timeout * 1000),
+    }
     brokers = plan.real_brokers
     assert brokers is not None
     property_names = {name for node_id in brokers.node_ids for name in brokers.merge_properties(node_id)}
-    for option, value, property_name in limits:
-        if value != default_of(option) and property_name not in property_names:
+    for property_name, option in LIMIT_PROPERTIES.items():
+        if limits[option] != default_of(option) and property_name not in property_names:
             yield flag(option), f"use {OPTION} {property_name}, or --proxy-brokers"
 
     limited_apis = sorted({api for node in plan.nodes for api in _list_limited_broker_apis(node)})

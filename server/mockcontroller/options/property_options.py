@@ -1,0 +1,80 @@
+"""Takes the mock's options from the properties of ``--config`` and ``--override`` that mean the same.
+
+An unusable value gets only a warning, because earlier releases started with it. No message here contains a value.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping
+from typing import Any
+
+from kafkaproto.config.providers import ResolvedProperties
+from kafkaproto.config.values import ConfigError, ConfigType, parse_value
+from mockcontroller.options.node import STRING_MAX_BYTES
+from mockcontroller.options.node_settings import NodeSettings, read
+from mockcontroller.options.property_names import select_applied
+from mockcontroller.options.table import NUMBER, OPTIONS, Option, Scope
+
+_LONG_OPTIONS = ("idle_timeout_ms", "leader_imbalance_check_interval_seconds", "unclean_leader_election_interval_ms")
+"""The numbers that may exceed 32 bits, besides those of the storage."""
+
+_log = logging.getLogger("mockcontroller.options")
+
+
+def read_property_options(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options that properties set, except for those among the explicit ``options``."""
+    properties = ResolvedProperties(read(options.get("config"), options.get("override", ())))
+    values = {}
+    for name, option in select_applied(options).items():
+        if name not in properties or option in options:
+            continue
+        try:
+            value = _parse(name, properties[name], OPTIONS[option])
+            _check(name, value, options)
+        except ConfigError as error:
+            _log.warning("ignoring %s: %s", name, error.rule)
+        else:
+            values[option] = value
+    return values
+
+
+def _parse(name: str, text: str, option: Option) -> Any:
+    """Convert a property's text to the option's type. Raises `ConfigError`."""
+    if option.type.only is bool:
+        return parse_value(name, ConfigType.BOOLEAN, text)
+    if option.type is not NUMBER:
+        return parse_value(name, ConfigType.STRING, text)
+
+    is_long = option.name in _LONG_OPTIONS or option.scope is Scope.STORAGE
+    number = parse_value(name, ConfigType.LONG if is_long else ConfigType.INT, text)
+    assert isinstance(number, int)
+    # Kafka turns some limits off with -1, which the mock cannot do.
+    lowest = 1 if option.lowest is None else option.lowest
+    if number < lowest:
+        raise ConfigError(name, f"the mock needs at least {lowest}")
+    return number
+
+
+def _check(name: str, value: Any, options: Mapping[str, Any]) -> None:
+    """Raise `ConfigError` for a value that would stop the mock from starting, or from creating topics."""
+    if isinstance(value, str) and value.encode(errors="replace").decode() != value:
+        raise ConfigError(name, "must be valid Unicode")
+    if name == "broker.rack" and len(value.encode()) > STRING_MAX_BYTES:
+        raise ConfigError(name, f"may not be longer than {STRING_MAX_BYTES} bytes")
+    if name == "super.users" and any(entry.strip() and ":" not in entry for entry in value.split(";")):
+        raise ConfigError(name, "expected principals with their type, as User:alice;User:bob")
+    # A production file is often used for a smaller mock. Without brokers of its own, any number may join it.
+    if name == "default.replication.factor" and 0 < _count_brokers(options) < value:
+        raise ConfigError(name, "the mock starts fewer brokers; to apply it anyway, use --default-replication-factor")
+
+
+def _count_brokers(options: Mapping[str, Any]) -> int:
+    if options.get("real_brokers"):
+        return int(options["real_brokers"])
+    if "broker_listen" not in options and not NodeSettings(options).list_addresses("broker"):
+        return 0
+    nodes = options.get("nodes")
+    if nodes is None:
+        return 1
+    return len(nodes.split(",") if isinstance(nodes, str) else nodes)
