@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import logging
 import re
+import shlex
 from collections.abc import Iterable, Mapping, Sequence
 from os import PathLike
 from typing import TYPE_CHECKING, Any
@@ -27,7 +28,7 @@ from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.schema.config_facts import config_facts, listener_suffix
 from mockcontroller.options.configs import APPLIED_CONFIGS
 from mockcontroller.options.listener_config import ListenerAddresses, ListenerConfig, is_wildcard, loopback_of
-from mockcontroller.options.property_names import AUTHORIZER, REQUIRED_OPTIONS, select_applied
+from mockcontroller.options.property_names import APPLIED_OPTIONS, AUTHORIZER, REQUIRED_OPTIONS
 from mockcontroller.options.table import flag
 
 if TYPE_CHECKING:
@@ -132,7 +133,7 @@ class NodeSettings:
 
     def warn_of_ignored_overrides(self, listeners: Sequence[ListenerConfig]) -> None:
         """Warn of each override without an effect."""
-        applied = {*_ALWAYS_APPLIED, *select_applied(self._options)}
+        applied = {*_ALWAYS_APPLIED, *APPLIED_OPTIONS}
         for listener in listeners:
             applied.update(self._list_applied(listener))
         already_reported = {*self._list_client_settings(), *self._list_without_listener()}
@@ -159,7 +160,7 @@ class NodeSettings:
         """Return the file's properties that the mock does not read, and that no other warning covers."""
         covered = {
             *_ALWAYS_APPLIED,
-            *select_applied(self._options),
+            *APPLIED_OPTIONS,
             AUTHORIZER,
             *self._list_without_listener(),
             *read(config=None, override=self._options.get("override", ())),
@@ -290,13 +291,28 @@ class NodeSettings:
             _log.warning("ignoring %s: there is no listener %s", name, _parse_listener_name(name))
 
     def _warn_of_authorizer(self) -> None:
-        """Warn if the settings configure an authorizer that the options do not enable."""
-        is_configured = bool(self._settings.raw.get(AUTHORIZER, "").strip())
-        if is_configured and self._options.get("authorizer") != "standard":
-            _log.warning(
-                "ACLs are not enforced: %s is not taken from --config or --override; add --authorizer standard",
-                AUTHORIZER,
-            )
+        """Warn if the settings configure an authorizer, and name the options that would apply that configuration."""
+        raw_settings = {name: value.strip() for name, value in self._settings.raw.items()}
+        if not raw_settings.get(AUTHORIZER):
+            return
+
+        is_enabled = self._options.get("authorizer") == "standard"
+        missing_arguments = []
+        if not is_enabled:
+            missing_arguments += ["--authorizer", "standard"]
+        if raw_settings.get("super.users") and "super_users" not in self._options:
+            missing_arguments += ["--super-users", raw_settings["super.users"]]
+        allows_everyone = raw_settings.get("allow.everyone.if.no.acl.found", "").lower() == "true"
+        if allows_everyone and "allow_everyone_if_no_acl_found" not in self._options:
+            missing_arguments += ["--allow-everyone-if-no-acl-found"]
+        if not missing_arguments:
+            return
+
+        if is_enabled:
+            problem = "the authorizer's settings are not taken from --config or --override"
+        else:
+            problem = "ACLs are not enforced: authorizer.class.name is not taken from --config or --override"
+        _log.warning("%s; add %s", problem, shlex.join(missing_arguments))
 
     # Released names.
     places = list_addresses

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from typing import Any
+from collections.abc import Iterable
 
 from mockcontroller.options.table import CONTROLLER_SETTINGS, GROUPS, NUMBER
 
@@ -18,27 +17,17 @@ LIMIT_PROPERTIES = {
     "max.connections": "max_connections",
     "connections.max.idle.ms": "idle_timeout_ms",
 }
-_GENERAL = _index_by_property((*CONTROLLER_SETTINGS, "broker_rack")) | LIMIT_PROPERTIES
-_OF_AUTHORIZER = _index_by_property(("super_users", "allow_everyone_if_no_acl_found"))
-_OF_STORAGE = _index_by_property(option.name for option in GROUPS["storage"] if option.type is NUMBER)
+APPLIED_OPTIONS = _index_by_property((*CONTROLLER_SETTINGS, "broker_rack")) | LIMIT_PROPERTIES
+"""The option that each of these properties sets."""
 
 REQUIRED_OPTIONS = {
-    # Programs written for earlier releases rely on the mock's own ids, and on access without ACLs.
+    # Programs written for earlier releases rely on the mock's own ids, and on the permissions that they have set.
     "node.id": "node_id",
     "broker.id": "node_id",
     "controller.quorum.voters": "static_voters",
     AUTHORIZER: "authorizer",
-    **dict.fromkeys(_OF_AUTHORIZER, "authorizer"),
-    **dict.fromkeys(_OF_STORAGE, "data_dir"),
+    **_index_by_property(("super_users", "allow_everyone_if_no_acl_found")),
+    # A file's retention must not delete segments of an existing data directory.
+    **_index_by_property(option.name for option in GROUPS["storage"] if option.type is NUMBER),
 }
 """The option that a user must give to get the effect of each of these properties."""
-
-
-def select_applied(options: Mapping[str, Any]) -> dict[str, str]:
-    """Return the option that each property sets, in a mock with these explicit options."""
-    applied = dict(_GENERAL)
-    if options.get("authorizer") == "standard":
-        applied |= _OF_AUTHORIZER
-    if "data_dir" in options:
-        applied |= _OF_STORAGE
-    return applied

@@ -13,11 +13,11 @@ from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.values import ConfigError, ConfigType, parse_value
 from mockcontroller.options.node import STRING_MAX_BYTES
 from mockcontroller.options.node_settings import NodeSettings, read
-from mockcontroller.options.property_names import select_applied
-from mockcontroller.options.table import NUMBER, OPTIONS, Option, Scope
+from mockcontroller.options.property_names import APPLIED_OPTIONS
+from mockcontroller.options.table import NUMBER, OPTIONS, Option
 
 _LONG_OPTIONS = ("idle_timeout_ms", "leader_imbalance_check_interval_seconds", "unclean_leader_election_interval_ms")
-"""The numbers that may exceed 32 bits, besides those of the storage."""
+"""The numbers that may exceed 32 bits."""
 
 _log = logging.getLogger("mockcontroller.options")
 
@@ -26,7 +26,7 @@ def read_property_options(options: Mapping[str, Any]) -> dict[str, Any]:
     """Return the options that properties set, except for those among the explicit ``options``."""
     properties = ResolvedProperties(read(options.get("config"), options.get("override", ())))
     values = {}
-    for name, option in select_applied(options).items():
+    for name, option in APPLIED_OPTIONS.items():
         if name not in properties or option in options:
             continue
         try:
@@ -46,7 +46,7 @@ def _parse(name: str, text: str, option: Option) -> Any:
     if option.type is not NUMBER:
         return parse_value(name, ConfigType.STRING, text)
 
-    is_long = option.name in _LONG_OPTIONS or option.scope is Scope.STORAGE
+    is_long = option.name in _LONG_OPTIONS
     number = parse_value(name, ConfigType.LONG if is_long else ConfigType.INT, text)
     assert isinstance(number, int)
     # Kafka turns some limits off with -1, which the mock cannot do.
@@ -62,8 +62,6 @@ def _check(name: str, value: Any, options: Mapping[str, Any]) -> None:
         raise ConfigError(name, "must be valid Unicode")
     if name == "broker.rack" and len(value.encode()) > STRING_MAX_BYTES:
         raise ConfigError(name, f"may not be longer than {STRING_MAX_BYTES} bytes")
-    if name == "super.users" and any(entry.strip() and ":" not in entry for entry in value.split(";")):
-        raise ConfigError(name, "expected principals with their type, as User:alice;User:bob")
     # A production file is often used for a smaller mock. Without brokers of its own, any number may join it.
     if name == "default.replication.factor" and 0 < _count_brokers(options) < value:
         raise ConfigError(name, "the mock starts fewer brokers; to apply it anyway, use --default-replication-factor")

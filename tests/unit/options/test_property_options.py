@@ -5,7 +5,7 @@ import pytest
 from mockcontroller import running
 from mockcontroller.failure_points.delivery.cluster_options import add_defaults
 from mockcontroller.node.plan import Plan
-from mockcontroller.options.property_names import select_applied
+from mockcontroller.options.property_names import APPLIED_OPTIONS
 from mockcontroller.options.table import CONTROLLER_SETTINGS
 from tests.unit.broker_role.requests import send
 
@@ -50,35 +50,31 @@ def test_properties_set_the_limits(write):
     assert (limits.max_frame_bytes, limits.max_connections, limits.idle_timeout) == (5000, 7, 3)
 
 
-def test_properties_of_the_authorizer_apply_once_it_is_enabled(write, caplog):
-    config = write("authorizer.class.name=A", f"super.users=User:{SECRET}", "allow.everyone.if.no.acl.found=true")
-    assert Plan.of({"config": config}).nodes[0].authorizer is None
-    assert Plan.of({"config": config, "authorizer": "standard"}).nodes[0].authorizer == ({f"User:{SECRET}"}, True)
-    (message,) = caplog.messages
-    assert SECRET not in message
+def test_file_grants_no_permission(write):
+    config = write("authorizer.class.name=A", "super.users=User:alice", "allow.everyone.if.no.acl.found=true")
+    assert Plan.of({"config": config, "authorizer": "standard"}).nodes[0].authorizer == (set(), False)
 
 
-def test_segment_size_applies_to_the_data_directory_and_those_of_the_file_stay_untouched(write, tmp_path):
+def test_storage_properties_of_the_file_touch_no_directory(write, tmp_path):
     config = write(f"log.dirs={tmp_path}/a", f"metadata.log.dir={tmp_path}/b", "metadata.log.segment.bytes=1024")
     with running(config=config):
         pass
     with running(config=config, data_dir=tmp_path / "data", topic="t:20"):
         pass
-    assert len(list(tmp_path.glob("data/*/*.log"))) > 1
+    assert len(list(tmp_path.glob("data/*/*.log"))) == 1
     assert {path.name for path in tmp_path.iterdir()} == {"data", config.name}
 
 
 @pytest.mark.parametrize(
     "value", [SECRET, "", "-1", r"\ud800", "9" * 40_000, "${env:NO_SUCH_NAME}"], ids=lambda value: value[:9]
 )
-def test_unusable_values_do_not_stop_the_start(write, value, tmp_path, caplog):
-    options = {"authorizer": "standard", "data_dir": tmp_path / "data"}
+def test_unusable_values_do_not_stop_the_start(write, value, caplog):
     config = write(
         "config.providers=env",
         "config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider",
-        *(f"{name}={value}" for name in select_applied(options)),
+        *(f"{name}={value}" for name in APPLIED_OPTIONS),
     )
-    with running(config=config, **options):
+    with running(config=config):
         pass
     assert "ignoring num.partitions: " in caplog.text
     assert not any(SECRET in record.message for record in caplog.records if record.levelname == "WARNING")
@@ -90,9 +86,11 @@ def test_replication_factor_above_the_number_of_brokers_is_ignored_with_a_warnin
     assert "ignoring default.replication.factor: the mock starts fewer brokers" in caplog.text
 
 
-def test_file_replaces_the_defaults_for_applications_where_it_fits(write):
-    options = add_defaults({"config": write("num.partitions=5", "default.replication.factor=3"), "real_brokers": 2})
-    assert (options["num_partitions"], options["default_replication_factor"]) == (5, 2)
+@pytest.mark.parametrize(("count", "expected"), [(5, (5, 2)), (1, (2, 2))])
+def test_file_only_raises_the_defaults_for_applications(write, count, expected):
+    config = write(f"num.partitions={count}", f"default.replication.factor={count}")
+    options = add_defaults({"config": config, "real_brokers": 2})
+    assert (options["num_partitions"], options["default_replication_factor"]) == expected
 
 
 @pytest.mark.parametrize("release", ["3.9", "4.4"])

@@ -65,7 +65,10 @@ def test_listener_without_host_advertises_loopback():
 @pytest.mark.parametrize(
     ("name", "options", "warning"),
     [
-        pytest.param("bitnami", {}, "add --authorizer standard", id="authorizer in the file"),
+        pytest.param("bitnami", {}, "add --authorizer standard --super-users User:admin", id="authorizer in the file"),
+        pytest.param(
+            "bitnami", {"authorizer": "standard"}, "add --super-users User:admin", id="super users in the file"
+        ),
         pytest.param("stray-client-key", {}, "ignoring sasl.mechanism", id="client setting in a server's file"),
         pytest.param("leftover-listener", {}, "there is no listener EXTERNAL", id="setting of an undefined listener"),
     ],

@@ -46,9 +46,13 @@ def add_defaults(options: Mapping[str, Any]) -> dict[str, Any]:
         "default_replication_factor": min(options["real_brokers"], _MAX_REPLICAS),
         "proxy_brokers": True,
     }
+    # Kafka's sample file has a single partition, with which some losses cannot show.
+    configured = add_property_options(options)
+    for name in ("num_partitions", "default_replication_factor"):
+        defaults[name] = max(defaults[name], configured.get(name, 0))
     # A later value of a property replaces an earlier one.
     all_properties = [*_BROKER_PROPERTIES, *_list_heartbeat_properties(properties), *properties]
-    completed = {**defaults, **add_property_options(options), "real_broker_property": all_properties}
+    completed = {**defaults, **options, "real_broker_property": all_properties}
     if completed["default_replication_factor"] > options["real_brokers"]:
         raise OptionError("--default-replication-factor: must not be above --real-brokers")
     return completed
