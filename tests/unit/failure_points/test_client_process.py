@@ -34,7 +34,7 @@ async def test_service_gets_one_signal(script, is_late, nursery):
 
     async def stop_when_ready():
         async with listener, await listener.accept():
-            process.terminate(grace_s=5 if is_late else 30)
+            process.terminate(grace_s=3 if is_late else 30)
 
     nursery.start_soon(stop_when_ready)
     result = await process.run(["sh", "-c", script, "sh", *service], keeps_stdout=True)
