@@ -9,7 +9,6 @@ from operator import attrgetter
 from kafkaproto.errors import EncodeError
 from kafkaproto.records.batch import (
     ATTRIBUTES_AT,
-    COMPRESSION_MASK,
     CONTROL,
     DELETE_HORIZON,
     HEADER,
@@ -25,6 +24,7 @@ from kafkaproto.records.record_encoder import encode_records
 
 _get_timestamp = attrgetter("timestamp")
 _INT32_LIMIT = 2**31
+_CODECS = tuple(Compression)
 
 
 def encode_batch(
@@ -69,7 +69,7 @@ def encode_batch(
         max_timestamp = log_append_time
         attributes |= LOG_APPEND_TIME
 
-    if IN_C is not None and 0 <= compression <= COMPRESSION_MASK:
+    if IN_C is not None and compression in _CODECS:
         data = IN_C.write(
             records,
             base_offset,

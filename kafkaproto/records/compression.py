@@ -36,7 +36,7 @@ _GZIP_WBITS = 31
 """The value of ``wbits`` that selects the gzip framing and the largest window."""
 _MIN_BUFFER_BYTES = 1024 * 1024
 _SPARE_BUFFERS: dict[int, bytearray] = {}
-"""An unused buffer of the smallest size, by that size. Allocating one takes longer than to decompress a small batch."""
+"""The buffer of the latest small batch, by its size. Allocating one takes longer than to decompress a small batch."""
 _EXPECTED_COMPRESSION_RATIO = 4
 _BUFFER_GROWTH = 8
 
@@ -126,8 +126,11 @@ def _decompress_into(decompress_into: Callable[[bytes, bytearray], int], data: b
 
     cramjam has no size limit of its own, but it never writes beyond the end of a buffer.
     """
-    capacity = min(limit, max(_MIN_BUFFER_BYTES, _EXPECTED_COMPRESSION_RATIO * len(data)))
+    capacity = max(_MIN_BUFFER_BYTES, _EXPECTED_COMPRESSION_RATIO * len(data))
     while True:
+        is_last_try = capacity >= limit
+        if is_last_try:
+            capacity = int(limit)
         # The buffer is removed while it is in use, so that no other thread gets it.
         buffer = _SPARE_BUFFERS.pop(capacity, None) or bytearray(capacity)
         try:
@@ -135,14 +138,15 @@ def _decompress_into(decompress_into: Callable[[bytes, bytearray], int], data: b
         except Exception as error:
             if not _is_buffer_full(error):
                 raise ValueError(str(error)) from None
-            if capacity == limit:
+            if is_last_try:
                 raise TooLargeError(limit) from None
-            capacity = min(limit, _BUFFER_GROWTH * capacity)
+            capacity *= _BUFFER_GROWTH
         else:
             return memoryview(buffer)[:size].tobytes()
         finally:
-            if len(buffer) == _MIN_BUFFER_BYTES:
-                _SPARE_BUFFERS[_MIN_BUFFER_BYTES] = buffer
+            if len(buffer) <= _MIN_BUFFER_BYTES:
+                _SPARE_BUFFERS.clear()
+                _SPARE_BUFFERS[len(buffer)] = buffer
 
 
 def _is_buffer_full(error: Exception) -> bool:

@@ -174,3 +174,14 @@ def test_offset_that_does_not_ascend_is_located_by_its_index(offsets, path):
     with pytest.raises(EncodeError, match="must ascend") as caught:
         encode_batch([Record(b"v", offset=offset) for offset in offsets])
     assert caught.value.path == path
+
+
+def test_compression_that_is_no_number_is_an_encode_error():
+    with pytest.raises(EncodeError):
+        encode_batch([Record(b"v")], compression=None)
+
+
+@pytest.mark.parametrize("limit", [1e6, float("inf")])
+def test_limit_may_be_a_float(limit):
+    data = encode_batch([Record(b"v")], compression=Compression.ZSTD)
+    assert decode_batch(data, limit=limit).records() == [Record(b"v")]
