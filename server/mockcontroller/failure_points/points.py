@@ -174,6 +174,8 @@ class BaselineRequest(NamedTuple):
     """Whether the request arrived at a broker's listener."""
     is_routed: bool = True
     """False for InitProducerId without a transactional id, which needs no coordinator."""
+    time: float = 0.0
+    """For an admin client, the time of its arrival in seconds."""
 
 
 class FaultSpec(NamedTuple):
@@ -286,6 +288,9 @@ def _check_action(fault: str, text: str) -> None:
         suggestion = suggest_name(parameters["api"], {*ACTIONS, STALE_READ, BROKER_ERRORS, *DELIVERY_FAULTS})
         raise OptionError(f"--faults {text}: unknown fault {parameters['api']}{suggestion}")
     request_selectors = parse_fault(parameters).keys() - ACTIONS - {"times"}
+    if "stale_read" in parameters:
+        # This selects the broker that lags, and no request.
+        request_selectors.discard("node")
     if request_selectors:
         raise OptionError(f"--faults {text}: expected a request after @, as in elect@UnregisterController#1")
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import enum
 import io
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaupgrade.text.wording import format_count
@@ -130,8 +130,8 @@ class Result(NamedTuple):
     """The partitions, such as ``orders-0``, that the fault left without a replica. The client is then not blamed."""
     delivery: Delivery | None = None
     """The details of a run with real brokers."""
-    stale_apis: Collection[str] = ()
-    """The APIs that got a stale response."""
+    stale_count: int = 0
+    """The number of stale responses."""
 
     @property
     def is_counted(self) -> bool:
@@ -346,6 +346,8 @@ def describe_result(one: Result) -> str:
     sentence = MEANINGS[one.outcome]
     if one.outcome is Outcome.HUNG and one.delivery is not None and one.delivery.stalled:
         sentence = "it stayed alive without progress"
+    if one.outcome is Outcome.NOT_MET and any(injection.is_stale_read for injection in one.case):
+        sentence += ", or changed nothing"
     if one.offline:
         return f"{sentence}, but {OFFLINE_MEANING}: {_abbreviate(one.offline)}"
     if has_fault(one.case, NO_FAULT):

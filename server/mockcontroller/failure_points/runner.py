@@ -47,7 +47,7 @@ from mockcontroller.failure_points.settings import Settings
 from mockcontroller.failure_points.slots import Slots
 from mockcontroller.failure_points.stale_cases import (
     build_advisory_cases,
-    check_brokers_are_used,
+    check_stale_cases,
     warn_of_advisories,
     warn_of_late_reads,
 )
@@ -158,7 +158,7 @@ class _Trial:
         cases = build_cases(self._settings.faults or DEFAULT_FAULTS, requests)
         if self._settings.pairs:
             cases += sample_pairs(cases, self._settings.pairs, self._plan.seed)
-        check_brokers_are_used(cases, requests)
+        check_stale_cases(cases, requests, self._settings.timeout)
         results = await self._run_cases(cases, judge, self._report_progress)
         # These run apart from the others, whose load could delay a read until the lag has ended.
         advisory_cases = [] if self._settings.faults else build_advisory_cases(requests)
@@ -222,7 +222,7 @@ class _Trial:
         async with self._start_cluster() as cluster:
             run, faults = await self._run_with_faults(cluster, case)
             result = await judge.judge(case, cluster, run, all_triggered=all(fault.hits for fault in faults))
-            result = result._replace(stale_apis={api for fault in faults for api in fault.stale_apis})
+            result = result._replace(stale_count=sum(fault.stale_count for fault in faults))
             survivor_id = min(cluster.cluster.nodes, default=None)
         is_excused_failure = bool(result.offline) and result.exit != 0
         if not is_excused_failure or survivor_id is None:
@@ -279,7 +279,9 @@ async def _describe_baseline(cluster: Cluster, requests: Sequence[ReceivedReques
     baseline = []
     for point, request in zip(number_requests(requests), requests, strict=True):
         follower_error = await _find_follower_error(cluster, request)
-        baseline.append(BaselineRequest(point, follower_error, at_broker=request.listener == "broker"))
+        assert request.completion is not None
+        at_broker = request.listener == "broker"
+        baseline.append(BaselineRequest(point, follower_error, at_broker, time=request.completion.time))
     return baseline
 
 

@@ -5,11 +5,11 @@ By default they are *advisory*: they only warn, since they would fail clients th
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Iterator, Sequence
 
-from kafkaproto.client.write_journal import SETUP_APIS
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.points import BaselineRequest, Case, FaultSpec, Point
+from mockcontroller.failure_points.points import BaselineRequest, Case, FaultSpec, Injection
 from mockcontroller.failure_points.report import MEANINGS, Result
 from mockcontroller.options.api_names import is_forwarded
 from mockcontroller.options.faults import STALE_READ
@@ -22,11 +22,13 @@ def build_advisory_cases(requests: Sequence[BaselineRequest]) -> list[Case]:
     return [(injection,) for injection in FaultSpec.parse(STALE_READ).iter_injections(followed_requests)]
 
 
-def check_brokers_are_used(cases: Iterable[Case], requests: Iterable[BaselineRequest]) -> None:
-    """Raise `OptionError` if a case would pass untested, since the mock's controllers never lag."""
-    has_stale_read = any(injection.is_stale_read for case in cases for injection in case)
-    if has_stale_read and not any(request.at_broker for request in requests):
+def check_stale_cases(cases: Iterable[Case], requests: Iterable[BaselineRequest], timeout: float) -> None:
+    """Raise `OptionError` if a case would pass untested, since controllers never lag, or if no client could pass."""
+    lags = [injection.words["stale_read"] for case in cases for injection in case if injection.is_stale_read]
+    if lags and not any(request.at_broker for request in requests):
         raise OptionError(f"--faults {STALE_READ}: the client sent no request to a broker; use {{bootstrap_server}}")
+    if max(lags, default=0) >= timeout:
+        raise OptionError(f"--faults {STALE_READ}: must be shorter than --timeout, so that a client can wait for it")
 
 
 def warn_of_advisories(results: Iterable[Result]) -> Iterator[str]:
@@ -40,22 +42,25 @@ def warn_of_advisories(results: Iterable[Result]) -> Iterator[str]:
 
 
 def warn_of_late_reads(results: Iterable[Result], requests: Sequence[BaselineRequest]) -> Iterator[str]:
-    """Yield a sentence for each case that a client may have passed only by being slow, as a new JVM is."""
+    """Yield a sentence if a client may have passed a case only by being slow, as a new JVM is."""
+    late_reads: dict[str, set[str]] = {}
     for result in results:
-        injection, *other_injections = result.case
-        if other_injections or not injection.is_stale_read or not (result.right and result.is_counted):
-            continue
-        reads = _collect_reads_after(injection.point, requests)
-        if reads and reads.isdisjoint(result.stale_apis):
-            yield (
-                f"{result.name}: no response to {', '.join(sorted(reads))} was stale, so that was not checked; if the "
-                f"client reads later than the lag lasts, use --faults {STALE_READ}=SECONDS"
-            )
+        for injection in result.case if result.right and result.is_counted else ():
+            if injection.is_stale_read and (apis := _collect_late_reads(injection, result, requests)):
+                late_reads[str(injection.point)] = apis
+    if late_reads:
+        yield (
+            f"{STALE_READ} at {', '.join(late_reads)}: {', '.join(sorted(set.union(*late_reads.values())))} missed the "
+            f"lag, and so was not checked; if the client reads its write there, use --faults {STALE_READ}=SECONDS"
+        )
 
 
-def _collect_reads_after(write: Point, requests: Sequence[BaselineRequest]) -> set[str]:
-    position = [request.point for request in requests].index(write)
-    apis = {request.point.api for request in requests[position + 1 :] if request.at_broker}
+def _collect_late_reads(injection: Injection, result: Result, requests: Sequence[BaselineRequest]) -> set[str]:
+    """Return the APIs that read after the lag. The baseline shows them, since a client need not wait there."""
+    write_time = next((request.time for request in requests if request.point == injection.point), math.inf)
+    # Without any stale response, this run has missed the lag altogether.
+    end_time = write_time + injection.words["stale_read"] if result.stale_count else write_time
+    apis = {request.point.api for request in requests if request.at_broker and request.time > end_time}
     reads = {api for api in apis if not is_forwarded(api)}
-    # Each connection begins with the setup APIs, which are reads of the write only if there is no other.
-    return reads.difference(SETUP_APIS) or reads
+    # Each connection begins with ApiVersions, which is also the read of features.
+    return reads if injection.point.api == "UpdateFeatures" else reads - {"ApiVersions"}

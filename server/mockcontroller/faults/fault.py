@@ -41,8 +41,8 @@ class Fault:
         """With ``lag``: the metadata that matching requests see."""
         self.replica: DelayedReplica | None = None
         """With ``stale_read``: the metadata that brokers respond from."""
-        self.stale_apis: set[str] = set()
-        """The APIs to which it has given a stale response."""
+        self.stale_count = 0
+        """How many responses it has made stale."""
         self.find_topic: TopicLookup = find_no_topic
         """Lets a topic's name in a pattern match its id."""
         self.failure: str | None = None
@@ -97,6 +97,12 @@ class Fault:
     def is_exhausted(self) -> bool:
         """Whether it has triggered as often as it may."""
         return self["times"] is not None and self.hits >= self["times"]
+
+    @property
+    def must_trigger(self) -> bool:
+        """Whether a test fails without a hit. A ``stale_read`` of all writes is for whole suites, which also read."""
+        follows_all_writes = self.parameters.keys() <= {"stale_read", "times", "node"} and self["times"] is None
+        return not self["optional"] and not follows_all_writes
 
     def hit(self) -> None:
         """Record that it triggered."""

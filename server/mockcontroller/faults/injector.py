@@ -89,7 +89,7 @@ class FaultInjector:
         fault = min(images, key=lambda fault: images[fault].end_offset)
         is_behind = images[fault].end_offset < self._quorum.state.committed.end_offset
         if is_behind and not is_forwarded(request.api):
-            fault.stale_apis.add(request.api)
+            fault.stale_count += 1
             logger.info("%s: %s v%d gets a stale response: %s", request.peer, request.api, request.api_version, fault)
         return replace(context, stale_image=images[fault])
 
@@ -115,8 +115,7 @@ class FaultInjector:
         for fault in self._faults.list_due_stale_reads(request):
             if fault.replica is None:
                 fault.replica = DelayedReplica(self._quorum, fault["stale_read"])
-            responder = HidingResponder(responder, fault.replica)
-            _record_hit(fault, request)
+            responder = HidingResponder(responder, fault.replica, partial(_record_hit, fault, request))
         return responder
 
     def _find_route(self, context: RequestContext) -> Route:

@@ -110,7 +110,7 @@ class FaultRegistry(Mapping[int, Fault]):
 
     def take_unmet(self) -> list[Fault]:
         """Remove and return the required faults that never triggered."""
-        untriggered = [fault for fault in self._by_id.values() if not (fault.hits or fault["optional"])]
+        untriggered = [fault for fault in self._by_id.values() if fault.must_trigger and not fault.hits]
         for fault in untriggered:
             fault.remove()
         return untriggered

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -38,8 +38,8 @@ class DelayedReplica:
         self._image: Image | None = None
 
     @contextmanager
-    def hide_write(self) -> Iterator[None]:
-        """Hide what is committed inside the block. If nothing is, there is no lag."""
+    def hide_write(self, on_hidden: Callable[[], None]) -> Iterator[None]:
+        """Hide what is committed inside the block, and then call ``on_hidden``. If nothing is, there is no lag."""
         committed = self._quorum.state.committed
         if self.find_image() is None:
             self._image = committed.clone()
@@ -50,6 +50,8 @@ class DelayedReplica:
         finally:
             has_changed = self._quorum.state.committed.end_offset > write.offset
             write.deadline = trio.current_time() + self._seconds if has_changed else -math.inf
+            if has_changed:
+                on_hidden()
 
     def find_image(self) -> Image | None:
         """Return the metadata before the oldest hidden write, or ``None`` if the broker has caught up."""
@@ -69,14 +71,15 @@ class DelayedReplica:
 class HidingResponder:
     """Passes a write on, and hides it in a replica. So the lag begins only once any other fault lets the write pass."""
 
-    def __init__(self, responder: Responder, replica: DelayedReplica) -> None:
+    def __init__(self, responder: Responder, replica: DelayedReplica, on_hidden: Callable[[], None]) -> None:
         self.node_id = responder.node_id
         self.schema_set = responder.schema_set
         self._responder = responder
         self._replica = replica
+        self._on_hidden = on_hidden
 
     async def answer(self, context: RequestContext) -> Reply:
         """Return the response to the write."""
-        with self._replica.hide_write():
+        with self._replica.hide_write(self._on_hidden):
             response = self._responder.answer(context)
             return response if isinstance(response, Reply) else await response

@@ -9,6 +9,9 @@ from kafkaproto.client.blocking import AdminClient
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import every_fault
 from mockcontroller.failure_points.junit import write_junit
+from mockcontroller.failure_points.points import BaselineRequest, Point
+from mockcontroller.failure_points.report import Outcome, Result
+from mockcontroller.failure_points.stale_cases import build_advisory_cases, warn_of_late_reads
 
 pytest_plugins = ["pytester"]
 
@@ -64,7 +67,27 @@ def test_read_after_the_lag_is_reported_as_not_checked():
     report = every_fault(set_quota, faults="stale-read=0.000001", **BROKERS)
 
     (warning,) = report.warnings
-    assert "no response to DescribeClientQuotas was stale, so that was not checked" in warning
+    assert "DescribeClientQuotas missed the lag, and so was not checked" in warning
+
+
+@pytest.mark.parametrize(("last_time", "warning_count"), [(0.2, 0), (1.2, 1)])
+def test_early_read_does_not_stand_for_a_late_one(last_time, warning_count):
+    times = {Point("CreateTopics", 1): 0, Point("Metadata", 1): 0.1, Point("Metadata", 2): last_time}
+    requests = [BaselineRequest(point, None, at_broker=True, time=time) for point, time in times.items()]
+    (case,) = build_advisory_cases(requests)
+    result = Result(case, Outcome.SAME, wrong=0, tries=1, exit=0, output="", requests=[], difference=[], stale_count=1)
+
+    assert len(list(warn_of_late_reads([result], requests))) == warning_count
+
+
+@pytest.mark.parametrize("faults", ["stale-read=60+drop=before@AlterClientQuotas#1", "stale-read=60 node=3000"])
+def test_lag_follows_a_retry_and_may_name_its_broker(faults):
+    assert every_fault(set_quota, faults=faults, **BROKERS).wrong
+
+
+def test_lag_that_outlasts_the_timeout_is_rejected():
+    with pytest.raises(OptionError, match="shorter than --timeout"):
+        every_fault(set_quota, faults="stale-read=90", **BROKERS)
 
 
 def test_pairs_have_the_lag_only_at_writes():

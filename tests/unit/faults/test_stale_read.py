@@ -72,7 +72,7 @@ async def test_deleted_quota_and_credential_are_still_described_and_the_log_says
         (["stale-read node=3001", "stale-read node=3000"], "ab"),
         (["CreateTopics stale-read optional"], ""),
         (["stale-read", "DeleteTopics throttle_time_ms=1"], "ab"),
-        (["stale-read times=1", "DeleteTopics error=POLICY_VIOLATION"], "a"),
+        (["stale-read times=1", "DeleteTopics error=POLICY_VIOLATION"], "ab"),
     ],
 )
 async def test_parameters_select_the_writes_and_the_broker(cluster, faults, topics):
@@ -84,12 +84,19 @@ async def test_parameters_select_the_writes_and_the_broker(cluster, faults, topi
     assert await list_topics(cluster) == topics
 
 
-async def test_write_that_changes_nothing_hides_no_other(cluster):
+async def test_write_that_changes_nothing_does_not_use_up_the_fault(cluster):
     cluster.fault("stale-read times=1")
     await delete_topic(cluster, "missing")
     await delete_topic(cluster, "a")
 
-    assert await list_topics(cluster) == "b"
+    assert await list_topics(cluster) == "ab"
+
+
+@pytest.mark.parametrize(("text", "untriggered_count"), [("stale-read=2", 0), ("CreateTopics stale-read", 1)])
+async def test_only_a_fault_that_selects_writes_must_trigger(cluster, text, untriggered_count):
+    cluster.fault(text)
+
+    assert len(cluster.cluster.faults.take_unmet()) == untriggered_count
 
 
 async def test_write_at_a_controller_is_hidden_until_the_release(cluster):
