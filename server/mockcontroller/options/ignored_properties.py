@@ -32,7 +32,10 @@ _INTERNAL_PREFIXES = (
     "num.recovery.threads.",
     "num.replica.",
     "queued.",
-    "socket.",
+    "socket.connection.",
+    "socket.listen.",
+    "socket.receive.",
+    "socket.send.",
 )
 _INTERNAL_SUFFIXES = (".threads", ".thread.pool.size", ".buffer.size", ".purge.interval.requests")
 """Internal properties show only in the description of the node's own configs. Any other may change a response."""

@@ -161,6 +161,7 @@ class NodeSettings:
         covered = {
             *_ALWAYS_APPLIED,
             *APPLIED_OPTIONS,
+            *(name for name, option in REQUIRED_OPTIONS.items() if option in self._options),
             AUTHORIZER,
             *self._list_without_listener(),
             *read(config=None, override=self._options.get("override", ())),

@@ -17,7 +17,10 @@ LIMIT_PROPERTIES = {
     "max.connections": "max_connections",
     "connections.max.idle.ms": "idle_timeout_ms",
 }
-APPLIED_OPTIONS = _index_by_property((*CONTROLLER_SETTINGS, "broker_rack")) | LIMIT_PROPERTIES
+_TIMERS = [option for option in CONTROLLER_SETTINGS if option.endswith(("_ms", "_seconds"))]
+APPLIED_OPTIONS = _index_by_property(
+    option for option in (*CONTROLLER_SETTINGS, "broker_rack") if option not in _TIMERS
+)
 """The option that each of these properties sets."""
 
 REQUIRED_OPTIONS = {
@@ -27,6 +30,9 @@ REQUIRED_OPTIONS = {
     "controller.quorum.voters": "static_voters",
     AUTHORIZER: "authorizer",
     **_index_by_property(("super_users", "allow_everyone_if_no_acl_found")),
+    # They also rely on its timers and limits: the fetch timeout of production can outlast a test.
+    **_index_by_property(_TIMERS),
+    **LIMIT_PROPERTIES,
     # A file's retention must not delete segments of an existing data directory.
     **_index_by_property(option.name for option in GROUPS["storage"] if option.type is NUMBER),
 }

@@ -16,9 +16,6 @@ from mockcontroller.options.node_settings import NodeSettings, read
 from mockcontroller.options.property_names import APPLIED_OPTIONS
 from mockcontroller.options.table import NUMBER, OPTIONS, Option
 
-_LONG_OPTIONS = ("idle_timeout_ms", "leader_imbalance_check_interval_seconds", "unclean_leader_election_interval_ms")
-"""The numbers that may exceed 32 bits."""
-
 _log = logging.getLogger("mockcontroller.options")
 
 
@@ -46,10 +43,8 @@ def _parse(name: str, text: str, option: Option) -> Any:
     if option.type is not NUMBER:
         return parse_value(name, ConfigType.STRING, text)
 
-    is_long = option.name in _LONG_OPTIONS
-    number = parse_value(name, ConfigType.LONG if is_long else ConfigType.INT, text)
+    number = parse_value(name, ConfigType.INT, text)
     assert isinstance(number, int)
-    # Kafka turns some limits off with -1, which the mock cannot do.
     lowest = 1 if option.lowest is None else option.lowest
     if number < lowest:
         raise ConfigError(name, f"the mock needs at least {lowest}")
@@ -62,8 +57,8 @@ def _check(name: str, value: Any, options: Mapping[str, Any]) -> None:
         raise ConfigError(name, "must be valid Unicode")
     if name == "broker.rack" and len(value.encode()) > STRING_MAX_BYTES:
         raise ConfigError(name, f"may not be longer than {STRING_MAX_BYTES} bytes")
-    # A production file is often used for a smaller mock. Without brokers of its own, any number may join it.
-    if name == "default.replication.factor" and 0 < _count_brokers(options) < value:
+    # A production file is often used for a smaller mock.
+    if name == "default.replication.factor" and value > max(1, _count_brokers(options)):
         raise ConfigError(name, "the mock starts fewer brokers; to apply it anyway, use --default-replication-factor")
 
 

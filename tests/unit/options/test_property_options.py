@@ -6,7 +6,6 @@ from mockcontroller import running
 from mockcontroller.failure_points.delivery.cluster_options import add_defaults
 from mockcontroller.node.plan import Plan
 from mockcontroller.options.property_names import APPLIED_OPTIONS
-from mockcontroller.options.table import CONTROLLER_SETTINGS
 from tests.unit.broker_role.requests import send
 
 SECRET = "hunter2"
@@ -36,7 +35,7 @@ def test_new_topic_gets_the_partitions_of_the_option_the_override_or_the_file(wr
 
 
 def test_properties_set_the_options_of_every_node(write, caplog):
-    values = dict.fromkeys(CONTROLLER_SETTINGS, 2) | {"auto_leader_rebalance_enable": False, "broker_rack": "East"}
+    values = dict.fromkeys(APPLIED_OPTIONS.values(), 2) | {"auto_leader_rebalance_enable": False, "broker_rack": "East"}
     config = write(*(f"{option.replace('_', '.')}={value} " for option, value in values.items()))
     first, second = Plan.of({"config": config, "nodes": iter(["1=4.4", "2=4.4/broker-rack=west"])}).nodes
     assert values.items() <= first.values.items()
@@ -44,10 +43,16 @@ def test_properties_set_the_options_of_every_node(write, caplog):
     assert caplog.messages == []
 
 
-def test_properties_set_the_limits(write):
-    config = write("socket.request.max.bytes=5000", "max.connections=7", "connections.max.idle.ms=3000")
-    limits = Plan.of({"config": config}).limits
-    assert (limits.max_frame_bytes, limits.max_connections, limits.idle_timeout) == (5000, 7, 3)
+def test_timers_and_limits_are_named_unless_their_option_is_given(write, caplog):
+    config = write("socket.request.max.bytes=5000", "max.connections=7", "controller.quorum.fetch.timeout.ms=10000")
+    Plan.of({"config": config, "max_connections": 7})
+    (message,) = caplog.messages
+    assert message.endswith(": controller.quorum.fetch.timeout.ms, socket.request.max.bytes")
+
+
+def test_replication_factor_does_not_count_on_brokers_that_may_join():
+    (node,) = Plan.of({"override": "default.replication.factor=3"}).nodes
+    assert node.values["default_replication_factor"] == 1
 
 
 def test_file_grants_no_permission(write):
