@@ -13,18 +13,11 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 BINARY = ROOT / "kafkaproto/native/_native.abi3.so"
 
-_FLAGS = [
-    "-O3",
-    "-fPIC",
-    "-fno-plt",
-    "-shared",
-    "-fvisibility=hidden",
-    "-Wall",
-    "-Wextra",
-    "-DPy_LIMITED_API=0x030B0000",
-]
+_FLAGS = ["-O3", "-fPIC", "-shared", "-fvisibility=hidden", "-Wall", "-Wextra", "-DPy_LIMITED_API=0x030B0000"]
 # On macOS a module must declare that it finds Python's functions in the process that loads it.
 _MACOS_FLAGS = ["-undefined", "dynamic_lookup"]
+# Each record takes several calls into Python, and this saves a jump in each.
+_ELF_FLAGS = ["-fno-plt"]
 _ON_DEBIAN = "on Debian: apt-get install gcc python3-dev"
 
 
@@ -43,6 +36,8 @@ def compile_native(binary: Path, *flags: str) -> None:
     command = [*find_compiler(), *_FLAGS, *flags, f"-I{_find_python_headers()}", *sources]
     if sysconfig.get_platform().startswith("macosx"):
         command += _MACOS_FLAGS
+    else:
+        command += _ELF_FLAGS
     print(f"make: compiling the codec in C with {command[0]}", file=sys.stderr)
     binary.parent.mkdir(parents=True, exist_ok=True)
     # The module is moved into place only when it is complete, since a program may start meanwhile.
