@@ -46,7 +46,11 @@ def warn_of_late_reads(results: Iterable[Result], requests: Sequence[BaselineReq
     late_reads: dict[str, set[str]] = {}
     for result in results:
         for injection in result.case if result.right and result.is_counted else ():
-            if injection.is_stale_read and (apis := _collect_late_reads(injection, result, requests)):
+            if not injection.is_stale_read:
+                continue
+            if "node" in injection.words and not result.stale_count:
+                yield f"{injection}: no read reached that broker during its lag, so this was not checked"
+            elif apis := _collect_late_reads(injection, result, requests):
                 late_reads[str(injection.point)] = apis
     if late_reads:
         yield (
@@ -56,11 +60,16 @@ def warn_of_late_reads(results: Iterable[Result], requests: Sequence[BaselineReq
 
 
 def _collect_late_reads(injection: Injection, result: Result, requests: Sequence[BaselineRequest]) -> set[str]:
-    """Return the APIs that read after the lag. The baseline shows them, since a client need not wait there."""
+    """Return the APIs that read only after the lag, although the client did not wait for its write."""
     write_time = next((request.time for request in requests if request.point == injection.point), math.inf)
-    # Without any stale response, this run has missed the lag altogether.
-    end_time = write_time + injection.words["stale_read"] if result.stale_count else write_time
-    apis = {request.point.api for request in requests if request.at_broker and request.time > end_time}
-    reads = {api for api in apis if not is_forwarded(api)}
+    later_requests = [request for request in requests if request.time > write_time]
+    reads = [request for request in later_requests if request.at_broker and not is_forwarded(request.point.api)]
+    # In the baseline, a client need not wait. So a read that is late there is late by itself.
+    late_reads = [read for read in reads if read.time > write_time + injection.words["stale_read"]]
+    has_polled = result.stale_count > 0 and len(result.requests) > len(requests)
+    if not has_polled and "node" not in injection.words:
+        # This run may have been slower than the baseline.
+        late_reads += reads[result.stale_count :]
+    apis = {read.point.api for read in late_reads}
     # Each connection begins with ApiVersions, which is also the read of features.
-    return reads if injection.point.api == "UpdateFeatures" else reads - {"ApiVersions"}
+    return apis if injection.point.api == "UpdateFeatures" else apis - {"ApiVersions"}

@@ -41,6 +41,8 @@ class Fault:
         """With ``lag``: the metadata that matching requests see."""
         self.replica: DelayedReplica | None = None
         """With ``stale_read``: the metadata that brokers respond from."""
+        self.pending_count = 0
+        """With ``stale_read``: the writes in progress, which become hits if they change anything."""
         self.stale_count = 0
         """How many responses it has made stale."""
         self.find_topic: TopicLookup = find_no_topic
@@ -96,7 +98,7 @@ class Fault:
     @property
     def is_exhausted(self) -> bool:
         """Whether it has triggered as often as it may."""
-        return self["times"] is not None and self.hits >= self["times"]
+        return self["times"] is not None and self.hits + self.pending_count >= self["times"]
 
     @property
     def must_trigger(self) -> bool:

@@ -115,7 +115,7 @@ class FaultInjector:
         for fault in self._faults.list_due_stale_reads(request):
             if fault.replica is None:
                 fault.replica = DelayedReplica(self._quorum, fault["stale_read"])
-            responder = HidingResponder(responder, fault.replica, partial(_record_hit, fault, request))
+            responder = HidingResponder(responder, fault, partial(_record_hit, fault, request))
         return responder
 
     def _find_route(self, context: RequestContext) -> Route:

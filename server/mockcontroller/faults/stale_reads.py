@@ -15,6 +15,7 @@ from mockcontroller.exchange.requests import Reply, RequestContext
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.image import Image
     from mockcontroller.faults.actions import Quorum, Responder
+    from mockcontroller.faults.fault import Fault
 
 
 @dataclass
@@ -69,17 +70,28 @@ class DelayedReplica:
 
 
 class HidingResponder:
-    """Passes a write on, and hides it in a replica. So the lag begins only once any other fault lets the write pass."""
+    """Passes a write on, and hides it. So the lag begins only once any other fault lets the write pass."""
 
-    def __init__(self, responder: Responder, replica: DelayedReplica, on_hidden: Callable[[], None]) -> None:
+    def __init__(self, responder: Responder, fault: Fault, on_hidden: Callable[[], None]) -> None:
         self.node_id = responder.node_id
         self.schema_set = responder.schema_set
         self._responder = responder
-        self._replica = replica
+        self._fault = fault
         self._on_hidden = on_hidden
 
     async def answer(self, context: RequestContext) -> Reply:
         """Return the response to the write."""
-        with self._replica.hide_write(self._on_hidden):
-            response = self._responder.answer(context)
-            return response if isinstance(response, Reply) else await response
+        fault = self._fault
+        # Since this write arrived, the fault may have been released, or used up by other writes.
+        if fault.replica is None or fault.is_exhausted:
+            return await self._pass_on(context)
+        fault.pending_count += 1
+        try:
+            with fault.replica.hide_write(self._on_hidden):
+                return await self._pass_on(context)
+        finally:
+            fault.pending_count -= 1
+
+    async def _pass_on(self, context: RequestContext) -> Reply:
+        response = self._responder.answer(context)
+        return response if isinstance(response, Reply) else await response

@@ -70,12 +70,30 @@ def test_read_after_the_lag_is_reported_as_not_checked():
     assert "DescribeClientQuotas missed the lag, and so was not checked" in warning
 
 
-@pytest.mark.parametrize(("last_time", "warning_count"), [(0.2, 0), (1.2, 1)])
-def test_early_read_does_not_stand_for_a_late_one(last_time, warning_count):
+@pytest.mark.parametrize(
+    ("last_time", "stale_count", "request_count", "warning_count"),
+    [
+        pytest.param(0.2, 2, 3, 0, id="both stale"),
+        pytest.param(0.2, 1, 4, 0, id="polled"),
+        pytest.param(0.2, 1, 3, 1, id="slow in this run"),
+        pytest.param(1.2, 1, 4, 1, id="slow in the baseline"),
+    ],
+)
+def test_early_read_does_not_stand_for_a_late_one(last_time, stale_count, request_count, warning_count):
     times = {Point("CreateTopics", 1): 0, Point("Metadata", 1): 0.1, Point("Metadata", 2): last_time}
     requests = [BaselineRequest(point, None, at_broker=True, time=time) for point, time in times.items()]
     (case,) = build_advisory_cases(requests)
-    result = Result(case, Outcome.SAME, wrong=0, tries=1, exit=0, output="", requests=[], difference=[], stale_count=1)
+    result = Result(
+        case,
+        Outcome.SAME,
+        wrong=0,
+        tries=1,
+        exit=0,
+        output="",
+        requests=[{}] * request_count,
+        difference=[],
+        stale_count=stale_count,
+    )
 
     assert len(list(warn_of_late_reads([result], requests))) == warning_count
 
@@ -83,6 +101,12 @@ def test_early_read_does_not_stand_for_a_late_one(last_time, warning_count):
 @pytest.mark.parametrize("faults", ["stale-read=60+drop=before@AlterClientQuotas#1", "stale-read=60 node=3000"])
 def test_lag_follows_a_retry_and_may_name_its_broker(faults):
     assert every_fault(set_quota, faults=faults, **BROKERS).wrong
+
+
+def test_lag_of_a_broker_that_gets_no_read_is_reported_as_not_checked():
+    (warning,) = every_fault(set_quota, faults="stale-read node=3001", **BROKERS).warnings
+
+    assert "no read reached that broker" in warning
 
 
 def test_lag_that_outlasts_the_timeout_is_rejected():

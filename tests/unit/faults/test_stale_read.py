@@ -3,6 +3,7 @@
 import logging
 
 import pytest
+import trio
 
 from kafkaproto.client import AdminClient
 from kafkaproto.kraft.controller_rules.options import OptionError
@@ -97,6 +98,18 @@ async def test_only_a_fault_that_selects_writes_must_trigger(cluster, text, untr
     cluster.fault(text)
 
     assert len(cluster.cluster.faults.take_unmet()) == untriggered_count
+
+
+async def test_times_limits_overlapping_writes(cluster):
+    fault = cluster.fault("stale-read times=1")
+    hold = cluster.fault("DeleteTopics commit=hold times=2")
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(delete_topic, cluster, "a")
+        nursery.start_soon(delete_topic, cluster, "b")
+        await hold.wait(hits=2)
+        hold.release()
+
+    assert fault.hits == 1
 
 
 async def test_write_at_a_controller_is_hidden_until_the_release(cluster):
