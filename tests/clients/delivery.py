@@ -75,9 +75,14 @@ def list_surprises(trial: Trial) -> Iterator[str]:
     """Yield a line if the full run or the repetition lacks an expected outcome, or has another one."""
     expected = EXPECTED_OUTCOMES.get(trial.name, set())
     for label, cases in (("the full run", trial.cases), ("the repetition", trial.repeated_cases)):
-        actual = {case["outcome"] for case in cases if not case["right"]}
+        actual = {case["outcome"] for case in cases if not case["right"] and not _is_known_race(trial, case)}
         if actual != expected:
             yield f"{trial.name}: the wrong cases of {label} are {sorted(actual)} instead of {sorted(expected)}"
+
+
+def _is_known_race(trial: Trial, case: dict[str, Any]) -> bool:
+    """Whether this is the hang of Java's producer that docs/dev/client-tests.md describes."""
+    return (trial.name, case["fault"], case["outcome"]) == ("java-transactional", "rejected-write", "hung")
 
 
 def _load_trials(directory: Path) -> Sequence[Trial]:
