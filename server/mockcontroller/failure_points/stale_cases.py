@@ -36,7 +36,7 @@ def warn_of_advisories(results: Iterable[Result]) -> Iterator[str]:
     for result in results:
         if not result.right:
             yield (
-                f"{result.name}: {MEANINGS[result.outcome]}, since a broker shows a write only after its response; "
+                f"{result.name}: {MEANINGS[result.outcome]}, since a broker shows a write only after a delay; "
                 f"repeat the read until it does; this counts as wrong with --faults {STALE_READ}"
             )
 

@@ -20,7 +20,6 @@ class FaultOptions(TypedDict, total=False):
     times: int | None
     optional: bool
     lag: bool
-    stale_read: float | bool
     delay: float
     hold: bool
     elect: int | bool
@@ -34,3 +33,4 @@ class FaultOptions(TypedDict, total=False):
     throttle_time_ms: int
     corrupt: int
     truncate: int
+    stale_read: float | bool

@@ -88,7 +88,7 @@ def _check_prerequisites(parameters: Mapping[str, object]) -> None:
 
 def _check_actions(parameters: Mapping[str, object]) -> None:
     if not ACTIONS & parameters.keys():
-        action_names = [name for name in PARAMETERS if name in ACTIONS]
+        action_names = [spelling for spelling, name in _NAMES_BY_SPELLING.items() if name in ACTIONS]
         raise OptionError(f"a fault needs an action: {', '.join(action_names)}")
     present = set(parameters)
     if "drop" in parameters:

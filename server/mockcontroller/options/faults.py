@@ -34,7 +34,7 @@ class FaultParameter(NamedTuple):
 
     @property
     def spelling(self) -> str:
-        """Its name in a string. Both forms are accepted everywhere."""
+        """Its usual name in a string. A Python keyword cannot have a hyphen."""
         return STALE_READ if self.name == "stale_read" else self.name
 
     @property
@@ -134,15 +134,6 @@ _TABLE = (
         default=False,
     ),
     FaultParameter(
-        "stale_read",
-        metavar="[SECONDS]",
-        help=f"broker listeners show a write only this long after its response, by default "
-        f"{fault_values.STALE_READ_S:g} second; node selects the broker, and the other parameters select the writes; "
-        "stale_read in Python",
-        read=fault_values.parse_lag_seconds,
-        annotation="float | bool",
-    ),
-    FaultParameter(
         "delay",
         metavar="SECONDS",
         help="delay the request by this many seconds",
@@ -239,6 +230,15 @@ _TABLE = (
         help="omit this many bytes from the end of the response",
         read=fault_values.parse_positive_integer,
         annotation="int",
+    ),
+    FaultParameter(
+        "stale_read",
+        metavar="[SECONDS]",
+        help=f"broker listeners show a write only this long after its response, by default "
+        f"{fault_values.STALE_READ_S:g} second; node selects the broker, and the other parameters select the writes; "
+        "stale_read in Python",
+        read=fault_values.parse_lag_seconds,
+        annotation="float | bool",
     ),
 )
 

@@ -62,4 +62,5 @@ def test_invalid_fault_is_reported_in_one_line(parameter: str, reason: str) -> N
 
 def test_help_lists_every_fault_parameter() -> None:
     help_text = run_mock_controller("--help").stdout
-    assert [name for name in PARAMETERS if f"\n  {name}" not in help_text] == []
+    spellings = [parameter.spelling for parameter in PARAMETERS.values()]
+    assert [name for name in spellings if f"\n  {name}" not in help_text] == []
