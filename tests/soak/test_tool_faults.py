@@ -36,7 +36,7 @@ VERIFIABLE_CASES = [(name, route) for name, route in CASES if SCENARIOS[name].is
 UNVERIFIABLE_CASES = [case for case in CASES if case not in VERIFIABLE_CASES]
 
 
-def run_under_every_fault(run_command, extra_options, route, directory, *, expected_exit_code):
+def run_under_every_fault(run_command, extra_options, route, directory, *, expected_exit_code, faults=FAULTS):
     """Run a command on a new mock for each fault, and return the runs with an unexpected exit code or cluster state."""
 
     def run_client(mock):
@@ -47,7 +47,7 @@ def run_under_every_fault(run_command, extra_options, route, directory, *, expec
     if route == VIA_BROKER:
         options["broker_listen"] = "127.0.0.1:0"
     # Each run redirects this process's stdout, so the runs cannot overlap.
-    report = every_fault(run_client, jobs=1, faults=FAULTS, **options)
+    report = every_fault(run_client, jobs=1, faults=faults, **options)
     print(f"\n{len(report.results)} cases, {len(report.wrong)} with an unknown outcome")
     return report.wrong
 
@@ -74,6 +74,20 @@ def test_unverifiable_command_succeeds_or_reports_an_unknown_outcome(tmp_path, n
         # The command failed although its change was made.
         assert run.outcome is Outcome.FALSE_FAILURE
         assert "the outcome is unknown" in run.output
+
+
+@pytest.mark.parametrize("name", [name for name, route in CASES if route == VIA_BROKER])
+def test_command_does_not_depend_on_reading_its_own_write(tmp_path, name):
+    scenario = SCENARIOS[name]
+    failures = run_under_every_fault(
+        scenario.valid, scenario.options, VIA_BROKER, tmp_path, expected_exit_code=0, faults="stale-read"
+    )
+    if name == "delete a quota":
+        # This script deletes the quota that it has just added. Like Kafka's tool, ours first checks that it is set.
+        (failure,) = failures
+        assert "quotas that are not set" in failure.output
+    else:
+        assert not failures
 
 
 @pytest.mark.parametrize("fault", ["elect", "kill", "drop=before", "drop=after", "error=NOT_LEADER_OR_FOLLOWER"])
