@@ -4,7 +4,7 @@ This package uses no sockets and no event loop: its functions take bytes or file
 layer up:
 
 * ``record``, ``backend`` and ``compression`` read and write the records of a batch.
-* ``record_decoder`` and ``record_encoder`` are the pure Python implementation of ``backend``.
+* ``record_decoder`` and ``record_encoder`` do in Python what the C codec of ``backend`` leaves to them.
 * ``batch`` and ``batch_builder`` read and write batches; ``legacy`` reads message formats 0 and 1.
 * ``entries`` converts between records and typed messages.
 * ``segment``, ``log`` and ``snapshot`` read and write files of batches.
