@@ -1,11 +1,14 @@
 """The JSON of ``every-fault --real-brokers``. The application's runs are built, so that no broker is needed."""
 
+import json
 from typing import Any
 
+from mockcontroller.failure_points.client_under_test import OUTPUT_TOPIC
+from mockcontroller.failure_points.coverage import Coverage
 from mockcontroller.failure_points.delivery.judge import judge_run
 from mockcontroller.failure_points.report import Report
 from tests.compatibility.recordings import mask
-from tests.unit.failure_points.delivery.runs import build_attempt, build_baseline, build_case, build_run
+from tests.unit.failure_points.delivery.runs import build_attempt, build_baseline, build_case, build_entries, build_run
 
 DELIVERY_PROSE = ("timeline", "cause", "examples", "warnings")
 
@@ -21,3 +24,19 @@ def record_delivery() -> dict[str, Any]:
         results = [judge_run(build_case("drop=before@Produce#1"), run, baseline).result for run in runs]
         reports[guarantee] = mask(Report([], results, seconds=1.0, record_count=2).as_json(), DELIVERY_PROSE)
     return reports
+
+
+def record_ordering() -> dict[str, Any]:
+    """Return the report of ``--ordered`` for records of one key in their order and in another, with its coverage."""
+    attempt = build_attempt("Produce")
+    in_order, reordered = (build_run(records, attempt) for records in ("abc", "acb"))
+    for run in (in_order, reordered):
+        entries = run.logs[OUTPUT_TOPIC].entries
+        entries[:] = build_entries([entry.text for entry in entries], key=b"key")
+    baseline = build_baseline(in_order, ordered=True)
+    results = [judge_run(build_case("drop=before@Produce#1"), run, baseline).result for run in (in_order, reordered)]
+    coverage = Coverage(
+        input=0, fetched=0, acknowledged=3, output=3, judged_topics=[OUTPUT_TOPIC], other_topics=[], not_tried=[]
+    )
+    report = Report([], results, seconds=1.0, record_count=3, coverage=coverage)
+    return {"one key": mask(json.loads(json.dumps(report.as_json())), DELIVERY_PROSE)}

@@ -25,9 +25,12 @@ RECORDERS = {
     "fixtures": "fixture_files:record_fixtures",
     "inspection_tools": "inspection_tools:record_inspection_tools",
     "kafka_upgrade": "upgrade_reports:record_kafka_upgrade",
+    "listener_gates": "listener_gates:record_listener_gates",
+    "ordering": "delivery_reports:record_ordering",
     "producer_state": "inspection_tools:record_producer_state",
     "scenarios": "scenario_files:record_scenarios",
     "servers": "servers:record_servers",
+    "stale_reads": "stale_reads:record_stale_reads",
 }
 
 

@@ -5,8 +5,10 @@ from pathlib import Path
 
 import pytest
 
+from kafkaupgrade.rollout.state.accounts import UNCHECKED_PROCESS, UNSEEN_PROCESS
 from kafkaupgrade.rollout.state.state_file import read_state, write_state
 from kafkaupgrade.rollout.verification.check_table import RECORD_TYPES
+from kafkaupgrade.rollout.verification.coverage import find_limit
 from tests.compatibility.recordings import find_differences
 from tests.compatibility.state_files import resume
 
@@ -20,6 +22,8 @@ FILLED_STATE = Path(__file__).with_name("data") / "f9445b3_filled_state.json"
 
 Modelled nodes respond to no request, so their rollouts leave parts empty, such as most of a broker's evidence.
 """
+FILLED_VERSION_4 = FILLED_STATE.with_name("da5fcd4_filled_state.json")
+"""The same for 0.7.0. Its account has each gap that a later run must recognize by its words."""
 
 
 @pytest.mark.parametrize("name", STAGES)
@@ -34,6 +38,7 @@ def test_released_state_file_resumes_with_the_same_changes_and_endings(name, tmp
     [
         ("8f642ac", {"launched", "returned", "failed"}, set()),
         ("f9445b3", {"queued", "launched", "returned", "failed"}, {"replaced_goals"}),
+        ("da5fcd4", {"queued", "launched", "returned", "failed"}, {"replaced_goals", "command_options"}),
     ],
 )
 def test_released_state_files_have_each_stage_and_fill_each_part(
@@ -69,3 +74,26 @@ def test_filled_state_file_gives_a_valid_record_to_each_check_of_its_release() -
     evidence = read_state(FILLED_STATE, RECORD_TYPES).pending[1].evidence
 
     assert evidence.keys() == {"configs", "data", "listeners", "leadership", "coordinators"}
+
+
+def test_filled_file_of_version_4_has_valid_records_and_keeps_every_value(tmp_path: Path) -> None:
+    path = tmp_path / "state.json"
+
+    write_state(path, read_state(FILLED_VERSION_4, RECORD_TYPES))
+
+    assert json.loads(path.read_text()) == json.loads(FILLED_VERSION_4.read_text())
+
+
+def test_released_gaps_are_recognized_however_this_release_words_them() -> None:
+    account = read_state(FILLED_VERSION_4).accounts[2]
+
+    limits = map(find_limit, account.drop_gap(UNCHECKED_PROCESS).drop_gap(UNSEEN_PROCESS).gaps)
+
+    assert [limit and limit.name for limit in limits] == [
+        "HIDDEN_VALUES",
+        "CHAINS",
+        "CREDENTIALS",
+        "GROUP_LOADING",
+        "TRANSACTION_LOADING",
+        "CONTROLLER_VOLUMES",
+    ]
