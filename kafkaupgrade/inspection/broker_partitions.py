@@ -171,15 +171,15 @@ def _index_partitions(metadata: MetadataResponse) -> _PartitionIndex:
     return partitions
 
 
-async def _describe_topics(
-    connection: Connection, names: Sequence[str], deadline: float
+async def describe_topics(
+    connection: Connection, names: Sequence[str], config_names: list[str], deadline: float
 ) -> list[DescribeConfigsResult]:
-    """Describe the configs of the topics, in as many requests as their number requires."""
+    """Describe these configs of the topics, in as many requests as their number requires."""
     results: list[DescribeConfigsResult] = []
     for start in range(0, len(names), _TOPICS_PER_REQUEST):
         resources = [
             DescribeConfigsResource(
-                resource_type=ConfigResourceType.TOPIC, resource_name=name, configuration_keys=_TOPIC_CONFIGS
+                resource_type=ConfigResourceType.TOPIC, resource_name=name, configuration_keys=config_names
             )
             for name in names[start : start + _TOPICS_PER_REQUEST]
         ]
@@ -192,7 +192,7 @@ async def _describe_topics(
 async def _read_topic_configs(connection: Connection, names: Sequence[str], deadline: float) -> _TopicConfigs:
     """Return the configs that each topic sets itself, or the reason why they are unknown."""
     configs: dict[str, Mapping[str, str] | Unknown] = dict.fromkeys(names, Unknown("the broker did not describe them"))
-    for result in await _describe_topics(connection, names, deadline):
+    for result in await describe_topics(connection, names, _TOPIC_CONFIGS, deadline):
         if result.error_code == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
             configs[result.resource_name] = _NO_TOPIC_PERMISSION
         elif result.error_code:
@@ -256,7 +256,7 @@ async def _read_view(
     except AdminError:
         dynamic_configs = Unknown("that needs DESCRIBE_CONFIGS permission on the cluster")
         configs = []
-        for result in await _describe_topics(connection, sample_topics, deadline):
+        for result in await describe_topics(connection, sample_topics, _TOPIC_CONFIGS, deadline):
             configs += result.configs
     else:
         broker = Resource(ConfigResourceType.BROKER, str(node_id))

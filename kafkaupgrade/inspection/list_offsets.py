@@ -1,4 +1,4 @@
-"""Asks the leader of partitions for one special offset of each, as a consumer would."""
+"""Asks a broker for one offset of each of its partitions."""
 
 from __future__ import annotations
 
@@ -9,18 +9,25 @@ from kafkaproto.messages import ListOffsetsRequest, ListOffsetsResponse
 from kafkaproto.messages.list_offsets_request import ListOffsetsPartition, ListOffsetsTopic
 
 CONSUMER_ID = -1
-"""The replica id of a client."""
+"""The replica id of a client, to which only the leader responds."""
 LATEST = -1
+EARLIEST = -2
 MAX_TIMESTAMP = -3
 
 
 async def list_offsets(
-    connection: Connection, indexes_by_topic: Mapping[str, Iterable[int]], timestamp: int, deadline: float
+    connection: Connection,
+    indexes_by_topic: Mapping[str, Iterable[int]],
+    timestamp: int | Mapping[str, int],
+    deadline: float,
+    *,
+    replica_id: int = CONSUMER_ID,
 ) -> ListOffsetsResponse:
-    """Request the offset that ``timestamp`` selects in each of these partitions. Raises ``ClientError``."""
+    """Request the offset that ``timestamp`` selects, which may differ by topic. Raises ``ClientError``."""
     topics = []
     for name, indexes in indexes_by_topic.items():
-        partitions = [ListOffsetsPartition(partition_index=index, timestamp=timestamp) for index in indexes]
+        selector = timestamp if isinstance(timestamp, int) else timestamp[name]
+        partitions = [ListOffsetsPartition(partition_index=index, timestamp=selector) for index in indexes]
         topics.append(ListOffsetsTopic(name=name, partitions=partitions))
-    request = ListOffsetsRequest(replica_id=CONSUMER_ID, topics=topics)
+    request = ListOffsetsRequest(replica_id=replica_id, topics=topics)
     return await connection.request(request, ListOffsetsResponse, deadline)

@@ -44,6 +44,8 @@ class LogDirectories:
     """The topic and partition index of each replica in the other directories, if the replicas were requested."""
     placement: Placement
     """Where those replicas are."""
+    sizes: Mapping[tuple[str, int], int]
+    """Their sizes in bytes."""
 
     @property
     def topics(self) -> frozenset[str]:
@@ -66,7 +68,7 @@ async def read_directories(connection: Connection, deadline: float, *, with_repl
 
     failed_paths = []
     volumes = []
-    replicas: set[tuple[str, int]] = set()
+    sizes: dict[tuple[str, int], int] = {}
     placement: Placement = {}
     for directory in response.results:
         # Besides KAFKA_STORAGE_ERROR, a broker returns UNKNOWN_SERVER_ERROR for a directory that it cannot access.
@@ -80,10 +82,10 @@ async def read_directories(connection: Connection, deadline: float, *, with_repl
         for topic in directory.topics:
             if topic.name != METADATA_TOPIC:
                 # A future replica is an unfinished copy from another directory.
-                indexes = [partition.partition_index for partition in topic.partitions if not partition.is_future_key]
-                replicas.update((topic.name, index) for index in indexes)
-                placement[directory.log_dir][topic.name] = indexes
-    return LogDirectories(tuple(sorted(failed_paths)), tuple(sorted(volumes)), frozenset(replicas), placement)
+                replicas = [partition for partition in topic.partitions if not partition.is_future_key]
+                sizes.update({(topic.name, replica.partition_index): replica.partition_size for replica in replicas})
+                placement[directory.log_dir][topic.name] = [replica.partition_index for replica in replicas]
+    return LogDirectories(tuple(sorted(failed_paths)), tuple(sorted(volumes)), frozenset(sizes), placement, sizes)
 
 
 class DirectoryReader:

@@ -87,6 +87,14 @@ def elect_leaders(bootstrap_servers: str, config_file: str | None) -> str:
     return shlex.join([*command, "--election-type", "preferred", "--all-topic-partitions"])
 
 
+def list_first_offsets(bootstrap_servers: str, config_file: str | None, topics: Sequence[str]) -> str:
+    """Return the command of Kafka's own tool that prints the first offset of each partition, as its leader has it."""
+    command = ["kafka-get-offsets.sh", "--bootstrap-server", bootstrap_servers]
+    if config_file is not None:
+        command += ["--command-config", config_file]
+    return shlex.join([*command, "--time", "earliest", f"--topic-partitions={','.join(topics)}"])
+
+
 def unregister_broker(broker_id: int | None, at: Connection = _NO_OPTIONS) -> str:
     """Return the command that deletes a broker's registration."""
     return shlex.join(["kafka-cluster", "unregister", *at.options, "--id", str(broker_id)])

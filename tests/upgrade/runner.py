@@ -23,6 +23,7 @@ from .feature_cases import FEATURE_CHECKS
 from .file_cases import FILE_CHECKS
 from .gates import GATE_CHECKS
 from .listener_cases import LISTENER_CHECKS
+from .own_check_cases import OWN_CHECKS
 from .peer_cases import PEER_CHECKS
 from .placement_cases import PLACEMENT_CHECKS
 from .random_clusters import make_random_cases
@@ -30,6 +31,7 @@ from .reports import REPORT_CHECKS
 from .rollouts import ROLLOUT_CHECKS
 from .sabotage import SABOTAGE_CHECKS
 from .scenario_pages import PAGE_CHECKS
+from .segment_cases import SEGMENT_CHECKS
 from .service_cases import SERVICE_CHECKS
 from .stability_cases import STABILITY_CHECKS
 from .start_cases import START_CHECKS
@@ -49,6 +51,8 @@ def list_checks(seed, random_count):
         | SABOTAGE_CHECKS
         | STABILITY_CHECKS
         | SERVICE_CHECKS
+        | SEGMENT_CHECKS
+        | OWN_CHECKS
         | LISTENER_CHECKS
         | START_CHECKS
         | FILE_CHECKS

@@ -12,6 +12,7 @@ import confluent_kafka
 import trustme
 
 from kafkaproto.constants import OFFSETS_TOPIC
+from kafkaupgrade.rollout.endings.gaps import NO_RECORDS
 from tests.certificates import Certificates
 from tests.releases import NEWEST_RELEASE
 
@@ -212,7 +213,7 @@ def check_restored_leaders(cluster):
 
     with under_load(cluster, final_roll=False) as executor:
         ending = executor.apply("--release-version", NEWEST_RELEASE, *_WATCH)
-        assert (ending["event"], ending["misplacedLeaders"], ending["notVerified"]) == ("held", 0, []), ending
+        assert (ending["event"], ending["misplacedLeaders"], ending["notVerified"]) == ("held", 0, [NO_RECORDS]), ending
         for event in executor.list_events("restarted"):
             assert {"directory ids", "free space", "leadership", "coordinators"} <= set(event["verified"]), event
         assert _read_leaders(cluster) == leaders

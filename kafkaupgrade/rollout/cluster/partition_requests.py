@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from kafkaproto.client import ClientError
 from kafkaproto.client.connection import Connection
+from kafkaproto.client.errors import error_name
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.messages import (
     ElectLeadersRequest,
@@ -62,6 +63,13 @@ class OffsetResult(NamedTuple):
     error_code: int
     offset: int
     leader_epoch: int
+
+
+def explain_offset_error(error_code: int) -> str:
+    """Return why ListOffsets has no offset for a partition."""
+    if error_code == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+        return "that needs DESCRIBE permission on each topic"
+    return f"ListOffsets returned {error_name(error_code)}"
 
 
 def group_by_topic(keys: Iterable[PartitionKey]) -> dict[str, list[int]]:

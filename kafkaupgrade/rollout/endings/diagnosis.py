@@ -25,6 +25,7 @@ from kafkaupgrade.rollout.verification.lost_followers import describe_repair, fi
 from kafkaupgrade.rollout.verification.node_states import is_serving
 from kafkaupgrade.rollout.verification.process_watch import ProcessWatch
 from kafkaupgrade.rollout.verification.verified_watch import SILENT, IncidentError
+from kafkaupgrade.rollout.verification.voter_check import list_peer_listeners
 from kafkaupgrade.text.wording import capitalize, format_all_nodes, format_names
 
 _LAST_INSPECTION_S = 60
@@ -51,6 +52,7 @@ async def diagnose(context: RunContext, watch: ProcessWatch, failure: StepError)
         if any(contact and node_id not in silent for node_id, contact in contacts.items()):
             _record_silence(watch, silent)
             _name_silent_nodes(context, watch, failure, silent)
+            _name_changed_voters(context, failure)
     elif facts is not None:
         _record_silence(watch, watch.verified.down_ids)
         down_ids = [node_id for node_id in failure.suspect_ids if not is_serving(context, facts, node_id)]
@@ -86,6 +88,17 @@ def _name_silent_nodes(
     failure.args = (" ".join([*(f"Node {node_id} {SILENT}." for node_id in node_ids), str(failure)]),)
     failure.node_id = node_ids[0]
     return node_ids
+
+
+def _name_changed_voters(context: RunContext, failure: StepError) -> None:
+    """Point beyond the last restart if voters that authenticate each other have no leader."""
+    voter_ids = sorted(context.approval.voter_ids.intersection(node.node_id for node in context.state.changes))
+    names = list_peer_listeners(context.state)
+    if voter_ids and names:
+        voters = format_names("voter", voter_ids)
+        cause = f"A changed voter may reject the authentication of its peers at {format_names('listener', names)}."
+        failure.seen.insert(0, f"No leader was found, and this rollout has changed {voters}. {cause}")
+        failure.suspect_ids = list(dict.fromkeys([*failure.blamed_ids, *voter_ids]))
 
 
 def _record_silence(watch: ProcessWatch, node_ids: Collection[int]) -> None:

@@ -10,20 +10,25 @@ from kafkaupgrade.text.document import Item
 from kafkaupgrade.text.wording import format_all_nodes
 
 LIMITS_PAGE = "docs/reference/verification.md#limits-of-every-run"
+NO_RECORDS = (
+    "No record was written or read by the run itself, so it misses failing writes, lost middle segments, and losses "
+    "in tiered topics."
+)
+"""The limit that applies to every ending, whichever nodes it has."""
 
 
 def list_gaps(state: State) -> list[str]:
     """Return one sentence on each thing that was not verified, with its nodes."""
-    return list(_classify_gaps(state))
+    return [*_classify_gaps(state), NO_RECORDS]
 
 
 def summarize_gaps(state: State) -> list[Item]:
     """Return `list_gaps` for a reader."""
     limits_by_sentence = _classify_gaps(state)
     items = add_acl_caution([Item(sentence) for sentence, limit in limits_by_sentence.items() if limit is None])
-    if labels := dict.fromkeys(limit.label for limit in Limit if limit in limits_by_sentence.values()):
-        items.append(Item(f"As in every run: {', '.join(labels)}. See {LIMITS_PAGE}"))
-    return items
+    labels = dict.fromkeys(limit.label for limit in Limit if limit in limits_by_sentence.values())
+    limits = f" As in every run: {', '.join(labels)}." if labels else ""
+    return [*items, Item(f"{NO_RECORDS}{limits} See {LIMITS_PAGE}")]
 
 
 def _classify_gaps(state: State) -> dict[str, Limit | None]:

@@ -26,6 +26,7 @@ from kafkaupgrade.rollout.endings.overrides import OverrideReport, report_overri
 from kafkaupgrade.rollout.endings.rollback import Rollback, plan_rollback
 from kafkaupgrade.rollout.errors import RESUME, CommandError, RefusalError, RolloutError, StepError
 from kafkaupgrade.rollout.events import Event, EventKind
+from kafkaupgrade.rollout.state.records import State
 from kafkaupgrade.text.document import Detail, Item, Section
 from kafkaupgrade.text.wording import capitalize, format_all_nodes, format_count, format_names
 
@@ -234,7 +235,7 @@ def _build(
         reasons.append(Item(f"There are {len(seen) - len(reasons)} more."))
     sections = [
         Section("Restarts", list(map(Item, describe_progress(context))) if has_begun else []),
-        Section("Not verified", summarize_gaps(state) if has_begun else []),
+        Section("Not verified", [] if kind is EventKind.REFUSED else summarize_gaps(state if has_begun else State())),
         Section("Leaders", _describe_imbalance(imbalance, has_restarted=bool(state.restarted))),
         overrides.as_section(),
         Section("To go back", go_back),

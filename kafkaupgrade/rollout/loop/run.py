@@ -44,6 +44,7 @@ from kafkaupgrade.rollout.verification.gates import (
 )
 from kafkaupgrade.rollout.verification.node_requests import build_last_request
 from kafkaupgrade.rollout.verification.node_states import inspect_if_reachable
+from kafkaupgrade.rollout.verification.voter_check import warn_of_voter_authentication
 
 
 class Run:
@@ -185,10 +186,12 @@ class Run:
         return observation
 
     async def _try_operator_check(self, context: RunContext, observation: Observation) -> None:
-        """Run ``--verify`` before the first restart, or else say where one is needed."""
+        """Run ``--verify`` before the first restart, and say where one is needed."""
         requests = opening.list_requests(context, observation)
+        node_ids = [request.node_id for request in requests]
+        warn_of_voter_authentication(context, observation.plan.situation, node_ids)
         if context.verifier is None:
-            await offer_operator_check(context, observation.plan.situation, [request.node_id for request in requests])
+            await offer_operator_check(context, observation.plan.situation, node_ids)
         # An unfinished restart may be the very cause of a failure.
         elif requests and not context.state.pending:
             await self._restarts.operator_check.run_before_first_restart(requests[0])

@@ -187,6 +187,17 @@ class Journal:
             with self._outcome():
                 self._set_accounts([node_id], account)
 
+    def record_evidence(self, node_id: int, name: str, record: Mapping[str, Any]) -> None:
+        """Outcome, which changes no stage. A check replaces its record of a pending node, or else of a done one."""
+        state = self._state
+        with self._outcome():
+            if (pending := state.pending.get(node_id)) is not None:
+                pending = replace(pending, evidence={**pending.evidence, name: record})
+                self._change(pending={**state.pending, node_id: pending})
+            else:
+                account = state.accounts[node_id]
+                self._set_accounts([node_id], replace(account, evidence={**account.evidence, name: record}))
+
     def _set_accounts(self, node_ids: Iterable[int], account: NodeAccount) -> None:
         self._change(accounts={**self._state.accounts, **dict.fromkeys(node_ids, account)})
 

@@ -13,7 +13,7 @@ from typing import ClassVar, Generic, TypeVar
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.roles import Broker
-from kafkaupgrade.rollout.cluster.partition_requests import PartitionState, read_partitions
+from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey, PartitionState, read_partitions
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import StepError
 from kafkaupgrade.rollout.state.records import Evidence, PendingRestart
@@ -70,6 +70,10 @@ class RestartedNode:
     """Its configs at their last comparison, if there was one."""
     expected_configs: set[str] = field(default_factory=set)
     """The configs whose changes the operator or the plan has named."""
+    compared_partitions: set[PartitionKey] = field(default_factory=set)
+    """Those whose first offsets were read before and after the restart, and show no loss."""
+    withheld_partitions: set[PartitionKey] = field(default_factory=set)
+    """Those for which it must not be elected, since it may lack their oldest records."""
     coverage: Coverage = field(default_factory=Coverage)
 
     def find_broker(self, facts: ClusterFacts) -> Broker | None:

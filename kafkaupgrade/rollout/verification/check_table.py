@@ -10,20 +10,25 @@ from kafkaupgrade.rollout.verification.check import Check
 from kafkaupgrade.rollout.verification.config_check import ConfigCheck
 from kafkaupgrade.rollout.verification.coordinator_check import CoordinatorCheck
 from kafkaupgrade.rollout.verification.data_check import DataCheck
+from kafkaupgrade.rollout.verification.first_offset_check import FirstOffsetCheck
 from kafkaupgrade.rollout.verification.leadership import LeadershipCheck
 from kafkaupgrade.rollout.verification.listener_check import ListenerCheck
 from kafkaupgrade.rollout.verification.override_check import OverrideCheck
 from kafkaupgrade.rollout.verification.rack_check import RackCheck
+from kafkaupgrade.rollout.verification.voter_check import VoterCheck
 
 CHECKS: Sequence[type[Check[Any]]] = (
     # This one is first, since a wrong retention deletes records within seconds, and the others use its results.
     ConfigCheck,
     DataCheck,
+    # In each stage, this one must precede the elections of LeadershipCheck.
+    FirstOffsetCheck,
     RackCheck,
     ListenerCheck,
     LeadershipCheck,
     CoordinatorCheck,
     OverrideCheck,
+    VoterCheck,
 )
 """Each stage runs them in this order."""
 

@@ -7,7 +7,10 @@ from enum import Enum
 
 
 class Limit(Enum):
-    """What no run can verify: its name in an ending's one line on those, and the reason of its gaps."""
+    """What no run can verify: its name in an ending's one line on those, and the reason of its gaps.
+
+    State files have the reason's words, so `find_limit` must still recognize any that a release has written.
+    """
 
     HIDDEN_VALUES = ("hidden values", "Kafka hides them")
     CHAINS = ("TLS chains", "its clients have their own trust stores")

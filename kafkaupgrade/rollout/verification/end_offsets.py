@@ -7,12 +7,12 @@ from typing import NamedTuple, TypedDict
 
 from kafkaproto.client import ClientError, UnsupportedByServerError
 from kafkaproto.client.errors import error_name
-from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.uuids import uuid_to_text
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.roles import Broker
 from kafkaupgrade.rollout.cluster.partition_requests import (
     PartitionKey,
+    explain_offset_error,
     read_end_offsets,
     read_epoch_ends,
     read_partitions,
@@ -20,7 +20,6 @@ from kafkaupgrade.rollout.cluster.partition_requests import (
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.verification.check import StoppingNode
 
-_DENIED = "that needs DESCRIBE permission on each topic"
 _UNKNOWN_EPOCH_END = "new records could hide a loss, since the end of the earlier leader epoch is unknown"
 
 
@@ -63,7 +62,7 @@ async def record_end_offsets(node: StoppingNode, broker: Broker) -> tuple[list[T
     gap = None
     for key, (error_code, offset, leader_epoch) in results.items():
         if error_code:
-            gap = _explain(error_code)
+            gap = explain_offset_error(error_code)
         elif offset > 0 and key in unreplicated:
             topic_id = uuid_to_text(unreplicated[key].topic_id)
             topic = topics.setdefault(key.topic, TopicOffsets(name=key.topic, topic_id=topic_id, partitions=[]))
@@ -98,7 +97,7 @@ async def compare_end_offsets(
     for key, end in earlier.items():
         result = results.get(key)
         if result is None or result.error_code:
-            cause = "ListOffsets omitted it" if result is None else _explain(result.error_code)
+            cause = "ListOffsets omitted it" if result is None else explain_offset_error(result.error_code)
             unread.append(f"The end offset of partition {key} cannot be read: {cause}.")
         elif (offset := min(result.offset, epoch_ends.get(key, result.offset))) < end["offset"]:
             losses[key] = f"The end offset of partition {key} fell from {end['offset']} to {offset}."
@@ -123,8 +122,3 @@ async def _select_remaining(
         if not is_moved and (end := recorded.get((state.topic, uuid_to_text(state.topic_id), state.partition))):
             remaining[state.key] = end
     return remaining
-
-
-def _explain(error_code: int) -> str:
-    is_denied = error_code == ErrorCode.TOPIC_AUTHORIZATION_FAILED
-    return _DENIED if is_denied else f"ListOffsets returned {error_name(error_code)}"

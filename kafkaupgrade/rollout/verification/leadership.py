@@ -39,6 +39,7 @@ _MARGIN_S = 5
 _MAX_PROBES = 3
 """Bounds the watch where topics come and go all the time."""
 _PROBE_LOST = "its partition was moved or deleted during the watch"
+_WITHHELD = "an election could spread a loss of its oldest records"
 _OUTDATED_CHOICE = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE)
 """The errors of an election whose partition has been deleted or reassigned since it was read."""
 
@@ -139,7 +140,10 @@ class LeadershipCheck(Check[LeadershipRecord]):
 
     async def _elect_probe(self, facts: ClusterFacts) -> str | None:
         """Elect the broker for one partition, or return why that is not possible."""
-        candidates = [state for state in await self._list_earlier_partitions(facts) if self._can_be_probe(state)]
+        suitable = [state for state in await self._list_earlier_partitions(facts) if self._can_be_probe(state)]
+        candidates = [state for state in suitable if state.key not in self._node.withheld_partitions]
+        if suitable and not candidates:
+            return _WITHHELD
         if not candidates or len(self._tried) >= _MAX_PROBES:
             return _PROBE_LOST if self._tried else "it led no partition that has a follower and is not internal"
         probe = min(candidates, key=self._rank)
@@ -156,12 +160,14 @@ class LeadershipCheck(Check[LeadershipRecord]):
         self._context.emit(EventKind.NOTICE, message, self._node_id)
         return None
 
-    def _rank(self, state: PartitionState) -> tuple[bool, bool, bool, int, PartitionKey]:
+    def _rank(self, state: PartitionState) -> tuple[bool, bool, bool, bool, int, PartitionKey]:
         """Sort the best probe first."""
         # What has happened to one partition is likely to happen to the rest of its topic.
         is_topic_tried = any(key.topic == state.topic for key in self._tried)
+        is_uncompared = state.key not in self._node.compared_partitions
         # An application's own state is often in a topic with one underscore, as in _schemas.
-        return state.key in self._tried, is_topic_tried, state.topic.startswith("_"), -len(state.isr), state.key
+        is_private = state.topic.startswith("_")
+        return state.key in self._tried, is_uncompared, is_topic_tried, is_private, -len(state.isr), state.key
 
     def _is_intact_probe(self, state: PartitionState) -> bool:
         """Return whether this is the probe, and not its namesake, with a follower that was there from the start."""
@@ -211,7 +217,7 @@ class LeadershipCheck(Check[LeadershipRecord]):
         else:
             self._coverage.add_gap(LEADERSHIP, f"the watch may have been too short, since {_LAG_TIME} is unknown")
         try:
-            keys = [state.key for state in await self._list_earlier_partitions(facts) if state.leader != self._node_id]
+            keys = self._drop_withheld(await self._list_earlier_partitions(facts))
             errors = await elect_preferred(self._context.access, facts, keys) if keys else {}
         except ClientError as error:
             self._coverage.add_gap("the return of its other partitions", _explain(error))
@@ -220,6 +226,14 @@ class LeadershipCheck(Check[LeadershipRecord]):
             reason = f"the election returned {error_name(next(iter(errors.values())))}"
             self._coverage.add_gap(f"the return of {format_count(len(errors), 'partition')}", reason)
         return bool(keys)
+
+    def _drop_withheld(self, states: list[PartitionState]) -> list[PartitionKey]:
+        """Return the partitions that it does not lead yet and may, and list the others as a gap."""
+        keys = [state.key for state in states if state.leader != self._node_id]
+        withheld = self._node.withheld_partitions.intersection(keys)
+        if withheld:
+            self._coverage.add_gap(f"the return of {format_count(len(withheld), 'partition')}", _WITHHELD)
+        return [key for key in keys if key not in withheld]
 
 
 def _find_whether_kafka_rebalances(facts: ClusterFacts) -> bool | Unknown:

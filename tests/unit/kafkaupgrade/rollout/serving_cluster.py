@@ -12,6 +12,7 @@ from kafkaproto.client import AdminClient
 from kafkaproto.messages import PartitionChangeRecord
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaupgrade import Goal, RunOptions, apply_plan_async
+from kafkaupgrade.rollout.endings.gaps import NO_RECORDS
 from mockcontroller.controller.combined_nodes import reconcile
 from mockcontroller.decisions.configs import static_configs
 from tests.property.upgrades.reports import choose_connection
@@ -137,6 +138,13 @@ def block_listener(cluster, is_blocked):
         return await connect(address)
 
     cluster.connection["connect"] = connect_unless_blocked
+
+
+def list_own_gaps(ending):
+    """Return what an ending lists as not verified, but for the limit that each has."""
+    *gaps, limit = ending.fields["notVerified"]
+    assert limit == NO_RECORDS
+    return gaps
 
 
 def check_stopped_at_first(cluster, ending, *accept):

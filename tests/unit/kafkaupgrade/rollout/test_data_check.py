@@ -10,6 +10,7 @@ from kafkaproto.messages import DeleteTopicsRequest, DeleteTopicsResponse
 from kafkaproto.messages.delete_topics_request import DeleteTopicState
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaupgrade.inspection.list_offsets import LATEST
 from kafkaupgrade.rollout.state.state_file import read_state, write_state
 from kafkaupgrade.rollout.verification import end_offsets
 from mockcontroller.state.broker_state import LogDirectory
@@ -20,6 +21,7 @@ from tests.unit.kafkaupgrade.rollout.serving_cluster import (
     ORDERS,
     QUICK,
     check_stopped_at_first,
+    list_own_gaps,
     serve,
     virtually,
 )
@@ -39,9 +41,11 @@ def serve_offsets(cluster, *, before, after, end_of_epoch=None, epoch_errors=())
     """Give each partition these end offsets before and after the first restart."""
 
     def set_latest(_, response):
-        for topic in response.topics:
-            for partition in topic.partitions:
-                partition.offset = after if cluster.restarted_ids else before
+        _, request = cluster.requests[-1]
+        if request.topics[0].partitions[0].timestamp == LATEST:
+            for topic in response.topics:
+                for partition in topic.partitions:
+                    partition.offset = after if cluster.restarted_ids else before
 
     def set_end_of_epoch(_, response):
         for topic in response.topics:
@@ -168,7 +172,7 @@ async def test_a_volume_that_was_full_before_blocks_no_restart(tmp_path, is_repa
         ending = await cluster.apply(leaders="restore")
 
     assert ending.kind == "completed"
-    assert len(ending.fields["notVerified"]) == (0 if is_repaired else 1)
+    assert len(list_own_gaps(ending)) == (0 if is_repaired else 1)
 
 
 @virtually

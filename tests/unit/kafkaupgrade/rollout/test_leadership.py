@@ -22,6 +22,7 @@ from tests.unit.kafkaupgrade.rollout.serving_cluster import (
     SHORT_LAG_TIME,
     WATCH_S,
     check_stopped_at_first,
+    list_own_gaps,
     serve,
     virtually,
 )
@@ -119,9 +120,7 @@ async def test_a_denied_election_stops_nothing(tmp_path):
         cluster.edit(ApiKey.ELECT_LEADERS, lambda _, response: setattr(response, "error_code", 31))
         ending = await cluster.apply()
 
-    assert ending.fields["notVerified"] == [
-        "On nodes 1, 2, 3, leadership: an election needs ALTER permission on the cluster."
-    ]
+    assert list_own_gaps(ending) == ["On nodes 1, 2, 3, leadership: an election needs ALTER permission on the cluster."]
     (gaps,) = [section for section in ending.sections if section.title == "Not verified"]
     assert gaps.items[-1].text == ACL_CAUTION
 

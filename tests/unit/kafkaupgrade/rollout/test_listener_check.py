@@ -11,6 +11,7 @@ from tests.unit.kafkaupgrade.rollout.serving_cluster import (
     QUICK,
     block_listener,
     check_stopped_at_first,
+    list_own_gaps,
     serve,
     virtually,
 )
@@ -45,7 +46,7 @@ async def test_a_listener_that_was_out_of_reach_is_named_by_the_ending_of_a_late
         assert cluster.restarted_ids == [FIRST, 3]
         ending = await cluster.apply(leaders="restore")
 
-    assert ending.fields["notVerified"] == [
+    assert list_own_gaps(ending) == [
         "On nodes 1, 2, 3, listener PLAINTEXT: it was out of reach from here before the restart."
     ]
 
@@ -98,5 +99,5 @@ async def test_a_listener_at_which_the_broker_hides_its_id_is_a_gap(tmp_path):
         cluster.edit(ApiKey.DESCRIBE_CONFIGS, deny)
         ending = await cluster.apply(leaders="restore")
 
-    (gap,) = ending.fields["notVerified"]
+    (gap,) = list_own_gaps(ending)
     assert gap.startswith("On nodes 1, 2, 3, the route to listener PLAINTEXT: ")

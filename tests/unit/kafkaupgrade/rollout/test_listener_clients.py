@@ -8,7 +8,7 @@ import pytest
 from kafkaproto.constants import SecurityProtocol
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResult
-from kafkaupgrade.rollout.endings.gaps import LIMITS_PAGE
+from kafkaupgrade.rollout.endings.gaps import LIMITS_PAGE, NO_RECORDS
 from kafkaupgrade.rollout.verification import authentication, listener_check
 from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
 from kafkaupgrade.text.acl_caution import ACL_CAUTION
@@ -137,8 +137,8 @@ def test_limits_of_every_run_take_the_last_line_and_stay_in_json(cluster, change
 
     *gaps, caution, limits = list_printed_gaps(ending)
     assert caution == ACL_CAUTION
-    assert limits == f"As in every run: TLS chains, other credentials. See {LIMITS_PAGE}"
-    assert len(ending.fields["notVerified"]) == len(gaps) + 2
+    assert limits == f"{NO_RECORDS} As in every run: TLS chains, other credentials. See {LIMITS_PAGE}"
+    assert len(ending.fields["notVerified"]) == len(gaps) + 3
     assert 'but only of issuer "CN=a"' in cluster.list_events("restarted")[0].message
 
 

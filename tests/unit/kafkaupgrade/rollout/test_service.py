@@ -3,7 +3,7 @@
 import pytest
 
 from kafkaupgrade import RolloutError
-from tests.unit.kafkaupgrade.rollout.serving_cluster import HIDDEN_LOG, OFFSETS, ORDERS, serve, virtually
+from tests.unit.kafkaupgrade.rollout.serving_cluster import HIDDEN_LOG, OFFSETS, ORDERS, list_own_gaps, serve, virtually
 
 
 @virtually
@@ -12,7 +12,7 @@ async def test_a_healthy_node_is_verified_in_every_respect_and_leads_what_it_led
         ending = await cluster.apply()
 
         assert cluster.list_leaders() == cluster.list_leaders(OFFSETS.name) == [1, 2, 3, 2]
-    assert (ending.kind, ending.fields["notVerified"], ending.fields["misplacedLeaders"]) == ("completed", [], 0)
+    assert (ending.kind, list_own_gaps(ending), ending.fields["misplacedLeaders"]) == ("completed", [], 0)
     assert cluster.list_events("restarted")[0].message.startswith(
         "Done. Verified: health; configs; directory ids; free space; listeners CONTROLLER, PLAINTEXT; leadership; "
         "coordinators."

@@ -1,0 +1,114 @@
+"""Reports a broker that has lost its oldest records, and says how to keep the copies of the other replicas.
+
+A broker copies a partition from its leader again only if it has no directory for that. The directory is moved and never
+deleted, since it has the only newer records if the leader fails meanwhile.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.inspection.command_options import PLACEHOLDER
+from kafkaupgrade.planning.plan_gates import format_announcements
+from kafkaupgrade.rollout.approval.acceptances import DATA_LOSS
+from kafkaupgrade.rollout.context import RunContext
+from kafkaupgrade.rollout.errors import RESUME, StepError
+from kafkaupgrade.rollout.verification.first_offsets import Loss
+from kafkaupgrade.text import remedies
+from kafkaupgrade.text.document import Detail, Item
+from kafkaupgrade.text.wording import format_names
+
+_CAUSE = "If COMMAND has deleted the files, correct it, since it may do the same to each node."
+
+
+def build_loss_report(context: RunContext, facts: ClusterFacts, node_id: int, losses: Sequence[Loss]) -> StepError:
+    """Return the failure. Its advice begins with the records that would be deleted first."""
+    losses = sorted(losses, key=lambda loss: loss.state.key)
+    adopted = [loss for loss in losses if loss.is_adopted]
+    repairable = [loss for loss in losses if not loss.is_adopted]
+    steps: list[str | Detail] = []
+    if adopted:
+        headline = f"Node {node_id} has lost its oldest records, and has been elected already."
+        urgency = _describe_rescue(node_id, adopted)
+        steps += _list_rescue_steps(adopted)
+    else:
+        headline = f"Node {node_id} has lost its oldest records, and Kafka itself can elect it within minutes."
+        urgency = f"Act now: once Kafka elects node {node_id}, the other replicas delete those records too."
+    if repairable:
+        steps += _list_repair_steps(context, facts, node_id, repairable)
+    return StepError(
+        headline,
+        map(_describe_loss, losses),
+        node_id=node_id,
+        preparation=Item(urgency, details=[*steps, _CAUSE]),
+        remedy=f"Then start node {node_id}, and {RESUME}." if repairable else "",
+        condition="To go on without those records",
+        accept=[f"{DATA_LOSS}={node_id}"],
+    )
+
+
+def _describe_loss(loss: Loss) -> str:
+    earlier = "It began at" if loss.is_adopted else f"That of broker {loss.state.leader} begins at"
+    return (
+        f"Its replica of {loss.state.key} begins at offset {loss.first_offset}, although its retention keeps offset "
+        f"{loss.missing['offset']}. {earlier} {loss.earlier_offset}."
+    )
+
+
+def _describe_rescue(node_id: int, losses: Sequence[Loss]) -> str:
+    other_ids = sorted({replica for loss in losses for replica in loss.state.replicas} - {node_id})
+    if not other_ids:
+        return "No other replica has those records. Restore them from a backup."
+    brokers = format_names("broker", other_ids, limit=len(other_ids))
+    return (
+        f"Act now: copy the segments of {brokers}. Followers adopt the first offset of their leader, and their next "
+        "retention check deletes all earlier segments."
+    )
+
+
+def _list_rescue_steps(losses: Sequence[Loss]) -> list[str | Detail]:
+    replicated = [loss for loss in losses if len(loss.state.replicas) > 1]
+    if not replicated:
+        return []
+    return [
+        Detail(
+            "On each of them, copy these directories to a place outside all log directories:",
+            _format_by_topic([(loss, str(loss.state.key)) for loss in replicated]),
+        ),
+        (
+            "Kafka no longer serves the missing records, but kafka-dump-log.sh reads them from the copies. "
+            "If a client has deleted them with DeleteRecords since the restart, nothing is lost."
+        ),
+    ]
+
+
+def _list_repair_steps(context: RunContext, facts: ClusterFacts, node_id: int, losses: Sequence[Loss]) -> list[Detail]:
+    announced = () if context.state.approval is None else context.approval.announced.get(node_id, ())
+    options = ["--node-id", str(node_id), *format_announcements(announced)]
+    gate = remedies.run_gate("ok-to-stop", options, context.access.describe_connection())
+    leaders = [facts.brokers[leader_id] for leader_id in sorted({loss.state.leader for loss in losses})]
+    bootstrap_servers = next((str(leader.address) for leader in leaders if leader.address), PLACEHOLDER)
+    topics = list(dict.fromkeys(loss.state.topic for loss in losses))
+    config_file = context.inputs.broker_config_file or context.inputs.config_file
+    return [
+        Detail(f"Pass this gate, and then stop node {node_id}:", [gate]),
+        Detail(
+            "While it is stopped, ask the in-sync replicas that now lead for their first offsets:",
+            [remedies.list_first_offsets(bootstrap_servers, config_file, topics)],
+        ),
+        Detail(
+            f"On node {node_id}, move the directory of each of these partitions out of all log directories, so that "
+            "it copies them again. Never delete one. Move it only if its leader's offset is below the one given here. "
+            "Otherwise copy the segments of the other replicas at once, before they are deleted.",
+            _format_by_topic([(loss, f"{loss.state.key} (below {loss.first_offset})") for loss in losses]),
+        ),
+    ]
+
+
+def _format_by_topic(entries: Sequence[tuple[Loss, str]]) -> list[str]:
+    """Return one line for each topic. No partition is left out, since the operator must act on each."""
+    texts_by_topic: dict[str, list[str]] = {}
+    for loss, text in entries:
+        texts_by_topic.setdefault(loss.state.topic, []).append(text)
+    return [", ".join(texts) for texts in texts_by_topic.values()]
