@@ -6,7 +6,7 @@ Hosts are patched during a hold, so a new process is not a failure by itself:
 * A controlled restart is only named.
 * A restart that cannot be told from a crash is listed as not verified.
 
-In each case the node's release, directories and listeners are checked again.
+In each case the node's release, configs, data and listeners are checked again.
 """
 
 from __future__ import annotations
@@ -87,7 +87,7 @@ class Review:
             failures.append(IncidentError(incidents))
         try:
             # Whoever accepts a crash must know whether it has cost the node its data.
-            await run_for_each(Recheck.compare_registration, rechecks)
+            await run_for_each(Recheck.compare_urgently, rechecks)
         except StepError as error:
             failures.append(error)
         if failures:

@@ -1,4 +1,7 @@
-"""Reads a node's configs before and after its restart, stops at a loss or harm, and reports each other change once."""
+"""Reads a node's configs before and after its restart, stops at a loss or harm, and reports each other change once.
+
+After a restart between two runs, only a harm stops the run, since the operator may have wanted to remove a config.
+"""
 
 from __future__ import annotations
 
@@ -32,6 +35,7 @@ from kafkaupgrade.rollout.verification.config_comparison import (
     record_announcements,
     record_settings,
     recover_texts,
+    select_essential,
 )
 from kafkaupgrade.rollout.verification.config_harms import find_harms
 from kafkaupgrade.rollout.verification.config_settings import (
@@ -45,6 +49,8 @@ from kafkaupgrade.rollout.verification.coverage import Limit
 from kafkaupgrade.rollout.verification.gates import pass_start_gate
 from kafkaupgrade.text.document import Item, Section
 from kafkaupgrade.text.wording import format_names
+
+_NEW_PROCESS = "the configs of its new process"
 
 
 class ConfigRecord(TypedDict):
@@ -79,10 +85,10 @@ class ConfigCheck(Check[ConfigRecord]):
 
     def __init__(self, node: RestartedNode) -> None:
         super().__init__(node)
-        assert node.pending is not None
         self._pending = node.pending
         stored = None if self.before is None else self.before["settings"]
         self._old_settings = None if stored is None else decode_settings(stored)
+        self._present_settings: dict[str, Setting] | None = None
         self._changes: list[Change] = []
 
     @classmethod
@@ -93,6 +99,12 @@ class ConfigCheck(Check[ConfigRecord]):
             return ConfigRecord(settings=None, announced_configs={})
         announced = record_announcements(node.member.config, settings)
         return ConfigRecord(settings=encode_settings(settings), announced_configs=announced)
+
+    def record_verified(self, _facts: ClusterFacts) -> ConfigRecord | None:
+        """Return the configs of the last comparison, without the many defaults that no rule judges."""
+        if self._present_settings is None:
+            return None
+        return ConfigRecord(settings=encode_settings(select_essential(self._present_settings)), announced_configs={})
 
     async def compare_early(self, facts: ClusterFacts) -> None:
         """Stop at a loss or harm of a broker that serves. It may delete records while its gate waits."""
@@ -114,7 +126,8 @@ class ConfigCheck(Check[ConfigRecord]):
         except StepError:
             # A controller fetches the log before it applies it, and the gate explains a node that has just crashed.
             await trio.sleep(waiting.ROUND_PAUSE_S)
-            facts = await pass_start_gate(self._context, self._pending, on_round=self._node.on_round)
+            if self._pending is not None:
+                facts = await pass_start_gate(self._context, self._pending, on_round=self._node.on_round)
             await self.compare_once(facts)
 
     async def compare_once(self, facts: ClusterFacts) -> None:
@@ -122,18 +135,17 @@ class ConfigCheck(Check[ConfigRecord]):
         context = self._context
         node_id = self._node_id
         if self._old_settings is None:
-            self._node.expected_configs = self._list_expected({})
-            self._coverage.add_gap(self.name, "the node did not describe any before its restart", is_lasting=True)
-            reason = f"No config was compared, since node {node_id} did not describe any before its restart."
-            for message in context.select_unreported([reason]):
-                context.emit(EventKind.NOTICE, message, node_id)
+            await self._note_missing_record(facts)
             return
         settings = await _read_or_fail(context, facts, node_id)
+        if settings is None and self._pending is None:
+            self._coverage.add_gap(_NEW_PROCESS, "it does not describe them to this run", is_lasting=True)
+            return
         if settings is None:
             raise StepError(f"Node {node_id} no longer describes its configs.", node_id=node_id)
 
         self._changes = self._judge(facts, settings)
-        self._node.settings = settings
+        self._node.settings = self._present_settings = settings
         self._node.expected_configs = self._list_expected(settings)
         self._coverage.add(self.name)
         if hidden_names := list_hidden(self._old_settings):
@@ -142,6 +154,21 @@ class ConfigCheck(Check[ConfigRecord]):
             reason = "an earlier release of this tool has not recorded the old values"
             self._coverage.add_gap(f"the change of {format_names('config', names)}", reason, is_lasting=True)
         self._report(node_id, self._changes, hidden_names)
+
+    async def _note_missing_record(self, facts: ClusterFacts) -> None:
+        """List the configs as not verified, and read them, so that a later process can be compared."""
+        context = self._context
+        node_id = self._node_id
+        self._node.expected_configs = self._list_expected({})
+        with suppress(StepError):
+            self._present_settings = await _read_or_fail(context, facts, node_id)
+        if self._pending is None:
+            self._coverage.add_gap(_NEW_PROCESS, "those of the verified one were not recorded", is_lasting=True)
+            return
+        self._coverage.add_gap(self.name, "the node did not describe any before its restart", is_lasting=True)
+        reason = f"No config was compared, since node {node_id} did not describe any before its restart."
+        for message in context.select_unreported([reason]):
+            context.emit(EventKind.NOTICE, message, node_id)
 
     async def confirm_first_changes(self) -> None:
         """Ask the operator at a terminal whether to go on, if the first restart has changed values that are set."""
@@ -167,7 +194,9 @@ class ConfigCheck(Check[ConfigRecord]):
 
     def _list_expected(self, settings: Mapping[str, Setting]) -> set[str]:
         """Return the configs whose changes the operator or the plan has named, given the node's present ones."""
-        names = self._context.acceptances.changed_configs.union(list_edited_configs(self._pending.planned))
+        names = set(self._context.acceptances.changed_configs)
+        if self._pending is not None:
+            names.update(list_edited_configs(self._pending.planned))
         if SNAPSHOTS_PERMIT in self._context.state.used_permits:
             # The operator was told to undo the edit that forces a snapshot, which takes effect at this restart.
             names.add(SNAPSHOT_INTERVAL_CONFIG)
@@ -183,12 +212,12 @@ class ConfigCheck(Check[ConfigRecord]):
         changes = compare_settings(old_settings, settings, facts, node_id)
         expected_names = self._list_expected(settings)
         unexpected = [change for change in changes if change.name not in expected_names]
-        losses = [change for change in unexpected if change.is_loss]
+        losses = [change for change in unexpected if change.is_loss and self._pending is not None]
         names = [loss.name for loss in losses]
         seen = [loss.text for loss in losses]
 
         # COMMAND has caused neither a new default nor a change of a dynamic value.
-        suspect_names = {change.name for change in unexpected if change.cause is Cause.FILE and not change.is_loss}
+        suspect_names = {change.name for change in unexpected if change.cause is Cause.FILE} - set(names)
         for harm in find_harms(list_values(old_settings), list_values(settings)):
             if harm.listener is not None and self._context.acceptances.includes(LISTENER, harm.listener):
                 continue

@@ -104,6 +104,15 @@ def record_text(name: str, text: str, *, is_default: bool = False) -> str:
     return text if is_public or is_default else _digest(text)
 
 
+def select_essential(settings: Mapping[str, Setting]) -> dict[str, Setting]:
+    """Return the configs that are set, and the defaults that a later comparison needs in order to find a harm."""
+    return {
+        name: setting
+        for name, setting in settings.items()
+        if setting.origin is not Origin.DEFAULT or name in DIRECTORY_CONFIGS or can_do_harm(name)
+    }
+
+
 def record_announcements(config: StaticConfig, settings: Mapping[str, Setting]) -> dict[str, str | None]:
     """Return the values in which the operator's copy of a node's file differs. ``None`` is one that it lacks."""
     if isinstance(config.current, Unknown) or isinstance(config.next, Unknown):

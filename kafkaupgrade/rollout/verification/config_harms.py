@@ -51,6 +51,8 @@ class HarmRule(NamedTuple):
     is_worse: Callable[[str, str], bool]
     needs: str | None = None
     """A config that must have been set for this one to matter."""
+    floor: str | None = None
+    """A config whose value is in effect wherever it is the larger one."""
 
 
 def _read_limit(text: str) -> float:
@@ -122,7 +124,8 @@ RULES: Mapping[str, HarmRule] = {
     "offsets.commit.required.acks": HarmRule(HarmKind.DURABILITY, _falls),
     "eligible.leader.replicas.enable": HarmRule(HarmKind.DURABILITY, _is_disabled),
     "log.flush.interval.messages": HarmRule(HarmKind.DURABILITY, _rises),
-    "log.flush.interval.ms": HarmRule(HarmKind.DURABILITY, _rises),
+    # A broker looks for logs to flush only at the scheduler's interval.
+    "log.flush.interval.ms": HarmRule(HarmKind.DURABILITY, _rises, floor="log.flush.scheduler.interval.ms"),
     "broker.rack": HarmRule(HarmKind.DURABILITY, _is_unset),
     "remote.log.storage.system.enable": HarmRule(HarmKind.DURABILITY, _is_disabled),
     "transaction.partition.verification.enable": HarmRule(HarmKind.DURABILITY, _is_disabled),
@@ -183,13 +186,24 @@ def find_harms(before: Values, after: Values) -> Iterator[Harm]:
         if rule.needs is not None and rule.needs not in before:
             continue
         for scope in list_judged_scopes(name, before, after):
-            old, new = (precedence.resolve_text(values, name, scope) for values in (before, after))
+            old_name, new_name = (_select_in_effect(values, name, rule) for values in (before, after))
+            old = precedence.resolve_text(before, old_name, scope)
+            new = precedence.resolve_text(after, new_name, scope)
             if old != new and _may_be_worse(rule, old, new):
-                names = precedence.list_sources(name, scope)
-                old_text, new_text = (_describe_value(values, names) for values in (before, after))
+                old_text = _describe_value(before, precedence.list_sources(old_name, scope))
+                names = precedence.list_sources(new_name, scope)
+                new_text = _describe_value(after, names)
                 yield Harm(rule.kind, names, f"It {rule.kind}: it had {old_text}, and has {new_text}.")
     yield from _compare_endpoints(before, after)
     yield from _compare_client_access(before, after)
+
+
+def _select_in_effect(values: Values, name: str, rule: HarmRule) -> str:
+    """Return the config itself, or the floor of its rule if that is known to be larger."""
+    if rule.floor is None:
+        return name
+    value, floor = (precedence.resolve_text(values, source) for source in (name, rule.floor))
+    return rule.floor if value.isdecimal() and floor.isdecimal() and int(floor) > int(value) else name
 
 
 def find_harm_kind(name: str, old: str, new: str) -> HarmKind | None:

@@ -1,9 +1,8 @@
-"""Checks the release, directories, rack and listeners of a verified node that has restarted between two runs.
-
-Its other configs are not compared, since the operator may have restarted it in order to change one.
-"""
+"""Checks the release, configs, data, rack and listeners of a verified node that has restarted between two runs."""
 
 from __future__ import annotations
+
+from typing import Any
 
 from kafkaproto.protocol.releases import is_since
 from kafkaupgrade.facts.cluster import ClusterFacts
@@ -11,11 +10,16 @@ from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.state.records import NodeAccount
 from kafkaupgrade.rollout.verification.change_check import find_later_release
-from kafkaupgrade.rollout.verification.check import RestartedNode
+from kafkaupgrade.rollout.verification.check import Check, RestartedNode
 from kafkaupgrade.rollout.verification.check_table import CHECKS
+from kafkaupgrade.rollout.verification.config_check import ConfigCheck
 from kafkaupgrade.rollout.verification.data_check import DataCheck
+from kafkaupgrade.rollout.verification.first_offset_check import FirstOffsetCheck
 from kafkaupgrade.rollout.verification.listener_check import ListenerCheck
 from kafkaupgrade.rollout.verification.sequence import open_account
+
+_URGENT_CHECKS = (ConfigCheck, DataCheck, FirstOffsetCheck)
+"""These find what costs records, and run with or without a record."""
 
 
 class Recheck:
@@ -29,20 +33,21 @@ class Recheck:
         evidence = self._account.evidence
         self._node = RestartedNode(context, node_id, evidence, self._compare_early)
         self._coverage = self._node.coverage
-        self._data = DataCheck(self._node)
-        self._others = [check(self._node) for check in CHECKS if check is not DataCheck and check.name in evidence]
+        self._urgent: list[Check[Any]] = [check(self._node) for check in _URGENT_CHECKS]
+        self._others = [check(self._node) for check in CHECKS if check not in _URGENT_CHECKS and check.name in evidence]
 
     @property
     def _account(self) -> NodeAccount:
         return self._context.state.accounts[self.node_id]
 
-    async def compare_registration(self) -> None:
-        """Compare the directories and the release, which needs no wait."""
-        await self._data.compare(self.facts)
+    async def compare_urgently(self) -> None:
+        """Compare the configs, the data and the release, which needs no other node to recover."""
+        for check in self._urgent:
+            await check.compare(self.facts)
         self._compare_release()
 
     async def _compare_early(self, facts: ClusterFacts) -> None:
-        for check in (self._data, *self._others):
+        for check in (*self._urgent, *self._others):
             await check.compare_early(facts)
 
     def _compare_release(self) -> None:
@@ -72,8 +77,8 @@ class Recheck:
         for check in self._others:
             await check.compare(self.facts)
         if coverage.verified:
-            message = f"Checked its new process, without comparing its configs. {coverage.describe()}"
+            message = f"Checked its new process. {coverage.describe()}"
             self._context.emit(EventKind.NOTICE, message, self.node_id)
 
-        account = open_account(self._node, self.facts, self._process.narrow(), [self._data, *self._others])
+        account = open_account(self._node, self.facts, self._process.narrow(), [*self._urgent, *self._others])
         return account.add_gaps(*earlier.gaps, *coverage.gaps)

@@ -7,16 +7,14 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.config.builtin import definitions, synonyms
-from kafkaproto.constants import ConfigSource
-from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult, DescribeConfigsSynonym
 from kafkaproto.protocol.releases import REGISTERING_RELEASES
 from kafkaupgrade.facts.cluster import StaticConfig
 from kafkaupgrade.rollout.entry_points import Console
-from kafkaupgrade.rollout.verification.config_comparison import record_announcements, record_settings
+from kafkaupgrade.rollout.verification.config_comparison import record_announcements
 from kafkaupgrade.rollout.verification.config_harms import ENDPOINT_CONFIGS, RULES
-from tests.unit.kafkaupgrade.clusters import build_cluster, configure, edit_file
+from tests.unit.kafkaupgrade.clusters import configure, edit_file
+from tests.unit.kafkaupgrade.rollout.described_configs import HOURS, describe
 
-HOURS = "log.retention.hours"
 MILLISECONDS = "log.retention.ms"
 ADVERTISED = "advertised.listeners"
 PROTOCOLS = "listener.security.protocol.map"
@@ -33,6 +31,9 @@ OPEN = {
     "listeners": "INTERNAL://:9092,CLIENT://:9094,OPEN://:9095",
     ADVERTISED: f"{LISTENERS[ADVERTISED]},OPEN://kafka2:9095",
 }
+FLUSH = "log.flush.interval.ms"
+SCHEDULER = "log.flush.scheduler.interval.ms"
+FLUSHING = {FLUSH: "1000", SCHEDULER: "1000"}
 MECHANISMS = "sasl.enabled.mechanisms"
 CLIENT = "listener.name.client."
 HOST_CHECK = "ssl.endpoint.identification.algorithm"
@@ -48,24 +49,6 @@ CUT_OFF = [
     (SASL, {CLIENT + MECHANISMS: "PLAIN"}, "CLIENT"),
     (SASL, {CLIENT + MECHANISMS: ""}, "CLIENT"),
 ]
-
-
-def describe(properties, defaults=()):
-    """Return the settings of a 4.2 node with this file."""
-    known = definitions("broker", "4.2")
-    values = {name: key.default_text or "" for name, key in known.keys.items()} | dict(defaults)
-    configs = []
-    for name, value in (values | properties).items():
-        source = ConfigSource.STATIC_BROKER_CONFIG if name in properties else ConfigSource.DEFAULT_CONFIG
-        key = known.key_of(name)
-        synonym = DescribeConfigsSynonym(name=name, value=value, source=source)
-        is_hidden = key is None or key.is_sensitive
-        configs.append(
-            DescribeConfigsResourceResult(
-                name=name, value=value, config_source=source, is_sensitive=is_hidden, synonyms=[synonym]
-            )
-        )
-    return record_settings(configs, build_cluster(), 2)
 
 
 def change_in_restarts(cluster, before, changes, defaults=()):
@@ -89,7 +72,10 @@ def change_in_restarts(cluster, before, changes, defaults=()):
         ({"log.cleanup.policy": "compact"}, {"log.cleanup.policy": "compact, delete"}, "deletes data sooner"),
         ({"min.insync.replicas": "2"}, {"min.insync.replicas": "1"}, "less durability"),
         ({}, {"unclean.leader.election.enable": "true"}, "less durability"),
-        ({"log.flush.interval.ms": "10"}, {"log.flush.interval.ms": "1000"}, "less durability"),
+        (FLUSHING, {FLUSH: "2000"}, "less durability"),
+        (FLUSHING, {SCHEDULER: "86400000"}, f"it had {FLUSH}=1000, and has {SCHEDULER}=86400000."),
+        ({SCHEDULER: "1000"}, {SCHEDULER: "2000"}, "less durability"),
+        ({FLUSH: "10", SCHEDULER: "1000"}, {FLUSH: "2000"}, f"it had {SCHEDULER}=1000, and has {FLUSH}=2000."),
         (AUTHORIZER, {"authorizer.class.name": ""}, "less security"),
         (AUTHORIZER, {ALLOW: "true"}, "not shown"),
         ({"ssl.client.auth": "required"}, {CLIENT_AUTH: "requested"}, "less security"),
@@ -336,3 +322,13 @@ def test_the_reference_has_each_rule():
     page = (Path(__file__).parents[4] / "docs/reference/verification.md").read_text()
 
     assert [name for name in RULES if f"`{name}`" not in page] == []
+
+
+@pytest.mark.parametrize(
+    ("before", "changes"),
+    [({FLUSH: "10"}, {FLUSH: "1000"}), (FLUSHING | {FLUSH: "60000"}, {SCHEDULER: "5000"}), (FLUSHING, {FLUSH: "10"})],
+)
+def test_a_flush_interval_that_stays_in_effect_stops_nothing(cluster, before, changes):
+    change_in_restarts(cluster, before, changes)
+
+    assert cluster.apply().kind == "held"

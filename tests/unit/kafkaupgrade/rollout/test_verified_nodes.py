@@ -104,7 +104,7 @@ async def test_controlled_restart_is_only_named_once_its_listeners_and_release_h
 
     assert (ending.kind, ending.fields["notVerified"]) == ("completed", held.fields["notVerified"])
     assert "Node 2 has restarted since its verification. The metadata log shows a controlled" in list_notices(cluster)
-    assert "Verified: directory ids; free space; release; listeners" in list_notices(cluster)
+    assert "Verified: configs; directory ids; free space; first offsets; release; listeners" in list_notices(cluster)
 
 
 @virtually
