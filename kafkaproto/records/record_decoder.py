@@ -191,10 +191,12 @@ def _read_headers(data: bytes, start: int, end: int, record_index: int) -> tuple
         pos = start + 1
         for _ in range(zigzag_count >> 1):
             zigzag_key_length = data[pos]
+            if zigzag_key_length & _CONTINUATION_OR_SIGN:
+                break
             key_start = pos + 1
             key_end = key_start + (zigzag_key_length >> 1)
             zigzag_value_length = data[key_end]
-            if (zigzag_key_length | zigzag_value_length) & _CONTINUATION_OR_SIGN:
+            if zigzag_value_length & _CONTINUATION_OR_SIGN:
                 break
 
             key = data[key_start:key_end].decode("utf-8", JAVA_MALFORMED)
