@@ -34,6 +34,7 @@ _INT32 = struct.Struct(">i")
 LZ4_MAGIC = b"\x04\x22\x4d\x18"
 _GZIP_WBITS = 31
 """The value of ``wbits`` that selects the gzip framing and the largest window."""
+_FIRST_GZIP_CHUNK_BYTES = 64
 _MIN_BUFFER_BYTES = 1024 * 1024
 _SPARE_BUFFERS: dict[int, bytearray] = {}
 """The buffer of the latest small batch, by its size. Allocating one takes longer than to decompress a small batch."""
@@ -81,20 +82,31 @@ def _compress_gzip(data: bytes) -> bytes:
 
 
 def _decompress_gzip(data: bytes, limit: int) -> bytes:
+    """Decompress each member in turn.
+
+    zlib copies the input that follows a member, so passing all the rest for each member would take quadratic time.
+    Only the first gets everything, since it is usually the only one. The others get chunks that double in size.
+    """
     parts: list[bytes] = []
     size = 0
+    position = 0
+    chunk_size = len(data)
     try:
-        while data:
+        while position < len(data):
             decompressor = zlib.decompressobj(wbits=_GZIP_WBITS)
-            # One extra byte distinguishes oversized data from data that end exactly at the limit.
-            part = decompressor.decompress(data, limit - size + 1)
-            size += len(part)
-            if size > limit:
-                raise TooLargeError(limit)
-            if not decompressor.eof:
-                raise ValueError("the gzip data end too early")
-            parts.append(part)
-            data = decompressor.unused_data
+            while not decompressor.eof:
+                chunk = data[position : position + chunk_size]
+                if not chunk:
+                    raise ValueError("the gzip data end too early")
+                # One extra byte distinguishes oversized data from data that end exactly at the limit.
+                part = decompressor.decompress(chunk, limit - size + 1)
+                size += len(part)
+                if size > limit:
+                    raise TooLargeError(limit)
+                parts.append(part)
+                position += len(chunk) - len(decompressor.unused_data)
+                chunk_size *= 2
+            chunk_size = _FIRST_GZIP_CHUNK_BYTES
     except zlib.error as error:
         raise ValueError(str(error)) from None
     return b"".join(parts)

@@ -9,7 +9,9 @@ import gzip
 import random
 import struct
 import tracemalloc
+import zlib
 from collections.abc import Callable
+from typing import Any
 
 import cramjam
 import pytest
@@ -87,6 +89,46 @@ def test_concatenated_gzip_members_are_read_under_one_limit() -> None:
     assert decompress(Compression.GZIP, members) == b"ab"
     with pytest.raises(TooLargeError):
         decompress(Compression.GZIP, members, limit=1)
+
+
+def test_gzip_members_of_any_size_are_read_up_to_the_last_byte() -> None:
+    contents = [build_half_compressible(size) for size in (*range(300), *SIZES, 0)]
+    members = b"".join(map(gzip.compress, contents))
+    content = b"".join(contents)
+
+    assert decompress(Compression.GZIP, members, limit=len(content)) == content
+    with pytest.raises(TooLargeError):
+        decompress(Compression.GZIP, members, limit=len(content) - 1)
+    with pytest.raises(ValueError, match="end too early"):
+        decompress(Compression.GZIP, members[:-1])
+
+
+class CountingDecompressor:
+    """Notes the size of each input, which zlib either reads or copies."""
+
+    def __init__(self, decompressor: Any, sizes: list[int]) -> None:
+        self._decompressor = decompressor
+        self._sizes = sizes
+
+    def decompress(self, data: bytes, max_length: int) -> bytes:
+        self._sizes.append(len(data))
+        return bytes(self._decompressor.decompress(data, max_length))
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._decompressor, name)
+
+
+@pytest.mark.parametrize("member_sizes", [[0], [1000], [50_000, *[0] * 100]], ids=["empty", "small", "mixed"])
+def test_many_gzip_members_take_linear_work(monkeypatch: pytest.MonkeyPatch, member_sizes: list[int]) -> None:
+    members = b"".join(gzip.compress(build_half_compressible(size)) for size in member_sizes)
+    data = members * (MIB // 4 // len(members))
+    input_sizes: list[int] = []
+    create = zlib.decompressobj
+    monkeypatch.setattr(zlib, "decompressobj", lambda wbits: CountingDecompressor(create(wbits), input_sizes))
+
+    decompress(Compression.GZIP, data)
+
+    assert len(data) <= sum(input_sizes) < 5 * len(data)
 
 
 @pytest.mark.parametrize("codec", CODECS)
