@@ -39,11 +39,44 @@ _UNREADABLE = "some of its errors about connections are cut off or lack their ex
 
 _RATE_LIMIT = "has dropped messages beyond its rate limit"
 _JOINED = "a part of it is compressed or has another encoding; pass each file by itself"
+_LOG4J_LOSSES = {
+    "its buffer was full": (
+        rb"Discarded \d[\d,.]* messages due to",
+        rb"Async queue is full, discarding event",
+        rb"unable to write primary appenders",
+        rb"discarded [1-9]\d* events\.",
+        rb"free slot in the AsyncAppender",
+    ),
+    "it was stopped": (
+        rb"Attempted to append to (?:closed|non-started) appender",
+        rb"Not allowed to write to a closed appender",
+        rb"Ignoring log event after [Ll]og4j",
+        rb"Disruptor: shutdown timed out",
+        rb"AsyncAppender stopped\. Queue has [1-9]",
+    ),
+    "an appender has failed": (
+        rb"log4j:ERROR (?:Failed to write|Failed to flush|Write failure)",
+        rb"Unable to write [^\n]{0,500}for appender",
+        rb"Unable to write to failover appenders",
+        rb"An exception occurred processing Appender",
+        rb"has failed to call (?:the error )?appender",
+        rb"Recursive call to appender",
+        rb"AsyncLogger error handling event",
+    ),
+}
+"""How Log4j reports a lost event, by its cause, as in reload4j 1.2.25 and Log4j 2.25.
+
+Each pattern is searched by itself, since only one that begins with a literal is fast.
+"""
 _LOSSES = {
     re.compile(rb"Suppressed \d+ messages from"): f"journald {_RATE_LIMIT}",
     re.compile(rb"messages[^\n]{0,80} due to rate-limiting"): f"rsyslog {_RATE_LIMIT}",
     re.compile(rb"Forwarding to syslog missed \d"): "journald has not forwarded all messages to syslog",
-    re.compile(rb"Discarded \d[\d,.]* messages due to"): "Log4j has dropped messages, since its buffer was full",
+    **{
+        re.compile(pattern): f"Log4j has dropped messages, since {cause}"
+        for cause, patterns in _LOG4J_LOSSES.items()
+        for pattern in patterns
+    },
     re.compile(rb'MESSAGE" ?: ?null'): "journalctl has left out long messages; export them again with --all",
     **{re.compile(magic): _JOINED for magic in (*COMPRESSION_MAGICS, RECORD_START.decode().encode("utf-16-le"))},
 }
