@@ -65,6 +65,11 @@ class Period(NamedTuple):
         return cls(known_times[0], known_times[-1]) if known_times else None
 
 
+def sort_periods(periods: Iterable[Period | None]) -> list[Period]:
+    """Sort the known periods by their starts, like `sort_times`."""
+    return sorted(filter(None, periods), key=lambda period: _assume_zone(period.start))
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RejectedClient:
     """The rejected requests of one client id and principal. ``None`` is a value that the files do not show."""
@@ -112,7 +117,7 @@ class EvidenceFile(NamedTuple):
     gaps: tuple[str, ...]
     """The reasons why it may hide a rejected request."""
     omission: str | None = None
-    """The rotated siblings that were not passed, if they leave the evidence complete."""
+    """The rotated siblings that were not passed or are missing, if they leave the evidence complete."""
 
 
 @dataclass(frozen=True, slots=True)

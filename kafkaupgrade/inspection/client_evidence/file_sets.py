@@ -7,13 +7,15 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from pathlib import Path
 
-from kafkaupgrade.facts.client_evidence import EvidenceFile, EvidenceKind, Period, is_later
+from kafkaupgrade.facts.client_evidence import EvidenceFile, EvidenceKind, Period, is_later, sort_periods
 from kafkaupgrade.inspection.client_evidence import rotation
-from kafkaupgrade.text.wording import format_names
+from kafkaupgrade.text.wording import format_list, format_names, format_period
 
 _MAX_NAMED = 3
 _MAX_SILENCE = timedelta(hours=1)
 """By default, even an idle broker logs a snapshot of its metadata this often."""
+_MAX_TIME_BETWEEN_FILES = 3 * _MAX_SILENCE
+"""Log4j writes no file for an hour without a line. Daylight saving time may add an hour, and the third is a margin."""
 _ONLY_SERVER_LINES = (
     "it has no logged request; set DEBUG for a moment to show where the logger writes, and pass a separate server log "
     "only with the request log of Kafka 4"
@@ -42,6 +44,11 @@ class Reading:
         """Add reasons why the file may hide a rejected request."""
         self.file = self.file._replace(gaps=(*self.file.gaps, *gaps))
 
+    def add_omission(self, omission: str) -> None:
+        """Add what the file's log lacks without being incomplete."""
+        omissions = filter(None, (self.file.omission, omission))
+        self.file = self.file._replace(omission=", and ".join(omissions))
+
 
 @dataclass(slots=True)
 class _Log:
@@ -61,6 +68,17 @@ class _Log:
     @property
     def kinds(self) -> set[EvidenceKind]:
         return {reading.file.kind for reading in self.readings if reading.file.kind is not None}
+
+    def list_holes(self) -> list[Period]:
+        """Return the times between its files that are too long for an idle broker. No file is missing within a file."""
+        holes = []
+        covered_until = None
+        for period in sort_periods(reading.file.period for reading in self.readings):
+            if covered_until is not None and is_later(period.start, covered_until, by=_MAX_TIME_BETWEEN_FILES):
+                holes.append(Period(covered_until, period.start))
+            if is_later(period.end, covered_until):
+                covered_until = period.end
+        return holes
 
     def matches(self, other: _Log) -> bool:
         """Return whether a server log may be of the same broker and time as this request log."""
@@ -104,9 +122,34 @@ def _pair_with_server_logs(logs: Sequence[_Log]) -> None:
             omitting.add_gaps(_NO_SERVER_LOG)
             continue
         server_logs.remove(partner)
+        _note_holes(partner, log.period)
         for reading in partner.readings:
             if reading.has_server_lines or (reading.is_text and reading.file.period is not None):
                 reading.file = reading.file._replace(kind=EvidenceKind.SERVER_LOG)
+
+
+def _note_holes(server_log: _Log, requests: Period | None) -> None:
+    """Name the holes of a server log. They make it incomplete if the period of the requests reaches into one."""
+    holes = server_log.list_holes()
+    if not holes:
+        return
+    first = server_log.readings[0]
+    if uncovered := [hole for hole in holes if requests is None or _reaches_into(requests, hole)]:
+        first.add_gaps(
+            f"its log has no file {_format_holes(uncovered)}, so a rejected request of that time is unknown; "
+            "pass those files, or only requests from before or after that"
+        )
+    else:
+        first.add_omission(f"the files of its log {_format_holes(holes)}, outside the period of the requests")
+
+
+def _reaches_into(requests: Period, hole: Period) -> bool:
+    """Allow the same silence as at the ends of a server log, so that passing a further file never fails it."""
+    return is_later(requests.end, hole.start, by=_MAX_SILENCE) and is_later(hole.end, requests.start, by=_MAX_SILENCE)
+
+
+def _format_holes(holes: Sequence[Period]) -> str:
+    return format_list([format_period(*hole) for hole in holes], _MAX_NAMED)
 
 
 def _note_missing_requests(log: _Log) -> None:
@@ -137,4 +180,4 @@ def _note_siblings(log: _Log, passed: Collection[Path]) -> None:
     if is_incomplete:
         first.add_gaps(f"you have left out its {names}; {advice}")
     else:
-        first.file = first.file._replace(omission=f"its {names}, empty or over a day older; {advice}")
+        first.add_omission(f"its {names}, empty or over a day older; {advice}")

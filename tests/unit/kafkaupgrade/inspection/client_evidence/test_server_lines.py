@@ -132,7 +132,9 @@ def test_a_server_log_covers_the_period_only_with_all_its_files(tmp_path):
     quiet_end = "[2026-03-06 05:00:00,000] INFO A snapshot\n" + "\tat a.B.c(B.java)\n" * 200
 
     assert not read_files(tmp_path, requests | {"server.log": SERVER_LINE.replace("03-04", "03-06")}).is_complete
-    assert read_files(tmp_path, requests | {"server.log.1": SERVER_LINE, "server.log": quiet_end}).is_complete
+    assert not read_files(tmp_path, requests | {"server.log.1": SERVER_LINE, "server.log": quiet_end}).is_complete
+    busy_start = SERVER_LINE + SERVER_LINE.replace("03-04 05", "03-06 04")
+    assert read_files(tmp_path, requests | {"server.log.1": busy_start, "server.log": quiet_end}).is_complete
 
 
 def test_a_log_whose_lines_are_all_cut_off_may_be_from_an_upgraded_broker(tmp_path):
