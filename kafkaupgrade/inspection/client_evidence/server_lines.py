@@ -37,6 +37,8 @@ _REJECTION_END = re.compile(rb"\)\W{1,2}and\W{1,2}unsupported\W{1,2}version")
 _CONNECTION = re.compile(rf"(?:socket ?for|request ?from) ?{CONNECTION_ID}")
 _UNREADABLE = "some of its errors about connections are cut off or lack their exceptions"
 
+_NO_BREAK_SPACE = "\xa0".encode()
+"""A copy from a web page may have it for each space."""
 _RATE_LIMIT = "has dropped messages beyond its rate limit"
 _JOINED = "a part of it is compressed or has another encoding; pass each file by itself"
 _LOG4J_LOSSES = {
@@ -107,7 +109,8 @@ class ServerLines:
         end = len(self._text) if is_last else len(self._text) - _CONTEXT_BYTES
         if end <= self._position:
             return
-        self.gaps.update(reason for pattern, reason in _LOSSES.items() if pattern.search(self._text))
+        plain_text = self._text.replace(_NO_BREAK_SPACE, b" ")
+        self.gaps.update(reason for pattern, reason in _LOSSES.items() if pattern.search(plain_text))
         for match in self._find(_REJECTION, end):
             self._read_rejection(match)
         if self._has_unread_error(end):

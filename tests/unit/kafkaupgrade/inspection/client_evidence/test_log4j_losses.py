@@ -55,6 +55,10 @@ def test_report_is_found_at_any_place_of_each_layout(tmp_path, layout, position)
     assert not read(tmp_path, "".join(map(layout, messages))).is_complete
 
 
+def test_report_with_no_break_spaces_is_found(tmp_path):
+    assert not read(tmp_path, ACCEPTED + FULL_QUEUE.replace(" ", "\xa0")).is_complete
+
+
 @pytest.mark.parametrize(
     "line",
     [
