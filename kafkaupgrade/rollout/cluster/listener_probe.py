@@ -27,7 +27,14 @@ from kafkaupgrade.facts.endpoints import SASL_PROTOCOLS, TLS_PROTOCOLS
 from kafkaupgrade.facts.listeners import Listener
 from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.inspection.listeners import confirm_listener, require_broker_apis
-from kafkaupgrade.rollout.cluster.tls_offers import CIPHERS, find_date_defect, find_name_defect, read_offer
+from kafkaupgrade.rollout.cluster.tls_offers import (
+    CIPHERS,
+    CertificateTraits,
+    describe_traits,
+    find_date_defect,
+    find_name_defect,
+    read_offer,
+)
 
 CONNECTION_S = 3
 """A firewall may drop the packets for some listeners, and each restart waits this long for those."""
@@ -62,6 +69,7 @@ class ProbeResult:
     """Its SASL mechanisms, if it has listed them."""
     issuer: str | None = None
     """The issuer of its own certificate."""
+    certificate: CertificateTraits | None = None
     authorities: list[str] = field(default_factory=list)
     client_issuer: str | None = None
     """The issuer of the certificate that it has accepted, unless a program has built the run's TLS context."""
@@ -144,9 +152,11 @@ class _Probe:
         host = self._listener.address.host
         async with self._connect() as stream:
             offer = await read_offer(stream, host)
+        now = datetime.now(UTC)
         result.stages[ListenerStage.NAMES] = find_name_defect(offer, host)
-        result.stages[ListenerStage.DATES] = find_date_defect(offer, datetime.now(UTC))
+        result.stages[ListenerStage.DATES] = find_date_defect(offer, now)
         result.issuer = offer.issuer
+        result.certificate = describe_traits(offer, now)
         result.authorities = offer.authorities
 
     async def _present_certificates(self) -> None:

@@ -1,24 +1,30 @@
-"""Reads and judges what a TLS listener shows before a client presents anything: its certificate, and the CAs it trusts.
+"""Reads and judges what a TLS listener shows before a client presents anything: its chain, and the CAs it trusts.
 
 This uses pyOpenSSL. Python's ``ssl`` shows no CAs, nor the certificate of a TLS 1.2 server that rejects the client.
 """
 
 from __future__ import annotations
 
+import warnings
+from collections.abc import Sequence
 from contextlib import suppress
 from datetime import datetime
 from fnmatch import fnmatchcase
-from typing import NamedTuple
+from typing import NamedTuple, TypedDict
 
 import trio
 from cryptography import x509
 from OpenSSL import SSL, crypto
 
 from kafkaupgrade.facts.endpoints import is_address, normalize_host
+from kafkaupgrade.rollout.cluster.certificate_chains import is_root, list_anchors, list_issuers
+from kafkaupgrade.rollout.cluster.certificate_purposes import find_rejections
 
 CIPHERS = "DEFAULT:@SECLEVEL=1"
 """OpenSSL's defaults are stricter than Java's."""
 _CHUNK_BYTES = 65_536
+_SIGNING_CIPHERS = ("TLS_", "ECDHE-", "DHE-")
+"""How OpenSSL's names begin for the cipher suites of TLS 1.3, and for the earlier ones in which the server signs."""
 _PARSING_ERRORS = (ValueError, x509.DuplicateExtension, x509.InvalidVersion, x509.UnsupportedGeneralNameType)
 
 
@@ -31,6 +37,22 @@ class TlsOffer(NamedTuple):
     issuer: str
     authorities: list[str]
     """The CAs whose client certificates it asks for. A server need not list any."""
+    chain: Sequence[x509.Certificate] = ()
+    """The certificates that it has sent after its own."""
+    is_signing: bool = True
+    """Whether it signs the handshake with its key, as opposed to decrypting a secret with it."""
+
+
+class CertificateTraits(TypedDict):
+    """What decides, besides names and dates, which clients can verify a server. State files store this as it is."""
+
+    rejections: dict[str, str]
+    """Why each TLS library rejects the certificate's purpose, by the library's name."""
+    sends_issuer: bool
+    has_intermediate: bool
+    """Whether it sends its issuer, and nothing shows that to be a root."""
+    anchors: list[str]
+    """The CAs to which its chain leads."""
 
 
 async def read_offer(stream: trio.abc.Stream, host: str) -> TlsOffer:
@@ -49,7 +71,10 @@ async def read_offer(stream: trio.abc.Stream, host: str) -> TlsOffer:
         certificate = session.get_peer_certificate(as_cryptography=True)
         if certificate is None:
             raise OSError("it has shown no TLS certificate")
-        return describe_offer(certificate, _list_authorities(session))
+        offer = describe_offer(certificate, _list_authorities(session))
+        cipher = session.get_cipher_name()
+        is_signing = cipher is None or cipher.startswith(_SIGNING_CIPHERS)
+        return offer._replace(chain=_read_chain(session), is_signing=is_signing)
     except _PARSING_ERRORS:
         raise OSError("its certificate cannot be parsed") from None
 
@@ -65,6 +90,20 @@ async def _shake_hands(session: SSL.Connection, stream: trio.abc.Stream) -> None
         if not data:
             return
         session.bio_write(bytes(data))
+
+
+def _read_chain(session: SSL.Connection) -> list[x509.Certificate]:
+    """Leave out a certificate that cannot be parsed, since clients may not need it."""
+    sent = session.get_peer_cert_chain() or []
+    chain = []
+    for other in sent[1:]:
+        # Some public roots have the serial number 0, of which the library warns.
+        with suppress(*_PARSING_ERRORS), warnings.catch_warnings(action="ignore"):
+            certificate = other.to_cryptography()
+            # These are parsed at their first use.
+            _ = certificate.subject, certificate.issuer, certificate.extensions
+            chain.append(certificate)
+    return chain
 
 
 def _list_authorities(session: SSL.Connection) -> list[str]:
@@ -87,6 +126,18 @@ def _format_name(name: crypto.X509Name) -> str:
 def describe_offer(certificate: x509.Certificate, authorities: list[str]) -> TlsOffer:
     """Return the offer of a server with this certificate."""
     return TlsOffer(certificate, _list_names(certificate), certificate.issuer.rfc4514_string(), sorted(authorities))
+
+
+def describe_traits(offer: TlsOffer, now: datetime) -> CertificateTraits:
+    """Return the traits of the server's certificate at this time."""
+    issuers = list_issuers(offer.certificate, offer.chain, now)
+    intermediates = [] if any(map(is_root, issuers)) else issuers
+    return CertificateTraits(
+        rejections=find_rejections(offer.certificate, intermediates, is_signing=offer.is_signing),
+        sends_issuer=bool(issuers),
+        has_intermediate=bool(intermediates),
+        anchors=list_anchors(offer.certificate, offer.chain, now),
+    )
 
 
 def find_name_defect(offer: TlsOffer, host: str) -> str | None:

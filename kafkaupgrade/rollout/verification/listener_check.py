@@ -16,6 +16,7 @@ from kafkaupgrade.rollout.verification.listener_coverage import ListenerCoverage
 from kafkaupgrade.rollout.verification.listener_records import (
     ListenerRecord,
     build_record,
+    find_certificate_defect,
     find_doubtful_port,
     list_changes_of_trust,
 )
@@ -136,7 +137,10 @@ class ListenerCheck(Check[ListenerRecord]):
             return None if is_expected else f"Listener {name} is not advertised."
         listener = result.listener
         reason = (
-            self._find_lasting_defect(listener) or self._find_failed_stage(result) or self._find_lost_mechanism(result)
+            self._find_lasting_defect(listener)
+            or self._find_failed_stage(result)
+            or find_certificate_defect(self._old_terms.get(name), result)
+            or self._find_lost_mechanism(result)
         )
         if reason is None and not self._expects(node_listeners.LISTENERS, node_listeners.ADVERTISED):
             reason = find_doubtful_port(self._old_terms.get(name), result)

@@ -13,10 +13,13 @@ from kafkaupgrade.rollout.verification.check import RestartedNode
 from kafkaupgrade.rollout.verification.coverage import Limit
 from kafkaupgrade.rollout.verification.listener_records import (
     ListenerRecord,
+    describe_rejections,
     find_doubtful_port,
     list_changes_of_trust,
 )
 from kafkaupgrade.text.wording import format_names
+
+_NOT_RECORDED = "an earlier release of this tool has not recorded them"
 
 
 class ListenerCoverage:
@@ -55,8 +58,7 @@ class ListenerCoverage:
     def _note_changes(self, result: ProbeResult) -> None:
         name = result.listener.name
         if name in self._judged_names and name not in self._old_terms:
-            reason = "an earlier release of this tool has not recorded them"
-            self._coverage.add_gap("the mechanisms and CAs of its listeners", reason, is_lasting=True)
+            self._coverage.add_gap("the mechanisms and CAs of its listeners", _NOT_RECORDED, is_lasting=True)
         for change in list_changes_of_trust(self._old_terms.get(name), result):
             self._coverage.add_gap(f"the clients of listener {name}", f"it {change}", is_lasting=True)
             warning = f"Warning: listener {name} {change}. A client that is not prepared for that cannot connect."
@@ -88,3 +90,10 @@ class ListenerCoverage:
             coverage.add_gap(subject, "it does not match the host, and no match was recorded before the restart")
         if ListenerStage.DATES not in result.passed:
             coverage.add_gap(subject, "its dates are invalid, and no valid ones were recorded before the restart")
+        if result.certificate is None:
+            return
+        if rejections := result.certificate["rejections"]:
+            reason = f"{describe_rejections(rejections)}, and nothing better was recorded before the restart"
+            coverage.add_gap(subject, reason)
+        if "certificate" not in self._old_terms.get(result.listener.name, {}):
+            coverage.add_gap(f"the purpose and the intermediate of {subject}", _NOT_RECORDED, is_lasting=True)

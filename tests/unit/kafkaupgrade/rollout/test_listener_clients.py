@@ -7,18 +7,28 @@ import pytest
 
 from kafkaproto.constants import SecurityProtocol
 from kafkaproto.kraft.metadata.registrations import Endpoint
-from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResult
+from kafkaupgrade import Goal
+from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResult, probe_listeners
 from kafkaupgrade.rollout.endings.gaps import LIMITS_PAGE, NO_RECORDS
 from kafkaupgrade.rollout.verification import authentication, listener_check
 from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
 from kafkaupgrade.text.acl_caution import ACL_CAUTION
 from tests.unit.kafkaupgrade.clusters import build_cluster, configure, stop, with_topic_configs
+from tests.unit.kafkaupgrade.rollout.serving_cluster import FIRST, QUICK, serve, virtually
 
 PLAINTEXT = {"protocol": "PLAINTEXT"}
 TLS = {"protocol": "SSL", "issuer": "CN=a"}
 MUTUAL = {**TLS, "authorities": ["CN=a", "CN=b"], "client_issuer": "CN=a"}
 UNTRUSTING = {**TLS, "authorities": ["CN=b"]}
 SASL = {"protocol": "SASL_PLAINTEXT", "mechanisms": ["PLAIN", "SCRAM-SHA-256"]}
+TRAITS = {"rejections": {}, "sends_issuer": True, "has_intermediate": True, "anchors": ["CN=a", "CN=root"]}
+WITH_CHAIN = {**TLS, "certificate": TRAITS}
+WITHOUT_CHAIN = {
+    **TLS,
+    "certificate": {**TRAITS, "sends_issuer": False, "has_intermediate": False, "anchors": ["CN=a"]},
+}
+CROSS_SIGNED = {**TLS, "certificate": {**TRAITS, "anchors": ["CN=a", "CN=old", "CN=root"]}}
+FOR_CLIENTS = {**TLS, "certificate": {**TRAITS, "rejections": {"Java": "it lacks serverAuth"}}}
 
 
 @pytest.fixture
@@ -80,6 +90,8 @@ def change(cluster, monkeypatch):
         (TLS, MUTUAL, "it needs a certificate", "change=listener.name.apps.ssl.client.auth"),
         (MUTUAL, UNTRUSTING, 'it rejects ours. Listener APPS no longer lists CA "CN=a"', "listener=APPS"),
         (PLAINTEXT, {**PLAINTEXT, "port": 9092}, "the address of listener PLAINTEXT", "listener=APPS,PLAINTEXT"),
+        (WITH_CHAIN, FOR_CLIENTS, "no longer valid for servers, since it lacks serverAuth", "listener=APPS"),
+        (WITH_CHAIN, WITHOUT_CHAIN, "the intermediate CA that issued its own", "listener=APPS"),
     ],
 )
 def test_change_that_cuts_off_clients_stops_the_run_until_it_is_accepted(
@@ -102,6 +114,8 @@ def test_change_that_cuts_off_clients_stops_the_run_until_it_is_accepted(
         (MUTUAL, {**MUTUAL, "authorities": ["CN=a"]}, 'it no longer lists CA "CN=b"', True),
         (TLS, {**TLS, "issuer": "CN=b"}, 'it has a certificate of another issuer, "CN=b"', True),
         ({**SASL, "mechanisms": ["PLAIN"]}, SASL, "the run has no SASL credentials for it", True),
+        (CROSS_SIGNED, WITH_CHAIN, 'it no longer sends a chain to CA "CN=old"', True),
+        (FOR_CLIENTS, FOR_CLIENTS, "reject it: Java), and nothing better was recorded before the restart", True),
     ],
 )
 def test_what_may_be_intended_is_only_named_before_the_limits(cluster, change, before, after, gap, is_verified):
@@ -174,6 +188,46 @@ def test_record_without_terms_is_listed_as_not_verified(cluster, change):
     change(MUTUAL, MUTUAL)
 
     assert any(gap.startswith("On node 2, the mechanisms and CAs") for gap in cluster.apply().fields["notVerified"])
+
+
+def test_record_without_the_certificate_resumes_and_is_listed_as_not_verified(cluster, change):
+    change(WITH_CHAIN, WITHOUT_CHAIN)
+    cluster.apply()
+    stored = json.loads(cluster.state_file.read_text())
+    for terms in stored["progress"]["pending"][0]["evidence"]["listeners"]["terms"].values():
+        del terms["certificate"]
+    cluster.state_file.write_text(json.dumps(stored))
+    change(WITH_CHAIN, WITH_CHAIN, exceptions={2: WITHOUT_CHAIN})
+
+    ending = cluster.apply()
+
+    assert ending.kind == "held"
+    (gap,) = [gap for gap in list_printed_gaps(ending) if "APPS" in gap]
+    assert gap.startswith("On node 2, the purpose and the intermediate of the certificate of listener APPS: an earlier")
+
+
+@virtually
+async def test_certificate_of_a_verified_node_is_compared_after_a_restart_between_two_runs(tmp_path, monkeypatch):
+    state = dict(WITH_CHAIN)
+
+    async def probe(inputs, listeners):
+        results = await probe_listeners(inputs, listeners)
+        return {
+            name: replace(result, issuer="CN=a", certificate=state["certificate"]) for name, result in results.items()
+        }
+
+    monkeypatch.setattr(listener_check, "probe_listeners", probe)
+    options = {"goal": Goal(release_version="4.4"), **QUICK}
+    async with serve(tmp_path) as cluster:
+        await cluster.apply(**options)
+        await cluster.simulated.stop(FIRST)
+        await cluster.start(FIRST)
+        state |= WITHOUT_CHAIN
+
+        ending = await cluster.apply(finalize=True, accept=[f"restarted={FIRST}"], **options)
+
+    assert (ending.kind, ending.node_id) == ("failed", FIRST)
+    assert "the intermediate CA that issued its own" in " ".join(ending.fields["seen"])
 
 
 def test_accepted_change_of_the_node_does_not_excuse_a_listener_that_ignores_it(cluster, change):

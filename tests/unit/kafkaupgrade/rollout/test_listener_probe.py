@@ -1,12 +1,9 @@
 """What a probe finds out about a listener."""
 
-import socket
 import ssl
-from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 
 import pytest
-import trio
 import trustme
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
@@ -18,9 +15,10 @@ from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.facts.listeners import Listener
 from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, probe_listeners
-from kafkaupgrade.rollout.cluster.tls_offers import describe_offer, find_date_defect, find_name_defect, read_offer
+from kafkaupgrade.rollout.cluster.tls_offers import describe_offer, find_date_defect, find_name_defect
 from mockcontroller import running
 from tests.certificates import Certificates
+from tests.server_certificates import read_offer_of
 
 AUTHORITY = trustme.CA()
 YESTERDAY = datetime.now(UTC) - timedelta(days=1)
@@ -64,17 +62,7 @@ async def read_offer_of_server(directory, authorities, version=SSL.TLS1_3_VERSIO
     context.set_verify(SSL.VERIFY_PEER | SSL.VERIFY_FAIL_IF_NO_PEER_CERT)
     for authority in authorities:
         context.add_client_ca(authority)
-    client, server = socket.socketpair()
-
-    def accept():
-        with server, suppress(SSL.Error):
-            session = SSL.Connection(context, server)
-            session.set_accept_state()
-            session.do_handshake()
-
-    async with trio.open_nursery() as nursery, trio.SocketStream(trio.socket.from_stdlib_socket(client)) as stream:
-        nursery.start_soon(trio.to_thread.run_sync, accept)
-        return await read_offer(stream, "kafka1.test")
+    return await read_offer_of(context, "kafka1.test")
 
 
 def make_authority(name):
@@ -118,6 +106,7 @@ async def test_the_certificate_of_the_run_is_presented_even_to_a_server_that_it_
         result = await probe(mock, "127.0.0.1", SecurityProtocol.SSL, config)
 
     assert (result.has_responded, result.client_issuer) == (is_trusted, result.issuer if is_trusted else None)
+    assert result.certificate["anchors"] == [result.issuer]
     assert config.tls.verify_mode == ssl.CERT_REQUIRED
 
 
