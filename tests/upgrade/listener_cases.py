@@ -9,6 +9,7 @@ from functools import partial
 from pathlib import Path
 
 import trustme
+from cryptography.hazmat.primitives.serialization import BestAvailableEncryption, pkcs12
 
 from kafkaproto.client import ClientConfig
 from kafkaupgrade.rollout.endings.gaps import summarize_gaps
@@ -17,6 +18,7 @@ from kafkaupgrade.text.document import WIDTH, Section, render_text
 from tests.certificates import PASSWORD, Certificates
 from tests.interop.secured import build_password_settings, format_jaas_config
 from tests.releases import NEWEST_RELEASE
+from tests.server_certificates import FOR_CLIENTS, FOR_SERVERS, issue_authority, issue_server
 
 from .apply_process import STATE_FILE
 from .execution import Executor
@@ -104,6 +106,45 @@ def check_rotated_authority(cluster):
     for node in cluster.nodes.values():
         node.settings |= _trust(cluster, new)
     assert 'APPS: it no longer lists CA "OU=old,O=test"' in _complete_roll(cluster)
+
+
+def check_changed_certificates(cluster, release, settings):
+    """A client's certificate and a lost intermediate each stop the run. A renewal with a shorter chain does not."""
+    cluster.settings |= {_PROTOCOLS: "CONTROLLER:PLAINTEXT,CLIENT:PLAINTEXT,APPS:SSL", **settings}
+    cluster.settings |= _trust_at_apps(cluster, _make_authority(cluster, "apps"))
+    nodes = cluster.define(release, _TWO_NODES)
+    old_root = issue_authority("old root")
+    cross_signed_root = issue_authority("root", old_root)
+    intermediate = issue_authority("intermediate", cross_signed_root)
+
+    def write_key_store(name, issuer, usage, chain):
+        server = issue_server(issuer, usage, hosts={node.host for node in nodes})
+        path = cluster.directory / f"{name}.p12"
+        others = [authority.certificate for authority in chain]
+        encryption = BestAvailableEncryption(PASSWORD.encode())
+        path.write_bytes(
+            pkcs12.serialize_key_and_certificates(b"own", server.key, server.certificate, others, encryption)
+        )
+        return {f"{_APPS}ssl.keystore.location": str(path)}
+
+    for node in nodes:
+        node.settings |= {f"{_APPS}ssl.keystore.type": "PKCS12", f"{_APPS}ssl.keystore.password": PASSWORD}
+        node.settings |= write_key_store(
+            "first", intermediate, FOR_SERVERS, [intermediate, cross_signed_root, old_root]
+        )
+        _add_listener(cluster, node, "APPS")
+    cluster.start_all()
+
+    seen = _break_first_node(cluster, write_key_store("client", intermediate, FOR_CLIENTS, [intermediate]))
+    assert "its extended key usage lacks serverAuth" in seen, seen
+    seen = _break_first_node(cluster, write_key_store("alone", intermediate, FOR_SERVERS, []))
+    assert 'the intermediate CA that issued its own, "CN=intermediate"' in seen, seen
+
+    renewed = issue_authority("intermediate", cross_signed_root)
+    for node in nodes:
+        node.settings |= write_key_store("renewed", renewed, FOR_SERVERS, [renewed])
+    gaps = _complete_roll(cluster)
+    assert 'APPS: it no longer sends a chain to CA "CN=old root"' in gaps, gaps
 
 
 def check_upgrade_with_mutual_tls(cluster):
@@ -225,5 +266,11 @@ LISTENER_CHECKS = {
     "listen-changes-new": partial(check_changed_listeners, release=NEWEST_RELEASE),
     "listen-dropped-ca": check_dropped_authority,
     "listen-rotated-ca": check_rotated_authority,
+    "listen-certificates-old": partial(
+        check_changed_certificates,
+        release=_OLD,
+        settings={f"{_APPS}ssl.client.auth": "required", f"{_APPS}ssl.enabled.protocols": "TLSv1.2"},
+    ),
+    "listen-certificates-new": partial(check_changed_certificates, release=NEWEST_RELEASE, settings={}),
     "listen-mutual-tls": check_upgrade_with_mutual_tls,
 }
