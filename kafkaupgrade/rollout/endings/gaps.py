@@ -5,6 +5,7 @@ from __future__ import annotations
 from kafkaupgrade.rollout.state.accounts import list_doubts
 from kafkaupgrade.rollout.state.records import State
 from kafkaupgrade.rollout.verification.coverage import Limit, find_limit
+from kafkaupgrade.rollout.verification.leadership import WITHHELD
 from kafkaupgrade.text.acl_caution import add_acl_caution
 from kafkaupgrade.text.document import Item
 from kafkaupgrade.text.wording import format_all_nodes
@@ -29,6 +30,12 @@ def summarize_gaps(state: State) -> list[Item]:
     labels = dict.fromkeys(limit.label for limit in Limit if limit in limits_by_sentence.values())
     limits = f" As in every run: {', '.join(labels)}." if labels else ""
     return [*items, Item(f"{NO_RECORDS}{limits} See {LIMITS_PAGE}")]
+
+
+def list_withheld_ids(state: State) -> list[int]:
+    """Return the brokers that a run has not given back a partition, since they may lack its oldest records."""
+    doubts = list_doubts(state)
+    return [node_id for node_id, gaps in doubts.items() if any(gap.endswith(f": {WITHHELD}") for gap in gaps)]
 
 
 def _classify_gaps(state: State) -> dict[str, Limit | None]:

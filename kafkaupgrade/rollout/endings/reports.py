@@ -20,7 +20,7 @@ from kafkaupgrade.rollout.actions import Action
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.endings import rollback_script
 from kafkaupgrade.rollout.endings.balance import Imbalance
-from kafkaupgrade.rollout.endings.gaps import list_gaps, summarize_gaps
+from kafkaupgrade.rollout.endings.gaps import list_gaps, list_withheld_ids, summarize_gaps
 from kafkaupgrade.rollout.endings.next_commands import list_missing_acceptances, list_remedies, offer_command
 from kafkaupgrade.rollout.endings.overrides import OverrideReport, report_overrides
 from kafkaupgrade.rollout.endings.rollback import Rollback, plan_rollback
@@ -236,7 +236,7 @@ def _build(
     sections = [
         Section("Restarts", list(map(Item, describe_progress(context))) if has_begun else []),
         Section("Not verified", [] if kind is EventKind.REFUSED else summarize_gaps(state if has_begun else State())),
-        Section("Leaders", _describe_imbalance(imbalance, has_restarted=bool(state.restarted))),
+        Section("Leaders", _describe_imbalance(imbalance, state)),
         overrides.as_section(),
         Section("To go back", go_back),
         Section("Reasons" if kind is EventKind.REFUSED else "Seen", reasons if shows_seen else []),
@@ -261,9 +261,9 @@ def _build(
     return Event(kind, message, node_id, fields, [section for section in sections if section.items])
 
 
-def _describe_imbalance(imbalance: Imbalance | Unknown | None, *, has_restarted: bool) -> list[Item]:
+def _describe_imbalance(imbalance: Imbalance | Unknown | None, state: State) -> list[Item]:
     if isinstance(imbalance, Unknown):
-        return [Item(f"Their balance is unknown: {imbalance.reason.rstrip('.')}.")] if has_restarted else []
+        return [Item(f"Their balance is unknown: {imbalance.reason.rstrip('.')}.")] if state.restarted else []
     if imbalance is None or imbalance.command is None:
         return []
     partitions = format_count(imbalance.partition_count, "partition")
@@ -272,6 +272,9 @@ def _describe_imbalance(imbalance: Imbalance | Unknown | None, *, has_restarted:
         "They are not balanced. Leave them if you keep leaders off a broker on purpose. "
         f"Otherwise Kafka's own tool moves {partitions} back to {brokers}, all at once:"
     )
+    if withheld_ids := [node_id for node_id in list_withheld_ids(state) if node_id in imbalance.broker_ids]:
+        suspects = format_names("broker", withheld_ids)
+        text = f"Warning: an election of {suspects} could delete old records on all replicas. {text}"
     return [Item(text, [imbalance.command])]
 
 

@@ -39,7 +39,8 @@ _MARGIN_S = 5
 _MAX_PROBES = 3
 """Bounds the watch where topics come and go all the time."""
 _PROBE_LOST = "its partition was moved or deleted during the watch"
-_WITHHELD = "an election could spread a loss of its oldest records"
+WITHHELD = "an election could spread a loss of its oldest records"
+"""The reason of a gap, by which an ending recognizes it in a state file."""
 _OUTDATED_CHOICE = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE)
 """The errors of an election whose partition has been deleted or reassigned since it was read."""
 
@@ -143,7 +144,7 @@ class LeadershipCheck(Check[LeadershipRecord]):
         suitable = [state for state in await self._list_earlier_partitions(facts) if self._can_be_probe(state)]
         candidates = [state for state in suitable if state.key not in self._node.withheld_partitions]
         if suitable and not candidates:
-            return _WITHHELD
+            return WITHHELD
         if not candidates or len(self._tried) >= _MAX_PROBES:
             return _PROBE_LOST if self._tried else "it led no partition that has a follower and is not internal"
         probe = min(candidates, key=self._rank)
@@ -232,7 +233,7 @@ class LeadershipCheck(Check[LeadershipRecord]):
         keys = [state.key for state in states if state.leader != self._node_id]
         withheld = self._node.withheld_partitions.intersection(keys)
         if withheld:
-            self._coverage.add_gap(f"the return of {format_count(len(withheld), 'partition')}", _WITHHELD)
+            self._coverage.add_gap(f"the return of {format_count(len(withheld), 'partition')}", WITHHELD)
         return [key for key in keys if key not in withheld]
 
 

@@ -381,3 +381,22 @@ async def test_number_of_requests_does_not_grow_with_the_partitions(tmp_path, of
 
     assert counts[0] == counts[1]
     assert counts[0][0] <= (16 if offset == 100 else 28)
+
+
+@virtually
+async def test_command_that_balances_the_leaders_follows_a_warning_if_it_could_spread_a_loss(tmp_path):
+    async with serve_logs(tmp_path, LED) as (cluster, logs):
+        trim_at_start(cluster, logs)
+
+        await cluster.apply(accept=[LOSS], max_nodes=1)
+        start = cluster.start
+
+        async def start_and_lead(node_id):
+            await start(node_id)
+            await elect(cluster, node_id)
+
+        cluster.start = start_and_lead
+        ending = await cluster.apply(accept=[LOSS], **QUICK)
+
+    (leaders,) = [section for section in ending.sections if section.title == "Leaders"]
+    assert leaders.items[0].text.startswith("Warning: an election of broker 2")
