@@ -50,6 +50,7 @@ class PartitionState(NamedTuple):
     replicas: Sequence[int]
     leader: int
     isr: Sequence[int]
+    leader_epoch: int
 
     @property
     def key(self) -> PartitionKey:
@@ -102,6 +103,7 @@ async def read_partitions(
             partition.replica_nodes,
             partition.leader_id,
             partition.isr_nodes,
+            partition.leader_epoch,
         )
         for topic in metadata.topics
         for partition in topic.partitions
@@ -114,7 +116,13 @@ def _iter_image_partitions(image: Image, names: Collection[str] | None) -> Itera
         for index, partition in topic.partitions.items():
             if partition.replicas:
                 yield PartitionState(
-                    topic.name, index, topic.topic_id, partition.replicas, partition.leader, partition.isr
+                    topic.name,
+                    index,
+                    topic.topic_id,
+                    partition.replicas,
+                    partition.leader,
+                    partition.isr,
+                    partition.leader_epoch,
                 )
 
 

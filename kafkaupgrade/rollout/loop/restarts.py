@@ -182,11 +182,20 @@ class Restarts:
     async def _record(self, observation: Observation, facts: ClusterFacts, action: Action) -> PendingRestart:
         """Record a node that has passed its gate with these facts, as it is."""
         pending = _describe_restart(observation, action)
-        old_process = self.identify_old_process(facts, pending.planned)
+        old_process = self._identify_old_process(facts, pending.planned)
         node = StoppingNode(self._context, facts, action.node_id, observation.plan.situation.members)
         return replace(pending, evidence=await record_evidence(node), old_process=old_process)
 
-    def identify_old_process(self, facts: ClusterFacts, planned: Restart) -> ProcessIdentity | None:
+    async def record_again(self, facts: ClusterFacts, node_id: int) -> PendingRestart:
+        """Do the same before COMMAND stops a pending node once more."""
+        context = self._context
+        pending = context.state.pending[node_id]
+        old_process = self._identify_old_process(facts, pending.planned)
+        node = StoppingNode(context, facts, node_id, context.list_members(facts))
+        evidence = await Verification(context, pending, self.watch).renew_evidence(node)
+        return replace(pending, evidence=evidence, old_process=old_process)
+
+    def _identify_old_process(self, facts: ClusterFacts, planned: Restart) -> ProcessIdentity | None:
         """Return the process that the restart must replace, or ``None`` if the operator vouches for COMMAND."""
         process = self._context.identify_process(facts, planned.node_id)
         if can_show_restart(process, planned):

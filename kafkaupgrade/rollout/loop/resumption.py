@@ -15,7 +15,6 @@ If the node still serves on its old release, any step that the plan now puts bef
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
 from enum import Enum, auto
 
 import trio
@@ -136,8 +135,7 @@ async def _pass_gate(context: RunContext, restarts: Restarts, pending: PendingRe
     async def record(facts: ClusterFacts, _node_ids: Sequence[int]) -> list[PendingRestart]:
         # The gate may have waited for a verified node.
         await restarts.review.examine(facts, has_passed_gate=True)
-        # The evidence remains that from before the first attempt, which may have done the damage.
-        return [replace(pending, old_process=restarts.identify_old_process(facts, pending.planned))]
+        return [await restarts.record_again(facts, pending.node_id)]
 
     return await clear_stop(context, [pending.node_id], record)
 

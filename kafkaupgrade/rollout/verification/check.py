@@ -111,6 +111,10 @@ class Check(ABC, Generic[Record]):
     async def record(cls, node: StoppingNode) -> Record | None:
         """Return what the node has or does, without any secret. ``None`` means that it cannot be read."""
 
+    async def renew_record(self, node: StoppingNode) -> Record | None:
+        """Return the record for a repeated restart. Most keep the first, since that attempt may have done damage."""
+        return self.before
+
     async def compare_early(self, facts: ClusterFacts) -> None:
         """Look for a loss that cannot wait until the cluster is healthy. This runs in each round of each wait."""
 

@@ -1,6 +1,7 @@
 """Reads a node's configs before and after its restart, stops at a loss or harm, and reports each other change once.
 
-After a restart between two runs, only a harm stops the run, since the operator may have wanted to remove a config.
+After a restart between two runs, only a harm or a lost directory stops the run.
+The operator may have wanted to remove any other config.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from typing import TypedDict
 import trio
 
 from kafkaproto.client import ClientError
+from kafkaproto.config.precedence import DIRECTORY_CONFIGS
 from kafkaupgrade.checks.start_replay import StartResult, simulate_start
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.members import Member
@@ -212,7 +214,9 @@ class ConfigCheck(Check[ConfigRecord]):
         changes = compare_settings(old_settings, settings, facts, node_id)
         expected_names = self._list_expected(settings)
         unexpected = [change for change in changes if change.name not in expected_names]
-        losses = [change for change in unexpected if change.is_loss and self._pending is not None]
+        losses = [change for change in unexpected if change.is_loss]
+        if self._pending is None:
+            losses = [loss for loss in losses if loss.name in DIRECTORY_CONFIGS]
         names = [loss.name for loss in losses]
         seen = [loss.text for loss in losses]
 

@@ -43,6 +43,11 @@ class Coverage:
         if subject not in self.verified:
             self.verified.append(subject)
 
+    def withdraw(self, subject: str) -> None:
+        """Take back a pass, since a later comparison of the subject has a gap."""
+        if subject in self.verified:
+            self.verified.remove(subject)
+
     def add_gap(self, subject: str, reason: str, *, is_lasting: bool = False) -> None:
         """Note a subject that stops nothing, since it could not be checked or had its defect before."""
         gap = f"{subject}: {reason.rstrip('.')}"

@@ -33,42 +33,50 @@ from kafkaupgrade.rollout.verification.concurrency import run_for_each
 
 _CLOCK_SKEW_S = 60
 """Records that expire within this time count as expired, since the broker's clock may be ahead of ours."""
-_SAMPLE_LIFETIME_S = 3600
-"""A record from before a restart shows a loss only until it expires, so it must outlast the restart."""
+_EPOCHS_OF_A_STOP = 1
+"""By how much a broker's stop can raise a leader epoch. To lead for a while, it needs an election and a further one."""
 
-_UNRECORDED = Unknown("it leads already, and no offset from before its start is known")
+UNRECORDED = Unknown("it leads already, and no offset from before its start is known")
 _UNSAMPLED = Unknown("the age of the records that it lacks is unknown")
-_COMPACTED = Unknown("retention by size cannot be told from a loss once a log is compacted")
-_REQUESTED = Unknown("it leads already, so DeleteRecords cannot be told from a loss")
+_COMPACTED = Unknown("retention by size looks like a loss once a log is compacted")
+_REQUESTED = Unknown("it may have led since its start, and DeleteRecords then looks like a loss")
 
 
 class EarlierStart(TypedDict):
-    """Where a replica's log began before a restart."""
+    """Where a replica's log began when it was last seen whole."""
 
     partition: int
     offset: int
+    leader_epoch: int
+    broker_epoch: int | None
+    """That of the process which had it whole. A running broker moves a first offset only on purpose."""
     sample: NotRequired[RecordPosition]
     """The oldest record that retention was to keep for a while."""
     lost_until: NotRequired[int]
-    """Its first offset when a run found a loss. Other replicas may have adopted that since, whichever leads now."""
+    """Its first offset when a run found a loss, which the other replicas may have adopted since."""
 
 
-class Loss(NamedTuple):
-    """A replica that begins at ``first_offset``, and lacks the record ``missing`` although retention keeps that."""
+class Trim(NamedTuple):
+    """A replica that begins later than its leader does, or else than it did ``before``."""
 
     state: PartitionState
     earlier_offset: int
     first_offset: int
-    missing: RecordPosition
-    is_adopted: bool
-    """Whether the present leader lacks that record too."""
+    before: EarlierStart | None = None
+
+    @property
+    def is_adopted(self) -> bool:
+        """Whether the present leader lacks those records too."""
+        return self.before is not None
 
 
 @dataclass
 class Comparison:
-    """The result for one broker. A partition that is in none of these has lost nothing."""
+    """The result for one broker. Each compared partition is in one of these."""
 
-    losses: dict[PartitionKey, Loss] = field(default_factory=dict)
+    intact: dict[PartitionKey, int] = field(default_factory=dict)
+    """The first offsets of the replicas that have lost nothing."""
+    losses: dict[PartitionKey, Trim] = field(default_factory=dict)
     doubts: dict[PartitionKey, Unknown] = field(default_factory=dict)
     """The replicas that may be ahead by a loss."""
     unread: dict[PartitionKey, Unknown] = field(default_factory=dict)
@@ -80,46 +88,11 @@ class Comparison:
         return LEADER_HAS_MOVED in self.doubts.values()
 
 
-class _Suspect(NamedTuple):
-    """A replica that is ahead of its leader, or else of ``before``."""
-
-    state: PartitionState
-    earlier_offset: int
-    first_offset: int
-    before: EarlierStart | None = None
-
-
-async def record_starts(
-    logs: ReplicaLogs, states: Sequence[PartitionState], node_id: int
-) -> dict[PartitionKey, EarlierStart | Unknown]:
-    """Return where a broker's replicas begin. Those that Kafka may give back to it by itself get a sample."""
-    offsets = await logs.read_first_offsets([state.key for state in states])
-    led_keys = [state.key for state in states if node_id in (state.leader, state.replicas[0])]
-    readable_keys = [key for key in led_keys if not isinstance(offsets[key], Unknown)]
-    cutoffs = {}
-    for topic, retention in (await logs.read_retentions({key.topic for key in readable_keys})).items():
-        if not isinstance(retention, Unknown) and retention.max_age_ms is not None:
-            lifetime_s = min(_SAMPLE_LIFETIME_S, retention.max_age_ms / 1000 / 2)
-            cutoffs[topic] = find_cutoff(retention.max_age_ms, lifetime_s)
-    samples = await logs.find_records([key for key in readable_keys if key.topic in cutoffs], cutoffs)
-
-    starts: dict[PartitionKey, EarlierStart | Unknown] = {}
-    for key, offset in offsets.items():
-        sample = samples.get(key, _UNSAMPLED)
-        if isinstance(offset, Unknown):
-            starts[key] = offset
-        elif isinstance(sample, Unknown):
-            starts[key] = EarlierStart(partition=key.partition, offset=offset)
-        else:
-            starts[key] = EarlierStart(partition=key.partition, offset=offset, sample=sample)
-    return starts
-
-
 class FirstOffsets:
     """One comparison of one broker's replicas.
 
     ``earlier`` has their starts from before its restart. ``cleared`` are those that its present process was seen to
-    have whole. A running broker moves a first offset only on purpose, so their earlier starts no longer count.
+    have whole, so that only their leaders count.
     """
 
     def __init__(
@@ -137,23 +110,27 @@ class FirstOffsets:
         self._earlier = earlier
         self._cleared = cleared
         self._result = Comparison()
-        self._purged_topics: set[str] = set()
-        """The topics of which another leader has moved a first offset since the restart."""
+        self._suspects: list[Trim] = []
+        self._trims_of_others: list[Trim] = []
+        """Those that other leaders have made since the restart. They show whether a client deletes records."""
 
     async def compare(self, states: Sequence[PartitionState]) -> Comparison:
         """Judge these replicas. Only one that is ahead takes more than a request to each of the two brokers."""
+        result = self._result
         # The broker is asked first, since it may adopt a later offset from its leader at any time.
         offsets = {}
         for key, offset in (await self._logs.read_first_offsets([state.key for state in states])).items():
             if isinstance(offset, Unknown):
-                self._result.unread[key] = offset
-            elif offset > 0:
+                result.unread[key] = offset
+            else:
                 offsets[key] = offset
-        trimmed = [state for state in states if state.key in offsets]
+        trimmed = [state for state in states if offsets.get(state.key, 0) > 0]
         leader_offsets = await self._read_at_leaders([state for state in trimmed if state.leader != self._node_id])
-        suspects = [self._suspect(state, offsets[state.key], leader_offsets.get(state.key)) for state in trimmed]
-        await self._judge(list(filter(None, suspects)))
-        return self._result
+        for state in trimmed:
+            self._classify(state, offsets[state.key], leader_offsets.get(state.key))
+        await self._judge_suspects()
+        result.intact = {key: offsets[key] for key in offsets.keys() - result.losses.keys() - result.doubts.keys()}
+        return result
 
     async def _read_at_leaders(self, states: Sequence[PartitionState]) -> dict[PartitionKey, int | Unknown]:
         offsets: dict[PartitionKey, int | Unknown] = {}
@@ -175,102 +152,108 @@ class FirstOffsets:
                 keys_by_id.setdefault(state.leader, []).append(state.key)
         return [(ReplicaLogs(self._access, self._facts, node_id), keys) for node_id, keys in keys_by_id.items()]
 
-    def _suspect(self, state: PartitionState, offset: int, leader_offset: int | Unknown | None) -> _Suspect | None:
-        """Return a replica that is ahead. ``leader_offset`` is ``None`` if no other broker leads."""
+    def _classify(self, state: PartitionState, offset: int, leader_offset: int | Unknown | None) -> None:
+        """Note a replica that is or may be ahead. ``leader_offset`` is ``None`` if no other broker leads."""
         key = state.key
         if isinstance(leader_offset, int) and offset > leader_offset:
-            return _Suspect(state, leader_offset, offset)
+            self._suspects.append(Trim(state, leader_offset, offset))
+            return
         before = self._earlier.get(key)
-        if before is not None and offset <= before["offset"]:
-            return None
-        has_spread = before is not None and "lost_until" in before and offset >= before["lost_until"]
-        if isinstance(leader_offset, int) and not has_spread:
-            if before is not None:
-                self._purged_topics.add(key.topic)
-            return None
+        if before is None:
+            if not isinstance(leader_offset, int) and key not in self._cleared:
+                self._result.doubts[key] = UNRECORDED if leader_offset is None else leader_offset
+            return
+        if offset <= before["offset"]:
+            return
 
-        if key in self._cleared:
-            return None
-        if isinstance(leader_offset, Unknown):
+        trim = Trim(state, before["offset"], offset, before)
+        may_have_led = leader_offset is None or state.leader_epoch - before["leader_epoch"] > _EPOCHS_OF_A_STOP
+        if isinstance(leader_offset, int) and not may_have_led:
+            self._trims_of_others.append(trim)
+        elif key in self._cleared:
+            return
+        elif isinstance(leader_offset, Unknown):
             self._result.doubts[key] = leader_offset
-        elif before is None:
-            self._result.doubts[key] = _UNRECORDED
+        elif "lost_until" in before and offset >= before["lost_until"]:
+            # A proven loss does not expire with its oldest record.
+            self._result.losses[key] = trim
         else:
-            return _Suspect(state, before["offset"], offset, before)
-        return None
+            self._suspects.append(trim)
 
-    async def _judge(self, suspects: Sequence[_Suspect]) -> None:
-        described = await self._logs.read_retentions({suspect.state.topic for suspect in suspects})
-        retentions = {}
-        for suspect in suspects:
-            retention = described[suspect.state.topic]
-            if isinstance(retention, Unknown):
-                self._result.doubts[suspect.state.key] = retention
+    async def _judge_suspects(self) -> None:
+        topics = {trim.state.topic for trim in self._suspects}
+        retentions = await self._logs.read_retentions(topics)
+        others = [trim for trim in self._trims_of_others if trim.state.topic in topics]
+        verdicts = await self._check_retention([*self._suspects, *others], retentions)
+        purged_topics = {trim.state.topic for trim in others if verdicts[trim.state.key] is False}
+
+        for trim in self._suspects:
+            key = trim.state.key
+            is_explained = verdicts[key]
+            if isinstance(is_explained, Unknown):
+                self._result.doubts[key] = is_explained
+            elif is_explained:
+                continue
+            elif self._may_be_requested(trim, retentions[key.topic], purged_topics):
+                self._result.doubts[key] = _REQUESTED
             else:
-                retentions[suspect.state.topic] = retention
-        suspects = [suspect for suspect in suspects if suspect.state.topic in retentions]
+                self._result.losses[key] = trim
 
-        limited_keys = [one.state.key for one in suspects if retentions[one.state.topic].max_bytes is not None]
-        sizes = await self._logs.read_sizes(limited_keys)
+    async def _check_retention(
+        self, trims: Sequence[Trim], retentions: Mapping[str, Retention | Unknown]
+    ) -> dict[PartitionKey, bool | Unknown]:
+        """Return for each trim whether the broker's retention explains it."""
+        known = {topic: retention for topic, retention in retentions.items() if not isinstance(retention, Unknown)}
+        limited_topics = {topic for topic, retention in known.items() if retention.max_bytes is not None}
+        sizes = await self._logs.read_sizes([trim.state.key for trim in trims if trim.state.topic in limited_topics])
         # The time is taken last, so that it covers each deletion that the offsets and the sizes show.
-        max_ages = {topic: retention.max_age_ms for topic, retention in retentions.items()}
+        max_ages = {topic: retention.max_age_ms for topic, retention in known.items()}
         cutoffs = {topic: find_cutoff(age, _CLOCK_SKEW_S) for topic, age in max_ages.items() if age is not None}
         records: dict[PartitionKey, RecordPosition | Unknown] = {}
-        followed = [one.state for one in suspects if one.before is None and one.state.topic in cutoffs]
+        followed = [trim.state for trim in trims if not trim.is_adopted and trim.state.topic in cutoffs]
         for logs, keys in self._group_by_leader(followed):
             records |= await logs.find_records(keys, cutoffs)
 
-        for suspect in suspects:
-            key = suspect.state.key
-            missing = _find_missing_record(suspect, cutoffs.get(key.topic), records.get(key))
-            self._decide(suspect, retentions[key.topic], missing, sizes.get(key))
+        verdicts: dict[PartitionKey, bool | Unknown] = {}
+        for trim in trims:
+            key = trim.state.key
+            retention = retentions[key.topic]
+            if isinstance(retention, Unknown):
+                verdicts[key] = retention
+                continue
+            record = records.get(key, _UNSAMPLED) if trim.before is None else trim.before.get("sample", _UNSAMPLED)
+            by_time = key.topic in cutoffs and _has_expired(trim, record, cutoffs[key.topic])
+            by_size = key in sizes and _exceeds_limit(retention, sizes[key])
+            verdicts[key] = by_size if by_size is True or by_time is False else by_time
+        return verdicts
 
-    def _decide(
-        self,
-        suspect: _Suspect,
-        retention: Retention,
-        missing: RecordPosition | Unknown | None,
-        size: int | Unknown | None,
-    ) -> None:
-        state = suspect.state
-        # Retention by size never leaves less than its limit.
-        is_over_limit = isinstance(size, int) and retention.max_bytes is not None and size >= retention.max_bytes
-        if missing is None or is_over_limit:
-            return
-        if isinstance(missing, Unknown):
-            self._result.doubts[state.key] = missing
-        elif isinstance(size, Unknown):
-            self._result.doubts[state.key] = size
-        elif size is not None and retention.is_compacted:
-            self._result.doubts[state.key] = _COMPACTED
-        elif self._may_be_requested(suspect, retention):
-            self._result.doubts[state.key] = _REQUESTED
-        else:
-            is_adopted = suspect.before is not None
-            loss = Loss(state, suspect.earlier_offset, suspect.first_offset, missing, is_adopted)
-            self._result.losses[state.key] = loss
-
-    def _may_be_requested(self, suspect: _Suspect, retention: Retention) -> bool:
+    def _may_be_requested(self, trim: Trim, retention: Retention | Unknown, purged_topics: Collection[str]) -> bool:
         """Return whether DeleteRecords is too likely a cause for a stop. Kafka Streams sends it all the time.
 
         A broker always leads its only copies, so each restart of it would stop. Kafka seldom elects it for any other
         partition before the run has looked, and the rest of that topic then shows whether a client deletes records.
         """
-        if suspect.before is None or "lost_until" in suspect.before or not retention.permits_deletion:
+        if not trim.is_adopted or not (isinstance(retention, Retention) and retention.permits_deletion):
             return False
-        return len(suspect.state.replicas) == 1 or suspect.state.topic in self._purged_topics
+        state = trim.state
+        return state.leader != self._node_id or len(state.replicas) == 1 or state.topic in purged_topics
 
 
-def _find_missing_record(
-    suspect: _Suspect, cutoff: int | None, at_leader: RecordPosition | Unknown | None
-) -> RecordPosition | Unknown | None:
-    """Return a record that the replica lacks although it has not expired, or ``None`` if there is none."""
-    if cutoff is None:
-        return RecordPosition(offset=suspect.earlier_offset, timestamp=0)
-    record = at_leader if suspect.before is None else suspect.before.get("sample", _UNSAMPLED)
-    if record is None or isinstance(record, Unknown):
+def _has_expired(trim: Trim, record: RecordPosition | Unknown, cutoff: int) -> bool | Unknown:
+    """Return whether all records that a replica lacks have expired. ``record`` is the oldest that had not."""
+    if isinstance(record, Unknown):
         return record
-    if not 0 <= record["offset"] < suspect.first_offset:
-        return None
+    if not 0 <= record["offset"] < trim.first_offset:
+        return True
     # The records after an expired sample may have expired too, or not.
-    return record if record["timestamp"] >= cutoff else _UNSAMPLED
+    return False if record["timestamp"] >= cutoff else _UNSAMPLED
+
+
+def _exceeds_limit(retention: Retention, size: int | Unknown) -> bool | Unknown:
+    """Return whether retention by size may have trimmed a log. That never leaves less than its limit."""
+    assert retention.max_bytes is not None
+    if isinstance(size, Unknown):
+        return size
+    if size >= retention.max_bytes:
+        return True
+    return _COMPACTED if retention.is_compacted else False

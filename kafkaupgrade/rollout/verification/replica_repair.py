@@ -14,7 +14,7 @@ from kafkaupgrade.planning.plan_gates import format_announcements
 from kafkaupgrade.rollout.approval.acceptances import DATA_LOSS
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RESUME, StepError
-from kafkaupgrade.rollout.verification.first_offsets import Loss
+from kafkaupgrade.rollout.verification.first_offsets import Trim
 from kafkaupgrade.text import remedies
 from kafkaupgrade.text.document import Detail, Item
 from kafkaupgrade.text.wording import format_names
@@ -22,14 +22,14 @@ from kafkaupgrade.text.wording import format_names
 _CAUSE = "If COMMAND has deleted the files, correct it, since it may do the same to each node."
 
 
-def build_loss_report(context: RunContext, facts: ClusterFacts, node_id: int, losses: Sequence[Loss]) -> StepError:
+def build_loss_report(context: RunContext, facts: ClusterFacts, node_id: int, losses: Sequence[Trim]) -> StepError:
     """Return the failure. Its advice begins with the records that would be deleted first."""
     losses = sorted(losses, key=lambda loss: loss.state.key)
     adopted = [loss for loss in losses if loss.is_adopted]
     repairable = [loss for loss in losses if not loss.is_adopted]
     steps: list[str | Detail] = []
     if adopted:
-        headline = f"Node {node_id} has lost its oldest records, and has been elected already."
+        headline = f"Node {node_id} has lost its oldest records, and the other replicas have adopted its first offset."
         urgency = _describe_rescue(node_id, adopted)
         steps += _list_rescue_steps(adopted)
     else:
@@ -48,15 +48,15 @@ def build_loss_report(context: RunContext, facts: ClusterFacts, node_id: int, lo
     )
 
 
-def _describe_loss(loss: Loss) -> str:
-    earlier = "It began at" if loss.is_adopted else f"That of broker {loss.state.leader} begins at"
+def _describe_loss(loss: Trim) -> str:
+    earlier = "it began" if loss.is_adopted else f"that of broker {loss.state.leader} begins"
     return (
-        f"Its replica of {loss.state.key} begins at offset {loss.first_offset}, although its retention keeps offset "
-        f"{loss.missing['offset']}. {earlier} {loss.earlier_offset}."
+        f"Its replica of {loss.state.key} begins at offset {loss.first_offset}, but {earlier} at "
+        f"{loss.earlier_offset}. Its retention has not deleted those records."
     )
 
 
-def _describe_rescue(node_id: int, losses: Sequence[Loss]) -> str:
+def _describe_rescue(node_id: int, losses: Sequence[Trim]) -> str:
     other_ids = sorted({replica for loss in losses for replica in loss.state.replicas} - {node_id})
     if not other_ids:
         return "No other replica has those records. Restore them from a backup."
@@ -67,7 +67,7 @@ def _describe_rescue(node_id: int, losses: Sequence[Loss]) -> str:
     )
 
 
-def _list_rescue_steps(losses: Sequence[Loss]) -> list[str | Detail]:
+def _list_rescue_steps(losses: Sequence[Trim]) -> list[str | Detail]:
     replicated = [loss for loss in losses if len(loss.state.replicas) > 1]
     if not replicated:
         return []
@@ -78,12 +78,12 @@ def _list_rescue_steps(losses: Sequence[Loss]) -> list[str | Detail]:
         ),
         (
             "Kafka no longer serves the missing records, but kafka-dump-log.sh reads them from the copies. "
-            "If a client has deleted them with DeleteRecords since the restart, nothing is lost."
+            "Nothing is lost if the cause is DeleteRecords, or retention since a repair, which look the same."
         ),
     ]
 
 
-def _list_repair_steps(context: RunContext, facts: ClusterFacts, node_id: int, losses: Sequence[Loss]) -> list[Detail]:
+def _list_repair_steps(context: RunContext, facts: ClusterFacts, node_id: int, losses: Sequence[Trim]) -> list[Detail]:
     announced = () if context.state.approval is None else context.approval.announced.get(node_id, ())
     options = ["--node-id", str(node_id), *format_announcements(announced)]
     gate = remedies.run_gate("ok-to-stop", options, context.access.describe_connection())
@@ -106,7 +106,7 @@ def _list_repair_steps(context: RunContext, facts: ClusterFacts, node_id: int, l
     ]
 
 
-def _format_by_topic(entries: Sequence[tuple[Loss, str]]) -> list[str]:
+def _format_by_topic(entries: Sequence[tuple[Trim, str]]) -> list[str]:
     """Return one line for each topic. No partition is left out, since the operator must act on each."""
     texts_by_topic: dict[str, list[str]] = {}
     for loss, text in entries:

@@ -96,6 +96,11 @@ class Verification:
         process = self._watch.get_process(self.pending.node_id)
         return open_account(self._node, self._compared_facts, process, self._checks).add_gaps(*self.coverage.gaps)
 
+    async def renew_evidence(self, node: StoppingNode) -> Evidence:
+        """Return the evidence with which this restart is repeated."""
+        records = {check.name: await check.renew_record(node) for check in self._checks}
+        return {name: record for name, record in records.items() if record is not None}
+
     async def compare_with_evidence(self, facts: ClusterFacts) -> None:
         """Compare a node that has passed its gate."""
         self._watch.add_returned(facts, self.pending.node_id)

@@ -1,7 +1,7 @@
 """Says that no run can verify whether a restarted voter accepts the other voters. It stops no run.
 
-A follower only dials out. The others connect to it only in an election, and Kafka has no request that starts one. So a
-file that rejects its peers goes unnoticed until the leader stops, when most voters have that file.
+The others connect to a follower only in an election, and Kafka has no request that starts one. So a file that rejects
+its peers goes unnoticed until the leader stops, when most voters have that file.
 """
 
 from __future__ import annotations
@@ -66,7 +66,7 @@ def warn_of_voter_authentication(context: RunContext, situation: Situation, node
         "whether a restarted voter accepts its peers."
     )
     advice = Item(
-        "A follower only dials out, so a mistake costs the quorum once the leader stops. If the restart changes "
+        "No voter connects to a follower, so a mistake costs the quorum once the leader stops. If the restart changes "
         "credentials or trust stores, let --verify connect to each restarted voter with the credentials that the "
         f"others send. See {_GUIDE}"
     )

@@ -7,7 +7,7 @@ import pytest
 from kafkaupgrade.planning.steps import Restart
 from tests.unit.kafkaupgrade.rollout.described_configs import HOURS, describe
 
-FILE = {HOURS: "720", "num.io.threads": "16"}
+FILE = {HOURS: "720", "num.io.threads": "16", "log.dirs": "/a"}
 
 
 @pytest.fixture
@@ -23,7 +23,16 @@ def restart_with(cluster, changes):
     cluster.settings[2] = describe({name: value for name, value in (FILE | changes).items() if value is not None})
 
 
-@pytest.mark.parametrize("changes", [{HOURS: "1"}, {HOURS: None}, {"unclean.leader.election.enable": "true"}])
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {HOURS: "1"},
+        {"metadata.log.dir": "/b"},
+        {"log.dirs": None},
+        {HOURS: None},
+        {"unclean.leader.election.enable": "true"},
+    ],
+)
 def test_harm_stops_each_run_before_the_irreversible_step_until_it_is_accepted(held, changes):
     restart_with(held, changes)
 

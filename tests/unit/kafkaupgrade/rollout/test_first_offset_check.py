@@ -149,7 +149,7 @@ async def test_loss_that_spreads_after_the_stop_is_not_taken_for_delete_records(
 
         ending = await cluster.apply()
 
-    assert (ending.fields["accept"], "elected already" in ending.message) == ([LOSS], True)
+    assert (ending.fields["accept"], "have adopted" in ending.message) == ([LOSS], True)
 
 
 @virtually
@@ -272,7 +272,7 @@ async def test_delete_records_that_cannot_be_told_from_a_loss_is_a_gap(tmp_path,
 
     assert ending.kind == "paused", ending
     assert not is_verified(cluster)
-    assert find_gap(ending, "DeleteRecords cannot be told from a loss")
+    assert find_gap(ending, "DeleteRecords then looks like a loss")
 
 
 @virtually
@@ -400,3 +400,135 @@ async def test_command_that_balances_the_leaders_follows_a_warning_if_it_could_s
 
     (leaders,) = [section for section in ending.sections if section.title == "Leaders"]
     assert leaders.items[0].text.startswith("Warning: an election of broker 2")
+
+
+def fail_once(cluster, *, after_restart):
+    """Let the next COMMAND fail, before it has stopped its node or after it has started it."""
+    restart = cluster.restart
+
+    async def fail(request):
+        cluster.restart = restart
+        if after_restart:
+            await restart(request)
+        raise OSError("the host does not respond")
+
+    cluster.restart = fail
+
+
+@virtually
+async def test_repeated_restart_hides_no_loss_that_has_spread(tmp_path):
+    async with serve_logs(tmp_path, LED) as (cluster, logs):
+        trim_at_start(cluster, logs)
+        fail_once(cluster, after_restart=True)
+        await cluster.apply()
+        await elect(cluster, FIRST)
+
+        check_stopped_at_first(cluster, await cluster.apply(), LOSS)
+
+
+@virtually
+async def test_repeated_restart_compares_the_followers_again(tmp_path):
+    async with serve_logs(tmp_path, LED) as (cluster, logs):
+        fail_once(cluster, after_restart=False)
+        await cluster.apply()
+        logs.trim(3, LOST)
+
+        assert ((await cluster.apply()).fields["accept"], cluster.restarted_ids) == (["data-loss=3"], [])
+
+
+@virtually
+async def test_repeated_restart_is_compared_with_the_offsets_just_before_it(tmp_path):
+    async with serve_logs(tmp_path, LED) as (cluster, logs):
+        fail_once(cluster, after_restart=False)
+        await cluster.apply()
+        logs.delete_records(100)
+        elect_during_command(cluster)
+
+        assert ((await cluster.apply(**ONE_NODE)).kind, is_verified(cluster)) == ("paused", True)
+
+
+@pytest.mark.parametrize("configs", [{}, COMPACTED])
+@virtually
+async def test_broker_that_has_led_before_the_first_look_is_not_verified(tmp_path, configs):
+    async with serve_logs(tmp_path, LED, configs=configs) as (cluster, logs):
+        trim_at_start(cluster, logs)
+        start = cluster.start
+
+        async def start_and_lead_briefly(node_id):
+            await start(node_id)
+            await elect(cluster, FIRST)
+            assert logs.list_first_offsets(3) == [LOST]
+            await elect(cluster, 3)
+
+        cluster.start = start_and_lead_briefly
+        ending = await cluster.apply(**ONE_NODE)
+
+    if configs:
+        check_stopped_at_first(cluster, ending, LOSS)
+    else:
+        assert (bool(find_gap(ending, "it may have led since its start")), is_verified(cluster)) == (True, False)
+
+
+@pytest.mark.parametrize("is_repaired", [False, True])
+@virtually
+async def test_loss_of_a_follower_stops_each_run_until_it_is_repaired(tmp_path, is_repaired):
+    async with serve_logs(tmp_path, LED) as (cluster, logs):
+        logs.trim(3, LOST)
+        await cluster.apply()
+        if is_repaired:
+            logs.trim(3, 0)
+        await elect(cluster, 3)
+
+        ending = await cluster.apply(**QUICK)
+
+    assert ending.fields.get("accept") == (None if is_repaired else ["data-loss=3"])
+    assert ("copy the segments" in str(ending.fields["goOn"])) != is_repaired
+
+
+@virtually
+async def test_proven_loss_does_not_expire_with_its_oldest_record(tmp_path, monkeypatch):
+    async with serve_logs(tmp_path, LED, configs=DAY) as (cluster, logs):
+        logs.ages_ms[:10] = [23 * HOUR_MS] * 10
+        trim_at_start(cluster, logs)
+        await cluster.apply()
+        await elect(cluster, FIRST)
+        later = time.time() + 2 * 3600
+        monkeypatch.setattr(time, "time", lambda: later)
+
+        check_stopped_at_first(cluster, await cluster.apply(), LOSS)
+
+
+@virtually
+async def test_delete_records_after_a_repair_stops_nothing(tmp_path):
+    async with serve_logs(tmp_path, LED) as (cluster, logs):
+        trim_at_start(cluster, logs)
+        await cluster.apply()
+        logs.trim(FIRST, 0)
+        logs.delete_records(LOST + 10)
+
+        assert ((await cluster.apply(**ONE_NODE)).kind, is_verified(cluster)) == ("paused", True)
+
+
+@virtually
+async def test_retention_at_other_leaders_is_no_sign_of_delete_records(tmp_path):
+    async with serve_logs(tmp_path, configs=DAY, expired_count=10) as (cluster, logs):
+
+        def expire_and_lose(_):
+            for node_id in (1, 2, 3):
+                logs.trim(node_id, 10)
+            logs.trim(FIRST, LOST, indexes=[1])
+
+        cluster.on_start = expire_and_lose
+        elect_during_command(cluster, index=1)
+
+        check_stopped_at_first(cluster, await cluster.apply(), LOSS)
+
+
+@virtually
+async def test_doubt_that_arises_during_the_watch_takes_back_the_pass(tmp_path):
+    async with serve_logs(tmp_path, configs={"remote.storage.enable": "true"}) as (cluster, logs):
+        cluster.on_event = lambda event: "It leads partition" in event.message and logs.trim(FIRST, LOST, indexes=[0])
+
+        ending = await cluster.apply(max_nodes=1)
+
+    assert (bool(find_gap(ending, "the oldest records of partition orders-0")), is_verified(cluster)) == (True, False)
