@@ -50,7 +50,7 @@ def check_canary(cluster):
             cluster.topics.delete(topic)
 
         ending = executor.apply(*upgrade)
-        assert (ending["event"], NO_RECORDS in ending["notVerified"]) == ("held", True), ending
+        assert (ending["event"], NO_RECORDS in ending["notVerified"][-1]) == ("held", True), ending
 
 
 def _format_users(accepted_password):

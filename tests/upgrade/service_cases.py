@@ -213,7 +213,8 @@ def check_restored_leaders(cluster):
 
     with under_load(cluster, final_roll=False) as executor:
         ending = executor.apply("--release-version", NEWEST_RELEASE, *_WATCH)
-        assert (ending["event"], ending["misplacedLeaders"], ending["notVerified"]) == ("held", 0, [NO_RECORDS]), ending
+        limits = [f"On nodes 1, 2, 3, records: {NO_RECORDS}"]
+        assert (ending["event"], ending["misplacedLeaders"], ending["notVerified"]) == ("held", 0, limits), ending
         for event in executor.list_events("restarted"):
             assert {"directory ids", "free space", "leadership", "coordinators"} <= set(event["verified"]), event
         assert _read_leaders(cluster) == leaders

@@ -8,11 +8,11 @@ from kafkaupgrade.rollout.verification.coverage import Limit, find_limit
 from kafkaupgrade.rollout.verification.leadership import WITHHELD
 from kafkaupgrade.text.acl_caution import add_acl_caution
 from kafkaupgrade.text.document import Item
-from kafkaupgrade.text.wording import format_all_nodes
+from kafkaupgrade.text.wording import capitalize, format_all_nodes
 
 LIMITS_PAGE = "docs/reference/verification.md#limits-of-every-run"
 NO_RECORDS = (
-    "No record was written or read by the run itself, so it misses failing writes, lost middle segments, and losses "
+    "no record was written or read by the run itself, so it misses failing writes, lost middle segments, and losses "
     "in tiered topics."
 )
 """The limit that applies to every ending, whichever nodes it has."""
@@ -20,7 +20,11 @@ NO_RECORDS = (
 
 def list_gaps(state: State) -> list[str]:
     """Return one sentence on each thing that was not verified, with its nodes."""
-    return [*_classify_gaps(state), NO_RECORDS]
+    sentences = list(_classify_gaps(state))
+    # Scripts read the nodes from the beginning of each sentence.
+    if node_ids := sorted({*state.restarted_ids, *state.begun_ids}):
+        sentences.append(f"On {format_all_nodes(node_ids)}, records: {NO_RECORDS}")
+    return sentences
 
 
 def summarize_gaps(state: State) -> list[Item]:
@@ -29,7 +33,7 @@ def summarize_gaps(state: State) -> list[Item]:
     items = add_acl_caution([Item(sentence) for sentence, limit in limits_by_sentence.items() if limit is None])
     labels = dict.fromkeys(limit.label for limit in Limit if limit in limits_by_sentence.values())
     limits = f" As in every run: {', '.join(labels)}." if labels else ""
-    return [*items, Item(f"{NO_RECORDS}{limits} See {LIMITS_PAGE}")]
+    return [*items, Item(f"{capitalize(NO_RECORDS)}{limits} See {LIMITS_PAGE}")]
 
 
 def list_withheld_ids(state: State) -> list[int]:

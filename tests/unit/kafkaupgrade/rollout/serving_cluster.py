@@ -143,7 +143,7 @@ def block_listener(cluster, is_blocked):
 def list_own_gaps(ending):
     """Return what an ending lists as not verified, but for the limit that each has."""
     *gaps, limit = ending.fields["notVerified"]
-    assert limit == NO_RECORDS
+    assert limit.endswith(NO_RECORDS)
     return gaps
 
 

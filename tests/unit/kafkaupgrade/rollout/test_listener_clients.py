@@ -9,7 +9,7 @@ from kafkaproto.constants import SecurityProtocol
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaupgrade import Goal
 from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResult, probe_listeners
-from kafkaupgrade.rollout.endings.gaps import LIMITS_PAGE, NO_RECORDS
+from kafkaupgrade.rollout.endings.gaps import LIMITS_PAGE
 from kafkaupgrade.rollout.verification import authentication, listener_check
 from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
 from kafkaupgrade.text.acl_caution import ACL_CAUTION
@@ -151,7 +151,8 @@ def test_limits_of_every_run_take_the_last_line_and_stay_in_json(cluster, change
 
     *gaps, caution, limits = list_printed_gaps(ending)
     assert caution == ACL_CAUTION
-    assert limits == f"{NO_RECORDS} As in every run: TLS chains, other credentials. See {LIMITS_PAGE}"
+    assert limits.startswith("No record was written or read")
+    assert limits.endswith(f". As in every run: TLS chains, other credentials. See {LIMITS_PAGE}")
     assert len(ending.fields["notVerified"]) == len(gaps) + 3
     assert 'but only of issuer "CN=a"' in cluster.list_events("restarted")[0].message
 
