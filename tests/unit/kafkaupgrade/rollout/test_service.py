@@ -14,8 +14,8 @@ async def test_a_healthy_node_is_verified_in_every_respect_and_leads_what_it_led
         assert cluster.list_leaders() == cluster.list_leaders(OFFSETS.name) == [1, 2, 3, 2]
     assert (ending.kind, list_own_gaps(ending), ending.fields["misplacedLeaders"]) == ("completed", [], 0)
     assert cluster.list_events("restarted")[0].message.startswith(
-        "Done. Verified: health; configs; directory ids; free space; listeners CONTROLLER, PLAINTEXT; leadership; "
-        "coordinators."
+        "Done. Verified: health; configs; directory ids; free space; first offsets; listeners CONTROLLER, PLAINTEXT; "
+        "leadership; coordinators."
     )
     assert not any(body.NAME == "FindCoordinatorRequest" for _, body in cluster.requests)
 
