@@ -1,15 +1,20 @@
-"""Recognizes a combined node that now runs only as a controller, and has left its broker's registration behind."""
+"""Recognizes a combined node that gives up one of its roles, and advises on the rest of that change."""
 
 from __future__ import annotations
 
-from kafkaproto.constants import PROCESS_ROLES
+from kafkaproto.constants import PROCESS_ROLES, STATIC_VOTERS
 from kafkaproto.protocol.releases import is_since
 from kafkaupgrade.checks.blockers import advise_unregistering
+from kafkaupgrade.checks.departures import advise_on_departure
+from kafkaupgrade.checks.notes.auto_join import AUTO_JOIN, may_join
 from kafkaupgrade.facts.members import Member, find_release
 from kafkaupgrade.facts.node_settings import is_controller_only, read_roles
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
+from kafkaupgrade.text import remedies
 from kafkaupgrade.text.advice import Advice
+
+_TAKES_STOP = "Retiring that voter involves a stop."
 
 
 def has_retired_broker(member: Member) -> bool:
@@ -49,3 +54,29 @@ def advise_on_retired_broker(situation: Situation, member: Member) -> Advice:
         text = f"to keep the broker, start the node with that role in {PROCESS_ROLES}; {text}"
     may_hold_only_copy = situation.may_hold_only_copy(member.node_id)
     return advise_unregistering(text, member.node_id, situation.connection, may_hold_only_copy=may_hold_only_copy)
+
+
+def advise_on_retiring_controller(situation: Situation, member: Member) -> Advice | None:
+    """Give the order in which a voter becomes a plain broker, or return ``None`` if the quorum's state is unknown.
+
+    Only a voter that is down gets the command for its removal, because scripts run the commands of a report.
+    """
+    quorum = situation.facts.quorum
+    node_id = member.node_id
+    if quorum.has_leader is False or isinstance(quorum.is_dynamic, Unknown) or isinstance(quorum.voters, Unknown):
+        return None
+
+    if not quorum.is_dynamic:
+        action = f"restart node {node_id} as a broker without its id in {STATIC_VOTERS}, and plan with --gone {node_id}"
+        return Advice.of(f"{_TAKES_STOP} {advise_on_departure(situation, [node_id], action)}")
+
+    # A broker does not start with auto-join, and exits for as long as its id and directory are those of a voter.
+    start = f"start the node as a broker without {AUTO_JOIN}" if may_join(member) else "start the node as a broker"
+    steps = f"remove the voter with kafka-metadata-quorum remove-controller, {start}, and plan with --gone {node_id}"
+    if member.is_down:
+        removal = remedies.remove_controller(situation.voters[node_id], situation.connection)
+        return Advice.of(f"To retire its controller, {steps}", removal)
+    action = f"stop the node, {steps}"
+    if may_join(member):
+        action += ". With auto-join, a removed voter that still runs joins again"
+    return Advice.of(f"{_TAKES_STOP} {advise_on_departure(situation, [node_id], action)}")

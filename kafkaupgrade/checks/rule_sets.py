@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from kafkaproto.client.quorum_info import RUNNING_MS
+from kafkaupgrade.checks.departures import advise_on_departure
 from kafkaupgrade.checks.findings import Finding, Rule, RuleResult, chain_findings
 from kafkaupgrade.checks.rules import (
     addresses,
@@ -43,6 +44,7 @@ from kafkaupgrade.facts.goal import GoalError
 from kafkaupgrade.facts.roles import Broker, Controller
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
+from kafkaupgrade.text.wording import format_all_nodes
 
 STOP_INVARIANTS = (
     quorum.quorum_has_leader,
@@ -127,7 +129,7 @@ _STATE_RULES = (
     nodes.nodes_are_running,
     replicas.no_recovery_is_interrupted,
     nodes.voters_are_registered,
-    quorum.static_voter_lists_agree,
+    voter_lists.static_voter_lists_agree,
     voter_lists.observers_list_all_voters,
     startup.registrations_are_current,
     partitions.replicas_are_on_remaining_brokers,
@@ -231,7 +233,6 @@ def _validate_gone_node(situation: Situation, node_id: int) -> None:
     """Raise ``GoalError`` if a node that was declared gone does not exist, or may be running."""
     facts = situation.facts
     controller = facts.controllers.get(node_id)
-    broker = facts.brokers.get(node_id)
 
     if not may_exist(facts, node_id):
         raise GoalError(f"--gone {node_id}: the cluster has no such node; omit it once it has been removed")
@@ -241,13 +242,22 @@ def _validate_gone_node(situation: Situation, node_id: int) -> None:
             f"--gone {node_id}: this node is running with a new directory; the plan repairs it without --gone"
         )
 
+    if _may_be_running(facts, node_id):
+        running_ids = [gone_id for gone_id in situation.goal.gone if _may_be_running(facts, gone_id)]
+        action = f"stop {format_all_nodes(sorted(running_ids))} and retry after {RUNNING_MS // 1000} s"
+        advice = advise_on_departure(situation, running_ids, action)
+        raise GoalError(f"--gone {node_id}: this node is running or has just been. {advice}")
+
+
+def _may_be_running(facts: ClusterFacts, node_id: int) -> bool:
+    """Return whether a role that ``--gone`` would remove shows signs of life."""
+    controller = facts.controllers.get(node_id)
+    broker = facts.brokers.get(node_id)
     # A running broker may have taken over the id of a controller that is gone. Only the controller is meant then.
     has_reused_id = controller is not None and broker is not None and broker.running is True
     is_controller_alive = controller is not None and _shows_signs_of_life(controller)
     is_broker_alive = broker is not None and not has_reused_id and _shows_signs_of_life(broker)
-    if is_controller_alive or is_broker_alive:
-        seconds = RUNNING_MS // 1000
-        raise GoalError(f"--gone {node_id}: this node is running or has just been; stop it and retry after {seconds} s")
+    return is_controller_alive or is_broker_alive
 
 
 def _shows_signs_of_life(role: Controller | Broker) -> bool:

@@ -161,6 +161,9 @@ def _observe_follower(
     )
 
     as_voter = activity.find_fetching(activity.after.voters, node_id)
+    if as_voter is not None and not has_responded and _is_fetching_as_controller(facts, node_id) is False:
+        # The leader takes a broker that has a voter's id for that voter, but it never votes.
+        return replace(controller, running=False, caught_up=False)
     if as_voter is not None:
         return replace(controller, running=True, caught_up=activity.is_caught_up(as_voter))
 

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from kafkaproto.kraft.metadata.quorum import Voter
+from kafkaupgrade.checks.rules.quorum import SMALLEST_REDUNDANT_QUORUM
 from kafkaupgrade.checks.rules.startup import WITH_CLUSTER_ACTION
 from kafkaupgrade.facts.members import supports
 from kafkaupgrade.facts.partitions import Layout
@@ -18,15 +19,13 @@ from kafkaupgrade.text.document import Detail
 from kafkaupgrade.text.wording import format_names
 
 _IS_GONE = "--gone names it."
-_SMALLEST_REDUNDANT_QUORUM = 3
-"""The lowest number of voters that keeps a majority while one voter restarts."""
 
 
 def plan_voter_removal(situation: Situation, voter: Voter) -> Step:
     """Plan the removal of a gone voter from a dynamic quorum."""
     command = remedies.remove_controller(voter, situation.connection)
     about = f"Remove voter {voter.voter_id} from the quorum."
-    if len(situation.voting_members) < _SMALLEST_REDUNDANT_QUORUM:
+    if len(situation.voting_members) < SMALLEST_REDUNDANT_QUORUM:
         about += " Too few voters remain to survive a restart: to avoid that, add a controller before going on."
     removal = Removal(RemovalKind.REMOVE_VOTER, voter.voter_id)
     return Step(command, about, phase=Phase.STALE_NODES, removal=removal, reason=_IS_GONE)

@@ -117,15 +117,27 @@ def _describe_absence(member: Member) -> str:
     return "Its broker has not finished starting." if member.is_starting_broker else "It is down."
 
 
-def plan_voter_list_restarts(situation: Situation) -> Step | None:
-    """Plan a restart of the non-voters whose list lacks a voter, or return ``None`` if there are none."""
+def plan_voter_list_restarts(situation: Situation, *, of_voters: bool) -> Step | None:
+    """Plan a restart of the voters, or of the other nodes, whose list lacks a voter. Returns ``None`` if none does."""
     restarts = []
     for member in situation.members.values():
-        if not member.is_voter and list_missing_voters(situation, member):
-            voter_list = complete_voter_list(situation, member)
-            if voter_list is not None:
-                restarts.append(Restart(member.node_id, properties={STATIC_VOTERS: voter_list}))
+        missing_ids = list_missing_voters(situation, member)
+        if member.is_voter != of_voters or not missing_ids:
+            continue
+        voter_list = complete_voter_list(situation, member)
+        if voter_list is None:
+            continue
+        if missing_ids <= list_next_voters(situation, member):
+            # The operator has edited the file already.
+            restarts.append(_plan_early_restart(situation, member))
+        else:
+            restarts.append(Restart(member.node_id, properties={STATIC_VOTERS: voter_list}))
     return _build_step(situation, restarts, Phase.PREPARE, "Each node must list every voter before the leader changes.")
+
+
+def has_incomplete_voter_list(situation: Situation) -> bool:
+    """Return whether `plan_voter_list_restarts` restarts any node."""
+    return any(plan_voter_list_restarts(situation, of_voters=of_voters) for of_voters in (False, True))
 
 
 def plan_rolling_restart(situation: Situation, edits: Edits, *, only_down: bool = False) -> Step | None:

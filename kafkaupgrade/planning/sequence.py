@@ -251,7 +251,7 @@ class _Planner:
         if needs_migration(self._situation) or needs_floor(self._situation):
             # Both need the present binaries, so the nodes that are down start without being upgraded.
             yield from self._restart(restart_steps.plan_starts(self._situation))
-        elif self._list_movable_layouts() or restart_steps.plan_voter_list_restarts(self._situation):
+        elif self._list_movable_layouts() or restart_steps.has_incomplete_voter_list(self._situation):
             # A reassignment needs its leaders and its targets to be running, and a stop needs the other replicas.
             yield from self._restart(restart_steps.plan_rolling_restart(self._situation, edits={}, only_down=True))
         yield from self._reassign()
@@ -262,7 +262,7 @@ class _Planner:
         must_write_snapshots = needs_floor(self._situation)
 
         yield from self._restore_redundancy()
-        yield from self._restart(restart_steps.plan_voter_list_restarts(self._situation))
+        yield from self._complete_voter_lists()
 
         if must_finalize_migration:
             yield from self._finalize_migration()
@@ -276,6 +276,14 @@ class _Planner:
         yield from self._restart(restart_steps.plan_rolling_restart(self._situation, edits))
         self._forget_dropped_voters()
         yield from self._restart(restart_steps.plan_second_restart(self._situation))
+
+    def _complete_voter_lists(self) -> Iterator[Step]:
+        """Give each node of a static quorum every voter. The voters come last, since only they change the leader."""
+        yield from self._restart(restart_steps.plan_voter_list_restarts(self._situation, of_voters=False))
+        step = restart_steps.plan_voter_list_restarts(self._situation, of_voters=True)
+        if step is not None:
+            yield from self._restart(step)
+            self._simulation.assume(transitions.admit_listed_voters(self._situation))
 
     def _finalize_migration(self) -> Iterator[Step]:
         """End the ZooKeeper migration by restarting the controllers without the migration configs."""

@@ -197,6 +197,13 @@ def remove_voters(situation: Situation, voter_ids: Collection[int]) -> ClusterFa
     return replace(facts, quorum=replace(facts.quorum, voters=voters))
 
 
+def admit_listed_voters(situation: Situation) -> ClusterFacts:
+    """Return the facts once every possible leader of a static quorum counts all voters that stay."""
+    facts = situation.facts
+    voters = {member.node_id: Voter(member.node_id) for member in situation.voting_members} | dict(situation.voters)
+    return replace(facts, quorum=replace(facts.quorum, voters=tuple(voters[node_id] for node_id in sorted(voters))))
+
+
 def repair_voter(situation: Situation, voter_id: int) -> ClusterFacts:
     """Return the facts after the voter has been added again with the directory that its node runs with."""
     controller = situation.facts.controllers[voter_id]

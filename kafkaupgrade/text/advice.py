@@ -8,6 +8,9 @@ from __future__ import annotations
 from enum import StrEnum
 from typing import NamedTuple
 
+AFTER_STOP_GATE = "after ok-to-stop, which names any outage"
+"""Qualifies the advice to restart a node that may be a voter, where no plan states the cost."""
+
 
 class Action(StrEnum):
     """The kind of a remedy. Blockers with the same action share one description."""

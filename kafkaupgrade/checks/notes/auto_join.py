@@ -10,9 +10,15 @@ from collections.abc import Iterator
 
 from kafkaupgrade.checks.notes.conditions import NodeConfig, equals
 from kafkaupgrade.checks.notes.notice import NODE, Evidence, Scope, Subject
+from kafkaupgrade.facts.members import Member
 
 AUTO_JOIN = "controller.quorum.auto.join.enable"
 _ENABLED = NodeConfig(AUTO_JOIN, equals("true"))
+
+
+def may_join(member: Member) -> bool:
+    """Return whether the node may have auto-join, as it runs or in its file."""
+    return any(_ENABLED.examine_file(config) is not None for config in (member.config.current, member.config.next))
 
 
 def may_end_dynamic(scope: Scope) -> bool:

@@ -33,7 +33,7 @@ from kafkaupgrade.facts.node_settings import (
 )
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import Advice
+from kafkaupgrade.text.advice import AFTER_STOP_GATE, Advice
 from kafkaupgrade.text.wording import format_names
 
 _UNVERIFIED_ADDRESS = "the address"
@@ -248,7 +248,10 @@ def voter_set_is_reachable(situation: Situation) -> Iterator[Finding]:
                 f"The voter set has {recorded} for voter {member.node_id}, but {contradiction}. Other nodes cannot "
                 "reach it there after a restart or a leader change."
             )
-            advice = Advice.of("set its advertised.listeners to a reachable address and restart it, the leader last")
+            advice = Advice.of(
+                "set its advertised.listeners to a reachable address and restart it, the leader last, "
+                f"{AFTER_STOP_GATE}"
+            )
             yield Finding(Severity.HAZARD, text, advice, node_ids=(member.node_id,), needs_operator=True)
 
 
@@ -295,6 +298,7 @@ def _check_next_election(situation: Situation) -> Iterator[Finding]:
     if doubted_ids and is_majority_uncertain:
         unknown = Unknown(
             f"{format_names('voter', sorted(doubted_ids))} may be unreachable at the address that the others have. "
+            "If so, the quorum has no leader while this node is stopped. "
             "kafka-upgrade check names it; if you can connect to it from another voter's machine, stop the node anyway"
         )
         yield report_unknown("whether another leader can be elected", unknown)

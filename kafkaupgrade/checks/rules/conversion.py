@@ -27,7 +27,7 @@ from kafkaupgrade.facts.node_settings import (
 )
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown, require
-from kafkaupgrade.text.advice import Advice
+from kafkaupgrade.text.advice import AFTER_STOP_GATE, Advice
 
 
 def converts_quorum(situation: Situation) -> bool:
@@ -157,7 +157,9 @@ def _advise_on_mismatch(member: Member, listed: Address) -> Advice:
         return Advice.of(f"before converting, give it a routable host in {STATIC_VOTERS}")
     listener = read_listener_name(member.config.next)
     name = "NAME" if isinstance(listener, Unknown) else listener
-    remedy = f"before converting, restart it on 3.9 or later with {name}://{listed} in {ADVERTISED}"
+    remedy = (
+        f"before converting, and {AFTER_STOP_GATE}, restart it on 3.9 or later with {name}://{listed} in {ADVERTISED}"
+    )
     if member.broker is None and read_setting(member.config.next, ADVERTISED) == "":
         # Without that setting, a controller advertises the address that it listens on.
         remedy += f", or in {LISTENERS} if its container image is Apache's or Confluent's, which may reject the former"

@@ -34,7 +34,7 @@ from kafkaupgrade.facts.node_settings import is_controller_only
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown, require
 from kafkaupgrade.text import remedies
-from kafkaupgrade.text.advice import Advice
+from kafkaupgrade.text.advice import AFTER_STOP_GATE, Advice
 from kafkaupgrade.text.wording import format_metadata_version, format_names
 
 
@@ -159,7 +159,9 @@ def _report_rejected_dry_run(situation: Situation, error_message: str) -> Findin
         if member.has_down_role or situation.is_outdated(member):
             # The plan restarts this node, so the operator has nothing to decide.
             return finding
-        advice = Advice.of("its binaries support the level; if this lasts, restart it so that it registers again")
+        advice = Advice.of(
+            f"its binaries support the level; if this lasts, restart it so that it registers again, {AFTER_STOP_GATE}"
+        )
         return replace(finding, advice=advice, needs_operator=True)
 
     remedy = "upgrade that node or, if it is permanently gone, remove its registration"

@@ -16,7 +16,12 @@ from kafkaproto.config.precedence import DIRECTORY_CONFIGS, LOG_DIRS, METADATA_L
 from kafkaproto.constants import PROCESS_ROLES, QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, report_unknown_setting, rule
-from kafkaupgrade.checks.retired_roles import advise_on_retired_broker, has_retired_broker, may_have_retired_broker
+from kafkaupgrade.checks.retired_roles import (
+    advise_on_retired_broker,
+    advise_on_retiring_controller,
+    has_retired_broker,
+    may_have_retired_broker,
+)
 from kafkaupgrade.checks.rules.quorum import may_be_declared_gone
 from kafkaupgrade.facts.cluster import Properties
 from kafkaupgrade.facts.config_files import VARIABLE_PREFIX
@@ -30,7 +35,7 @@ from kafkaupgrade.facts.node_settings import (
 )
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import Advice
+from kafkaupgrade.text.advice import AFTER_STOP_GATE, Advice
 from kafkaupgrade.text.wording import format_names
 
 _ESSENTIAL_SETTINGS = (PROCESS_ROLES, node_listeners.LISTENERS, node_listeners.OF_CONTROLLERS)
@@ -52,11 +57,16 @@ _ONLY_FILE = Unknown("a file does not show whether it was edited since the last 
 _EDITED = Unknown("its file differs from what it runs with; apply that change in a restart of its own")
 
 
-def _report_edit(situation: Situation, member: Member, problem: str) -> Finding:
-    """Report a harmful edit to a node's file. It is a blocker if the upgrade has to restart that node."""
+def _report_edit(situation: Situation, member: Member, problem: str, if_intended: Advice | None = None) -> Finding:
+    """Report a harmful edit to a node's file. It is a blocker if the upgrade has to restart that node.
+
+    ``if_intended`` is the advice for an operator who wants that change.
+    """
     severity = Severity.BLOCKER if situation.is_outdated(member) else Severity.HAZARD
     text = f"The config of node {member.node_id} {problem}."
     advice = Advice.of("correct it before that node restarts")
+    if if_intended is not None:
+        advice = Advice.of(f"{advice.text}, unless that is intended. {if_intended.text}", *if_intended.commands)
     return Finding(severity, text, advice, node_ids=(member.node_id,), needs_operator=True)
 
 
@@ -127,20 +137,24 @@ def _has_voter_addresses(properties: Properties) -> bool:
 
 def _report_missing_controller_role(situation: Situation, member: Member) -> Finding:
     """Report a voter whose file lacks the controller role, which it may have given up on purpose."""
-    finding = _report_edit(situation, member, f"lacks the role controller in {PROCESS_ROLES}")
+    problem = f"lacks the role controller in {PROCESS_ROLES}"
     # --gone spares a broker with the same id only while that runs.
     keeps_broker = member.broker is not None and member.broker.running is True
     if not keeps_broker or not may_be_declared_gone(situation, member):
-        return finding
+        return _report_edit(situation, member, problem, advise_on_retiring_controller(situation, member))
     remedy = f"correct it before that node restarts or, if that voter is retired, pass --gone {member.node_id}"
-    return replace(finding, advice=Advice.of(remedy))
+    return replace(_report_edit(situation, member, problem), advice=Advice.of(remedy))
 
 
 def _report_missing_broker_role(situation: Situation, member: Member) -> Finding:
     """Report a registered broker whose file lacks the broker role, whether or not it already runs without it."""
     if has_retired_broker(member):
         return _report_retired_broker(situation, member)
-    finding = _report_edit(situation, member, f"lacks the role broker in {PROCESS_ROLES}")
+    order = Advice.of(
+        f"To retire that broker, reassign its replicas, restart the node {AFTER_STOP_GATE}, and plan again to "
+        "unregister the broker"
+    )
+    finding = _report_edit(situation, member, f"lacks the role broker in {PROCESS_ROLES}", order)
     if may_have_retired_broker(member):
         return replace(finding, advice=advise_on_retired_broker(situation, member))
     return finding
@@ -190,7 +204,9 @@ def _check_voter_list(
 
     missing_ids = sorted(expected_ids - file_list.keys())
     if missing_ids:
-        yield _report_edit(situation, member, f"lacks {format_names('voter', missing_ids)} in {STATIC_VOTERS}")
+        problem = f"lacks {format_names('voter', missing_ids)} in {STATIC_VOTERS}"
+        removal = Advice.of(f"To remove a voter, plan with --gone {','.join(map(str, missing_ids))} before you stop it")
+        yield _report_edit(situation, member, problem, removal)
 
     if isinstance(running_list, Unknown):
         return

@@ -18,7 +18,7 @@ from kafkaupgrade.facts.members import Member, find_release
 from kafkaupgrade.facts.processes import identify_process
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown, require
-from kafkaupgrade.text.advice import Advice
+from kafkaupgrade.text.advice import AFTER_STOP_GATE, Advice
 from kafkaupgrade.text.wording import format_names
 
 _LISTS_FENCED_BROKERS = "4.0"
@@ -53,12 +53,26 @@ def nodes_are_running(situation: Situation) -> Iterator[Finding]:
 
 
 def _is_down(member: Member) -> bool:
-    is_alive = member.runs_as_controller or member.is_starting_broker or _is_cut_off(member)
+    is_alive = (
+        member.runs_as_controller or member.is_starting_broker or _is_cut_off(member) or _lacks_controller(member)
+    )
     return member.has_down_role and not is_alive
 
 
 def _lacks_broker(member: Member) -> bool:
-    return member.has_down_role and member.runs_as_controller
+    return member.has_down_role and member.runs_as_controller and not _only_fetches(member)
+
+
+def _only_fetches(member: Member) -> bool:
+    """Return whether fetches are the only sign of its controller. A broker with a voter's id sends the same ones."""
+    controller = member.controller
+    if controller is None or not member.has_down_role or not member.runs_as_controller:
+        return False
+    return isinstance(controller.responds, Unknown)
+
+
+def _lacks_controller(member: Member) -> bool:
+    return member.has_down_role and member.broker is not None and member.broker.running is True
 
 
 def _is_fenced(member: Member) -> bool:
@@ -84,6 +98,8 @@ def _is_lagging_observer(member: Member) -> bool:
 
 _IMPAIRMENTS: Sequence[tuple[str, str, Callable[[Member], bool]]] = (
     ("Running as a controller, but not as a broker", "node", _lacks_broker),
+    ("Running as a broker, but not as a controller", "node", _lacks_controller),
+    ("Fetching the metadata log, but not seen serving as a controller or a broker", "node", _only_fetches),
     ("Running, but still fenced", "broker", _is_fenced),
     ("Running, but cut off from the quorum, and so about to be fenced", "broker", _is_cut_off),
     ("Running, but not caught up with the leader", "voter", _is_lagging_voter),
@@ -195,4 +211,6 @@ def voters_are_registered(situation: Situation) -> Iterator[Finding]:
     node_ids = tuple(member.node_id for member in situation.judged_members if lacks_registration(situation, member))
     if node_ids:
         text = f"Running without a current registration: {format_names('controller', node_ids)}."
-        yield Finding(Severity.WARNING, text, Advice.of("if that lasts, restart each"), node_ids=node_ids)
+        yield Finding(
+            Severity.WARNING, text, Advice.of(f"if that lasts, restart each {AFTER_STOP_GATE}"), node_ids=node_ids
+        )

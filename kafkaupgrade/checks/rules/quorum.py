@@ -33,6 +33,9 @@ from kafkaupgrade.text import remedies
 from kafkaupgrade.text.advice import Advice
 from kafkaupgrade.text.wording import capitalize, format_names, format_stop
 
+SMALLEST_REDUNDANT_QUORUM = 3
+"""The lowest number of voters that keeps a majority while one voter restarts."""
+
 
 class _Election(NamedTuple):
     """A possible leader, and the voter set by which that leader counts its majority."""
@@ -266,7 +269,8 @@ def _report_shortfall(situation: Situation, voter_ids: frozenset[int], missing_i
     if lacks_gone_voter and not situation.is_dynamic:
         advice = Advice.of(
             "a gone voter of a static quorum counts until the others have restarted without it. To avoid the outage, "
-            "start a newly formatted controller with its id and address, and plan again without --gone"
+            "start a newly formatted controller with its id and address, or the voter itself, and plan again without "
+            "--gone. While it runs, --gone says in which order to remove it, and what that costs"
         )
     else:
         advice = _advise_on_missing_voters(situation, missing_ids)
@@ -321,26 +325,3 @@ def voter_lists_are_known(situation: Situation) -> Iterator[Finding]:
             voter_list = read_voter_list(properties)
             if isinstance(voter_list, Unknown):
                 yield report_unknown_setting(STATIC_VOTERS, voter_list, member, hazard_depends=hazard_depends)
-
-
-@rule(source="KIP-595")
-def static_voter_lists_agree(situation: Situation) -> Iterator[Finding]:
-    """In a static quorum, each node counts the majority by its own list."""
-    if situation.is_dynamic:
-        return
-
-    nodes_by_list: dict[frozenset[int], list[int]] = {}
-    for member in situation.voting_members:
-        if isinstance(read_voter_list(member.config.current), Unknown):
-            continue
-        voter_ids = situation.list_configured_voters(member.node_id)
-        nodes_by_list.setdefault(voter_ids, []).append(member.node_id)
-    if len(nodes_by_list) <= 1:
-        return
-
-    descriptions = []
-    for voter_ids, node_ids in nodes_by_list.items():
-        voters = format_names("id", sorted(voter_ids))
-        nodes = format_names("node", node_ids)
-        descriptions.append(f"{voters} on {nodes}")
-    yield Finding(Severity.WARNING, f"{STATIC_VOTERS} differs: {'; '.join(descriptions)}.")

@@ -1,4 +1,4 @@
-"""Rules about whether each node of a static quorum can find every possible leader.
+"""Rules about whether the nodes of a static quorum agree on its voters, and so can find every possible leader.
 
 ``kafkaupgrade`` defines the terms *situation* and *member*.
 
@@ -7,33 +7,46 @@ The docstring of a rule is output: reports quote it as the reason for the rule.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+from itertools import chain
 
 from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.kraft.controller_rules.release_changes import STATIC_VOTER_EDITS
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.checks.findings import Finding, Severity, rule, warn_of_unknown
+from kafkaupgrade.checks.rules.quorum import count_majority
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.node_settings import is_same_address, read_voter_list
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import format_names
+from kafkaupgrade.text.advice import AFTER_STOP_GATE, Advice
+from kafkaupgrade.text.wording import format_all_nodes, format_names
 
 
 def list_missing_voters(situation: Situation, member: Member) -> frozenset[int]:
-    """Return the leader's voters that stay in a static quorum, but that the running node's list is known to lack."""
+    """Return the voters that stay in a static quorum, but that the running node's list is known to lack.
+
+    That includes those that the present leader does not count, since the next one may.
+    """
     quorum = situation.facts.quorum
     if quorum.is_dynamic is not False or isinstance(quorum.voters, Unknown) or member.config.is_from_file:
         return frozenset()
     if isinstance(read_voter_list(member.config.current), Unknown):
         return frozenset()
-    staying_ids = frozenset(voter.node_id for voter in situation.voting_members).intersection(situation.voters)
+    staying_ids = frozenset(voter.node_id for voter in situation.voting_members)
     return staying_ids - situation.list_configured_voters(member.node_id)
 
 
+def has_majority(situation: Situation, candidate_id: int, absent_ids: Collection[int]) -> bool:
+    """Return whether a voter can lead by its own list, if all voters run except the absent and the gone ones."""
+    running_ids = {member.node_id for member in situation.voting_members}.difference(absent_ids)
+    listed_ids = situation.list_configured_voters(candidate_id)
+    return candidate_id in running_ids and len(listed_ids & running_ids) >= count_majority(listed_ids)
+
+
 def complete_voter_list(situation: Situation, member: Member) -> str | None:
-    """Return a non-voter's list with the voters that it lacks, or ``None`` if only the operator can correct it."""
+    """Return a node's next list with the voters that it lacks, or ``None`` if only the operator can correct it."""
     own_list = read_voter_list(member.config.next)
     if isinstance(own_list, Unknown) or member.predates(STATIC_VOTER_EDITS):
         return None
@@ -43,12 +56,16 @@ def complete_voter_list(situation: Situation, member: Member) -> str | None:
         if len(known_addresses) != 1:
             return None
         addresses[voter_id] = known_addresses.pop()
+    if member.is_voter:
+        # Until a voter drops the gone voters, they count in its elections.
+        addresses = {node_id: address for node_id, address in addresses.items() if node_id not in situation.goal.gone}
     return ",".join(f"{voter_id}@{address}" for voter_id, address in sorted(addresses.items()))
 
 
 def _list_addresses_at_voters(situation: Situation, voter_id: int) -> set[Address]:
     """Return the addresses that the voters' own lists, and the leader's description of the quorum, have for a voter."""
-    addresses = {Address(host, port) for _, host, port in situation.voters[voter_id].endpoints}
+    endpoints = situation.voters[voter_id].endpoints if voter_id in situation.voters else ()
+    addresses = {Address(host, port) for _, host, port in endpoints}
     for voter in situation.voting_members:
         voter_list = read_voter_list(voter.config.current)
         if not isinstance(voter_list, Unknown) and voter_id in voter_list:
@@ -60,6 +77,106 @@ def _describe_missing(voter_ids: frozenset[int], node_ids: Sequence[int]) -> str
     nodes = format_names("node", node_ids)
     voters = format_names("voter", sorted(voter_ids))
     return f"{STATIC_VOTERS} of {nodes} lacks {voters}. A node cannot follow a leader that it does not list."
+
+
+@rule(source="KIP-595")
+def static_voter_lists_agree(situation: Situation) -> Iterator[Finding]:
+    """In a static quorum, each node counts the majority by its own list, so a new leader changes the voters.
+
+    If the lists differ by more than one voter, two majorities may have no voter in common.
+    """
+    if situation.is_dynamic:
+        return
+    nodes_by_list = _group_voters_by_list(situation)
+    if len(nodes_by_list) <= 1:
+        return
+
+    descriptions = [
+        f"{format_names('id', sorted(voter_ids))} on {format_names('node', node_ids)}"
+        for voter_ids, node_ids in nodes_by_list.items()
+    ]
+    finding = Finding(Severity.WARNING, f"{STATIC_VOTERS} differs: {'; '.join(descriptions)}.")
+
+    # The plan drops the ids that are gone. Those do not vote, so they cannot be part of a second majority.
+    staying_ids = {member.node_id for member in situation.members.values() if member.controller is not None}
+    differing_ids = frozenset.union(*nodes_by_list) - frozenset.intersection(*nodes_by_list)
+    disputed_ids = sorted(differing_ids & staying_ids)
+    if not disputed_ids:
+        yield finding
+    elif len(disputed_ids) == 1:
+        yield _report_disputed_voter(situation, finding, disputed_ids[0])
+    else:
+        advice = Advice.of(
+            f"two majorities may have no voter in common, so decide on {format_names('voter', disputed_ids)}. Pass "
+            "--gone for each that is permanently gone. Add or remove the others in one rolling restart each, "
+            f"{AFTER_STOP_GATE}"
+        )
+        yield replace(finding, severity=Severity.HAZARD, advice=advice, needs_operator=True)
+
+
+def _group_voters_by_list(situation: Situation) -> dict[frozenset[int], list[int]]:
+    """Return the ids of the voters by the ids that they list. Those whose list is unknown are left out."""
+    nodes_by_list: dict[frozenset[int], list[int]] = {}
+    for member in situation.voting_members:
+        if not isinstance(read_voter_list(member.config.current), Unknown):
+            nodes_by_list.setdefault(situation.list_configured_voters(member.node_id), []).append(member.node_id)
+    return nodes_by_list
+
+
+def _report_disputed_voter(situation: Situation, finding: Finding, voter_id: int) -> Finding:
+    """Complete the finding on lists that differ by one voter. The plan keeps it, since only --gone removes a voter."""
+    groups = [node_ids for listed, node_ids in _group_voters_by_list(situation).items() if voter_id not in listed]
+    lacking_ids = sorted(chain.from_iterable(groups))
+    lacking = [situation.members[node_id] for node_id in lacking_ids]
+    nodes = format_all_nodes(lacking_ids)
+    removal = f"To remove that voter instead, plan with --gone {voter_id}"
+
+    obstacle = _explain_manual_completion(situation, lacking, voter_id)
+    if obstacle is not None:
+        advice = Advice.of(
+            f"the plan cannot make the lists equal, because {obstacle}. To keep voter {voter_id}, add it on {nodes}, "
+            f"and restart each {AFTER_STOP_GATE}. {removal}"
+        )
+        # A plan ends where it needs the operator, so none of its restarts would be checked.
+        has_work = bool(situation.goal.updates) or situation.goal.restart_all
+        severity = Severity.HAZARD if has_work else Severity.WARNING
+        return replace(finding, severity=severity, advice=advice, needs_operator=True)
+    if not any(_file_lacks(member, voter_id) for member in lacking):
+        # The operator has chosen by editing the files, and only the restarts remain.
+        return finding
+    advice = Advice.of(f"the plan first adds voter {voter_id} on {nodes}. {removal}")
+    return replace(finding, advice=advice, is_choice=True)
+
+
+def _file_lacks(member: Member, voter_id: int) -> bool:
+    file_list = read_voter_list(member.config.next)
+    return not isinstance(file_list, Unknown) and bool(file_list) and voter_id not in file_list
+
+
+def _explain_manual_completion(situation: Situation, lacking: Sequence[Member], voter_id: int) -> str | None:
+    """Return why the plan cannot add the voter to the lists of the ``lacking`` voters, or ``None`` if it can."""
+    if any(member.predates(STATIC_VOTER_EDITS) for member in lacking):
+        return f"a node needs Kafka {STATIC_VOTER_EDITS} or later to start with a changed list"
+    if not all(voter_id in list_missing_voters(situation, member) for member in lacking):
+        return "it cannot confirm which lists the nodes run with"
+    if any(complete_voter_list(situation, member) is None for member in lacking):
+        return "that voter has no single known address"
+    lacking_ids = {member.node_id for member in lacking}
+    if any(_file_lacks(member, voter_id) for member in situation.voting_members if member.node_id not in lacking_ids):
+        return "another node's file drops that voter"
+
+    # If the leader is replaced before the last restart, some nodes may not find its successor.
+    leader_id = situation.facts.quorum.leader_id
+    early_ids = lacking_ids - {leader_id}
+    # A running voter whose broker is down restarts before all others.
+    early_ids |= {member.node_id for member in situation.voting_members if member.has_down_role and not member.is_down}
+    if leader_id is None or not all(has_majority(situation, leader_id, {node_id}) for node_id in early_ids):
+        return "the leader would not outlast the first restarts"
+
+    has_successor = any(has_majority(situation, member.node_id, {leader_id}) for member in situation.voting_members)
+    if lacking_ids == {leader_id} and not has_successor:
+        return "no voter could replace the leader during its restart"
+    return None
 
 
 @rule(source="KIP-595; measured on 3.7.2, 3.9.1 and 4.4.0")
@@ -94,7 +211,9 @@ def successors_are_listed(situation: Situation) -> Iterator[Finding]:
         for member in situation.members.values()
         if not member.is_down and member.node_id not in situation.stopped_ids
     ]
-    successor_ids = frozenset(member.node_id for member in remaining if member.is_voter).intersection(situation.voters)
+    # A voter's id may belong to a node that now runs only as a broker.
+    candidates = [member for member in remaining if member.controller and member.controller.running is not False]
+    successor_ids = frozenset(member.node_id for member in candidates).intersection(situation.voters)
 
     ids_by_missing: dict[frozenset[int], list[int]] = {}
     for member in remaining:

@@ -2,6 +2,8 @@
 
 Each voter has its own controller.quorum.voters. That list may name voters that are permanently gone, and the voter
 can drop them only when it restarts. So the order of the restarts decides whether there is always a majority.
+
+If the lists also differ in running voters, the plan adds a single one, or ends at a decision before any restart.
 """
 
 import random
@@ -10,15 +12,17 @@ from functools import cache
 from itertools import permutations
 from typing import NamedTuple
 
+from kafkaupgrade.facts.node_settings import read_voter_list
+from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.planning.transitions import change_log
 from tests.property.upgrades.runner import REQUESTED_CLUSTERS
-from tests.unit.kafkaupgrade.clusters import build_static_cluster, plan
+from tests.unit.kafkaupgrade.clusters import VOTERS, build_static_cluster, plan
 
-CLUSTER_COUNT = 100 if REQUESTED_CLUSTERS else 50
+CLUSTER_COUNT = 200 if REQUESTED_CLUSTERS else 100
 LEADER_ID = 1
 GONE_IDS = (7, 8, 9)
-LISTING_CHANCE = 0.85
-"""The probability that a follower lists another running voter."""
+LISTING_CHANCES = (0.85, 1)
+"""The probabilities that a follower lists another running voter. Each cluster has one of them."""
 
 
 class PlannedCluster(NamedTuple):
@@ -29,6 +33,8 @@ class PlannedCluster(NamedTuple):
     announced_losses: set[int]
     order_matters: bool
     loss_is_avoidable: bool
+    needs_decision: bool
+    final_lists: dict[int, set[int]]
 
 
 def draw_voter_lists(rng):
@@ -36,10 +42,11 @@ def draw_voter_lists(rng):
     running_ids = range(1, rng.randint(3, 5) + 1)
     # The leader needs more running voters than gone ones.
     max_gone = min(len(GONE_IDS), len(running_ids) - 1)
+    listing_chance = rng.choice(LISTING_CHANCES)
     voter_lists = {}
     for node_id in running_ids:
         required_ids = running_ids if node_id == LEADER_ID else [node_id]
-        listed_running = {other for other in running_ids if other in required_ids or rng.random() < LISTING_CHANCE}
+        listed_running = {other for other in running_ids if other in required_ids or rng.random() < listing_chance}
         listed_gone = rng.sample(GONE_IDS, k=rng.randint(0, max_gone))
         voter_lists[node_id] = listed_running.union(listed_gone)
     return voter_lists
@@ -65,35 +72,41 @@ def has_majority(listed_ids, running_ids):
     return len(listed_ids & running_ids) > len(listed_ids) // 2
 
 
-def find_losses(voter_lists, restarts):
-    """Return the nodes whose stop leaves no voter a majority. A restart is a node id and the ids that it drops."""
+def simulate(voter_lists, restarts):
+    """Return the nodes whose stop leaves no voter a majority, and the lists after the restarts."""
     voter_lists = dict(voter_lists)
     losses = set()
-    for node_id, dropped_ids in restarts:
+    for restart in restarts:
+        node_id = restart.node_id
         running_ids = voter_lists.keys() - {node_id}
         if not any(has_majority(voter_lists[candidate], running_ids) for candidate in running_ids):
             losses.add(node_id)
-        voter_lists[node_id] = voter_lists[node_id].difference(dropped_ids)
-    return losses
+        if VOTERS in restart.properties:
+            voter_lists[node_id] = set(read_voter_list(restart.properties))
+        voter_lists[node_id] = voter_lists[node_id].difference(restart.drop_voters)
+    return losses, voter_lists
 
 
 def keeps_majority(voter_lists, order):
-    return not find_losses(voter_lists, restarts=[(node_id, GONE_IDS) for node_id in order])
+    losses, _ = simulate(voter_lists, [Restart(node_id, drop_voters=GONE_IDS) for node_id in order])
+    return not losses
 
 
 def plan_random_cluster(rng):
     voter_lists = draw_voter_lists(rng)
     facts = draw_facts(rng, voter_lists)
     steps = plan(facts, version="4.2", gone=facts.controllers.keys() - voter_lists.keys()).steps
-    restarts = [(restart.node_id, restart.drop_voters) for step in steps for restart in step.restarts]
+    losses, final_lists = simulate(voter_lists, [restart for step in steps for restart in step.restarts])
     all_orders = list(permutations(voter_lists))
     safe_orders = [order for order in all_orders if keeps_majority(voter_lists, order)]
     return PlannedCluster(
         voter_lists=voter_lists,
-        losses=find_losses(voter_lists, restarts),
+        losses=losses,
         announced_losses={outage.node_id for step in steps for outage in step.outages},
         order_matters=0 < len(safe_orders) < len(all_orders),
         loss_is_avoidable=len(safe_orders) > 0,
+        needs_decision=steps[0].needs_decision,
+        final_lists=final_lists,
     )
 
 
@@ -110,6 +123,19 @@ def test_plan_announces_exactly_the_stops_that_lose_the_majority(seed):
 def test_plan_keeps_the_majority_if_any_order_does(seed):
     clusters = [cluster for cluster in plan_random_clusters(seed) if cluster.loss_is_avoidable]
 
-    assert any(cluster.order_matters for cluster in clusters), "no cluster tests the order"
+    assert any(cluster.order_matters and not cluster.needs_decision for cluster in clusters), (
+        "no cluster tests the order"
+    )
     for cluster in clusters:
         assert not cluster.losses, cluster
+
+
+def test_plan_makes_the_lists_equal_or_needs_a_decision_on_running_voters(seed):
+    for cluster in plan_random_clusters(seed):
+        running_ids = set(cluster.voter_lists)
+        disputed_ids = running_ids - set.intersection(*cluster.voter_lists.values())
+        if cluster.needs_decision:
+            assert disputed_ids, cluster
+        else:
+            assert len(disputed_ids) <= 1, cluster
+            assert all(listed_ids == running_ids for listed_ids in cluster.final_lists.values()), cluster

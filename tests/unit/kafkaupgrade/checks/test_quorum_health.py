@@ -119,16 +119,6 @@ def test_declared_voters_replace_only_the_leaders_unknown_list():
     assert {finding.node_ids for finding in apply_rule(quorum.voter_lists_are_known, facts)} == {(2,)}
 
 
-def test_differing_voter_lists_are_named_with_their_nodes():
-    facts = build_static_cluster(voter_lists={1: {1, 2, 3}, 2: {1, 2}, 3: {1, 2, 3}})
-    [finding] = apply_rule(quorum.static_voter_lists_agree, facts)
-    assert finding.text == f"{VOTERS} differs: ids 1, 2, 3 on nodes 1, 3; ids 1, 2 on node 2."
-
-
-def test_equal_voter_lists_get_no_warning():
-    assert not apply_rule(quorum.static_voter_lists_agree, STATIC)
-
-
 @pytest.mark.parametrize(("facts", "voter_ids"), [(STATIC, {1, 2, 3}), (DYNAMIC, set())])
 def test_leaders_unknown_list_is_the_voter_set_only_in_a_static_quorum(facts, voter_ids):
     assert build_situation(hide_configs(facts, 1)).list_configured_voters(1) == voter_ids

@@ -56,6 +56,12 @@ def build_cluster_with_shared_id(properties):
     return build_cluster(brokers=[FOLLOWER_ID]).with_static_configs({FOLLOWER_ID: config})
 
 
+@pytest.mark.parametrize(("roles", "is_running"), [("broker", False), ("broker,controller", True)])
+def test_fetches_of_a_voter_count_only_if_the_node_has_the_controller_role(roles, is_running):
+    facts = build_cluster_with_shared_id({"process.roles": roles})
+    assert observe_follower(facts, build_activity(build_replica(FOLLOWER_ID))).running is is_running
+
+
 def test_static_configs_come_from_the_role_that_describes_them():
     as_controller = Responses({LEADER_ID: build_probe(static=None)})
     as_broker = Responses({LEADER_ID: build_probe(static={"broker.rack": "a"})})

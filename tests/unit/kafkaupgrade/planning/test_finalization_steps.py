@@ -82,7 +82,7 @@ def test_unverified_endpoint_prevents_the_conversion(values, message):
     )
     assert "kraft.version" not in list_features(assessment)
     assert assessment.exit_code == BLOCKED
-    assert message in render_text(assessment)
+    assert message in " ".join(render_text(assessment).split())
 
 
 def test_corrected_file_does_not_help_until_the_voter_has_restarted():

@@ -15,6 +15,8 @@ import pytest
 
 from kafkaproto.kraft.metadata.features import MIGRATION
 from kafkaupgrade import Unknown
+from kafkaupgrade.planning.restart_steps import plan_rolling_restart
+from kafkaupgrade.planning.simulation import Simulation
 from kafkaupgrade.planning.transitions import change_log
 from tests.unit.kafkaupgrade.clusters import (
     OutageSummary,
@@ -26,7 +28,7 @@ from tests.unit.kafkaupgrade.clusters import (
     stop,
     with_topics,
 )
-from tests.unit.kafkaupgrade.situations import convert_to_copy
+from tests.unit.kafkaupgrade.situations import build_situation, convert_to_copy
 
 ONLY_2_CAN_WIN = {1: {1, 2, 3, 9}, 2: {1, 2, 3}, 3: {1, 2, 3, 9}}
 """While a voter restarts, two votes remain. They elect voter 2, but a voter that also lists 9 needs three."""
@@ -67,9 +69,10 @@ def test_voter_that_lists_fewer_gone_ids_can_be_the_only_one_to_win():
 def test_leader_restarts_first_if_only_that_keeps_the_majority():
     """Only voter 3 can be elected with two votes, and it needs that of voter 1."""
     lists = {1: {1, 2, 3, 8}, 2: {1, 2, 3, 7}, 3: {1, 3}}
-    assessment = plan(build_static_cluster(lists, leader_id=2), version="4.2", gone={7, 8})
-    assert list_restart_order(assessment) == [2, 1, 3]
-    assert list_outages(assessment) == set()
+    situation = build_situation(build_static_cluster(lists, leader_id=2), "4.2", gone={7, 8})
+    step = Simulation(situation).restart(plan_rolling_restart(situation, edits={}))
+    assert [restart.node_id for restart in step.restarts] == [2, 1, 3]
+    assert not step.outages
 
 
 def test_leader_restarts_last_if_every_order_keeps_the_majority():

@@ -1,0 +1,111 @@
+"""Tests that ``--gone`` states what the stop of a running node costs before it advises that stop.
+
+Node 1 leads. ``lists`` maps each running voter to the ids in its controller.quorum.voters.
+"""
+
+from dataclasses import replace
+
+import pytest
+
+from kafkaupgrade import GoalError
+from tests.unit.kafkaupgrade.clusters import (
+    Topic,
+    build_cluster,
+    build_static_cluster,
+    change_controller,
+    list_outages,
+    plan,
+    stop,
+    with_topics,
+)
+from tests.unit.kafkaupgrade.situations import UNREADABLE
+
+FOUR = (1, 2, 3, 4)
+STATIC_FOUR = build_cluster(voters=FOUR, brokers=FOUR, dynamic=False)
+STOP = "and retry after 10 s"
+NO_LEADER = "no leader"
+ORDER = "first restart nodes 2, 3 without id 4 in controller.quorum.voters"
+
+
+def read_error(facts, *gone_ids):
+    with pytest.raises(GoalError) as raised:
+        plan(facts, version=None, gone=set(gone_ids))
+    return str(raised.value)
+
+
+def test_fourth_static_voter_gets_the_cost_and_an_order_before_the_stop():
+    error = read_error(STATIC_FOUR, 4)
+    assert (
+        error.index(NO_LEADER) < error.index(ORDER) < error.index("Node 1 must lead") < error.index("Then stop node 4")
+    )
+    assert "\n" not in error
+
+
+def test_order_leads_to_a_plan_without_an_outage():
+    facts = build_static_cluster({1: set(FOUR), 2: {1, 2, 3}, 3: {1, 2, 3}, 4: set(FOUR)})
+    assert read_error(facts, 4).endswith(f"The stop itself causes no outage. To go on, stop node 4 {STOP}")
+    assessment = plan(stop(facts, 4), version=None, gone={4})
+    assert [restart.node_id for step in assessment.steps for restart in step.restarts] == [1]
+    assert all(step.is_safe for step in assessment.steps)
+
+
+@pytest.mark.parametrize("dynamic", [False, True])
+@pytest.mark.parametrize("leaving_count", [1, 2])
+@pytest.mark.parametrize("voter_count", [3, 4, 5, 6, 7])
+def test_error_predicts_whether_the_later_plan_loses_the_leader(voter_count, leaving_count, dynamic):
+    voter_ids = range(1, voter_count + 1)
+    leaving_ids = voter_ids[-leaving_count:]
+    facts = build_cluster(voters=voter_ids, dynamic=dynamic)
+    later_plan = plan(stop(facts, *leaving_ids), version=None, gone=set(leaving_ids), restart_all=True)
+    error = read_error(facts, *leaving_ids)
+    assert (NO_LEADER in error or "loses its majority" in error) == bool(list_outages(later_plan))
+
+
+def test_leader_is_told_to_hand_over_first():
+    error = read_error(STATIC_FOUR, 1)
+    assert "first restart node 1 unchanged" in error
+    assert "without id" not in error
+
+
+def test_voter_that_has_just_stopped_must_run_for_the_order():
+    facts = change_controller(stop(STATIC_FOUR, 4), 4, last_fetch_age_ms=5_000)
+    assert f"start the stopped voter again, and {ORDER}" in read_error(facts, 4)
+
+
+def test_order_is_not_given_before_3_8():
+    error = read_error(build_cluster("3.7", voters=FOUR, dynamic=False), 4)
+    assert NO_LEADER in error
+    assert "before Kafka 3.8 does not start" in error
+    assert "without id" not in error
+
+
+@pytest.mark.parametrize("dynamic", [False, True])
+def test_two_remaining_voters_get_the_cost_and_no_order(dynamic):
+    error = read_error(build_cluster(dynamic=dynamic), 3)
+    assert error.index("With 2 voters left") < error.index(STOP)
+    assert "without id" not in error
+
+
+def test_two_static_voters_are_told_to_leave_separately():
+    assert "one voter at a time" in read_error(build_cluster(voters=(*FOUR, 5), dynamic=False), 4, 5)
+
+
+@pytest.mark.parametrize("facts", [stop(build_cluster(), 3), build_cluster(voters=(1, 2))])
+def test_stop_that_loses_the_majority_is_not_advised(facts):
+    error = read_error(facts, 2)
+    assert "Keep node 2 running" in error
+    assert STOP not in error
+
+
+@pytest.mark.parametrize("node_id", [3, 7])
+def test_partitions_that_depend_on_the_node_are_named(node_id):
+    facts = with_topics(build_cluster(brokers=(3, 7)), audit=Topic(replicas=(node_id,), min_isr=1))
+    error = read_error(facts, node_id)
+    assert f"Offline while node {node_id} is stopped: partitions of topic audit." in error
+    assert error.index("first reassign") < error.index(STOP)
+
+
+def test_unknown_cost_is_not_called_harmless():
+    error = read_error(replace(STATIC_FOUR, partitions=UNREADABLE), 4)
+    assert f"could not be checked: {UNREADABLE.reason}" in error
+    assert "no outage" not in error
