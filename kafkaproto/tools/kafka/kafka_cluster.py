@@ -64,7 +64,8 @@ _ADVICE_BY_ERROR_NAME = {
     "UNSUPPORTED_VERSION": f"it needs metadata.version 3.7-IV0, and stock 4.4 needs 4.4-IV2; {_REREGISTER_ADVICE}",
     "NOT_CONTROLLER": "try again when the quorum has elected a leader",
     "INVALID_REQUEST": (
-        "stop that controller and make sure that it is neither active nor a voter of the quorum, then try again"
+        "make sure that it is neither active nor a voter of the quorum, and stopped, then try again. Stopping a voter "
+        "can cost the majority, so first run kafka-upgrade plan with --gone and that id"
     ),
     "CONTROLLER_ID_NOT_REGISTERED": (
         'nothing counts under this id; "kafka-cluster list-endpoints" at the controllers shows which ids there are'

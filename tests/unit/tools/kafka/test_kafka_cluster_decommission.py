@@ -126,6 +126,7 @@ def test_advice_is_added_if_the_server_gives_none(controller, capsys, one_retry,
     line = read_error_line(capsys)
     assert printed_reason in line
     assert "make sure that it is neither active nor a voter" in line
+    assert "Stopping a voter can cost the majority" in line
 
 
 def test_decommissioning_fails_without_an_active_controller(
