@@ -51,7 +51,7 @@ def advise_on_departure(situation: Situation, node_ids: Collection[int], action:
         nodes = format_all_nodes(sorted(node_ids))
         return " ".join([*costs, f"Keep {nodes} running until the quorum has enough other voters that are caught up"])
 
-    if situation.goal.gone.issuperset(node_ids) and any(finding.outage is not None for finding in findings):
+    if stop.stopped_ids <= situation.goal.gone and any(finding.outage is not None for finding in findings):
         # A stopped broker's only copy of a partition can no longer be moved.
         costs.append("To avoid that, first reassign those replicas.")
 

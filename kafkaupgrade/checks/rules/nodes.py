@@ -46,6 +46,13 @@ def nodes_are_running(situation: Situation) -> Iterator[Finding]:
             advice = Advice.of("start each")
         yield Finding(Severity.WARNING, f"Down: {format_names('node', down_ids)}.", advice, node_ids=down_ids)
 
+    ids_by_label: dict[str, list[int]] = {}
+    for member in situation.judged_members:
+        if role_label := _label_missing_role(situation, member):
+            ids_by_label.setdefault(role_label, []).append(member.node_id)
+    for role_label, role_ids in ids_by_label.items():
+        yield Finding(Severity.WARNING, f"{role_label}: {format_names('node', role_ids)}.", node_ids=tuple(role_ids))
+
     for label, noun, applies in _IMPAIRMENTS:
         node_ids = tuple(member.node_id for member in situation.judged_members if applies(member))
         if node_ids:
@@ -59,16 +66,16 @@ def _is_down(member: Member) -> bool:
     return member.has_down_role and not is_alive
 
 
-def _lacks_broker(member: Member) -> bool:
-    return member.has_down_role and member.runs_as_controller and not _only_fetches(member)
-
-
-def _only_fetches(member: Member) -> bool:
-    """Return whether fetches are the only sign of its controller. A broker with a voter's id sends the same ones."""
-    controller = member.controller
-    if controller is None or not member.has_down_role or not member.runs_as_controller:
-        return False
-    return isinstance(controller.responds, Unknown)
+def _label_missing_role(situation: Situation, member: Member) -> str | None:
+    """Describe a combined node of which only one role may be running, or return ``None`` for any other node."""
+    if _lacks_controller(member):
+        return "Running as a broker, but not as a controller"
+    if member.controller is None or not member.has_down_role or not member.runs_as_controller:
+        return None
+    if member.controller.responds is True or member.node_id == situation.facts.quorum.leader_id:
+        return "Running as a controller, but not as a broker"
+    # A broker that has a voter's id sends the same fetches as that voter.
+    return "Fetching the metadata log, but not seen serving as a controller or a broker"
 
 
 def _lacks_controller(member: Member) -> bool:
@@ -97,15 +104,12 @@ def _is_lagging_observer(member: Member) -> bool:
 
 
 _IMPAIRMENTS: Sequence[tuple[str, str, Callable[[Member], bool]]] = (
-    ("Running as a controller, but not as a broker", "node", _lacks_broker),
-    ("Running as a broker, but not as a controller", "node", _lacks_controller),
-    ("Fetching the metadata log, but not seen serving as a controller or a broker", "node", _only_fetches),
     ("Running, but still fenced", "broker", _is_fenced),
     ("Running, but cut off from the quorum, and so about to be fenced", "broker", _is_cut_off),
     ("Running, but not caught up with the leader", "voter", _is_lagging_voter),
     ("Running, but behind on the metadata log", "node", _is_lagging_observer),
 )
-"""The label, the noun and the test of each state between down and healthy."""
+"""The label, the noun and the test of each further state between down and healthy."""
 
 
 @rule(source="The inspect stage")

@@ -24,6 +24,7 @@ from tests.unit.kafkaupgrade.clusters import (
     VOTERS,
     build_cluster,
     build_controller,
+    change_controller,
     configure,
     edit_file,
     format_voter_list,
@@ -125,7 +126,7 @@ def test_registration_of_a_removed_broker_role_is_only_a_warning_without_an_upgr
 
 @pytest.mark.parametrize("roles", ["controller", "broker,controller"])
 def test_running_controller_with_a_fenced_broker_is_not_suggested_as_gone(roles):
-    facts = build_cluster_with_fenced_broker(roles=roles)
+    facts = change_controller(build_cluster_with_fenced_broker(roles=roles), 2, responds=True)
     report = render_text(plan(facts, version="4.2"))
     assert "Running as a controller, but not as a broker: node 2." in report
     assert "--gone" not in report

@@ -21,6 +21,7 @@ from tests.unit.kafkaupgrade.situations import (
     UNREADABLE,
     apply_rule,
     change_broker,
+    change_quorum,
     convert_to_copy,
     hide_configs,
     take_configs_from_file,
@@ -130,6 +131,8 @@ def test_decision_on_a_dropped_broker_role_gives_the_order():
             change_controller(FENCED, 3, responds=UNREADABLE),
             "Fetching the metadata log, but not seen serving as a controller or a broker",
         ),
+        (FENCED, "Fetching the metadata log, but not seen serving as a controller or a broker"),
+        (change_quorum(FENCED, leader_id=3), "Running as a controller, but not as a broker"),
     ],
 )
 def test_health_names_only_a_role_that_it_has_seen(facts, text):
