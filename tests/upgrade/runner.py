@@ -36,6 +36,7 @@ from .service_cases import SERVICE_CHECKS
 from .stability_cases import STABILITY_CHECKS
 from .start_cases import START_CHECKS
 from .tickets import TICKET_CHECKS
+from .voter_cases import VOTER_CHECKS
 
 
 def list_checks(seed, random_count):
@@ -60,6 +61,7 @@ def list_checks(seed, random_count):
         | PEER_CHECKS
         | EFFECTIVE_CHECKS
         | PLACEMENT_CHECKS
+        | VOTER_CHECKS
         | random_cases
         | CASES
         | HAZARD_CHECKS
