@@ -164,7 +164,11 @@ def _explain_manual_completion(situation: Situation, lacking: Sequence[Member], 
     lacking_ids = {member.node_id for member in lacking}
     if any(_file_lacks(member, voter_id) for member in situation.voting_members if member.node_id not in lacking_ids):
         return "another node's file drops that voter"
+    return _explain_unsafe_restarts(situation, lacking_ids, voter_id)
 
+
+def _explain_unsafe_restarts(situation: Situation, lacking_ids: set[int], voter_id: int) -> str | None:
+    """Return why the restarts that add the voter endanger the quorum, or ``None`` if they do not."""
     # If the leader is replaced before the last restart, some nodes may not find its successor.
     leader_id = situation.facts.quorum.leader_id
     early_ids = lacking_ids - {leader_id}
@@ -176,7 +180,20 @@ def _explain_manual_completion(situation: Situation, lacking: Sequence[Member], 
     has_successor = any(has_majority(situation, member.node_id, {leader_id}) for member in situation.voting_members)
     if lacking_ids == {leader_id} and not has_successor:
         return "no voter could replace the leader during its restart"
+
+    staying_ids = {member.node_id for member in situation.voting_members}
+    needs_its_vote = leader_id in lacking_ids and len(staying_ids - {leader_id, voter_id}) < count_majority(staying_ids)
+    if needs_its_vote and _hides_own_list(situation, situation.members[voter_id]):
+        return "the leader's restart depends on that voter, and ok-to-stop cannot confirm that it votes"
     return None
+
+
+def _hides_own_list(situation: Situation, member: Member) -> bool:
+    """Return whether a voter that the leader does not count will not describe its list, even once it runs."""
+    if member.is_down:
+        # Without the metadata log, only the leader's voters are asked for their configs.
+        return isinstance(situation.facts.log, Unknown)
+    return member.config.is_from_file or isinstance(read_voter_list(member.config.current), Unknown)
 
 
 @rule(source="KIP-595; measured on 3.7.2, 3.9.1 and 4.4.0")

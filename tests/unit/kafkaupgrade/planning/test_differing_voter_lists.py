@@ -19,7 +19,7 @@ from tests.unit.kafkaupgrade.clusters import (
     plan,
     summarize,
 )
-from tests.unit.kafkaupgrade.situations import apply_rule, take_configs_from_file
+from tests.unit.kafkaupgrade.situations import apply_rule, hide_configs, take_configs_from_file
 
 SHORT = (1, 2, 3)
 LONG = (1, 2, 3, 9)
@@ -95,6 +95,7 @@ def test_difference_of_two_voters_always_needs_a_decision(lists, version):
         (take_configs_from_file(build_static_cluster(ONE_MORE), 3), "cannot confirm"),
         (configure(build_static_cluster(ONE_MORE), 2, {VOTERS: f"{format_voter_list(SHORT)},9@x:1"}), "address"),
         (edit_file(build_static_cluster(ONE_MORE), 2, {VOTERS: format_voter_list(SHORT)}), "file drops"),
+        (hide_configs(build_static_cluster(ONE_MORE), 9), "cannot confirm that it votes"),
     ],
 )
 def test_list_that_the_plan_cannot_complete_needs_a_decision(facts, reason):
