@@ -6,6 +6,7 @@ from kafkaupgrade.rollout.state.accounts import list_doubts
 from kafkaupgrade.rollout.state.records import State
 from kafkaupgrade.rollout.verification.coverage import Limit, find_limit
 from kafkaupgrade.rollout.verification.leadership import WITHHELD
+from kafkaupgrade.rollout.verification.successor_check import list_brokers_with_losses
 from kafkaupgrade.text.acl_caution import add_acl_caution
 from kafkaupgrade.text.document import Item
 from kafkaupgrade.text.wording import capitalize, format_all_nodes
@@ -47,4 +48,6 @@ def _classify_gaps(state: State) -> dict[str, Limit | None]:
     for node_id, gaps in list_doubts(state).items():
         for gap in gaps:
             ids_by_gap.setdefault(gap, []).append(node_id)
+    if node_ids := list_brokers_with_losses(state):
+        ids_by_gap["the oldest records: a run has found a loss, and none has seen its repair"] = node_ids
     return {f"On {format_all_nodes(node_ids)}, {gap}.": find_limit(gap) for gap, node_ids in ids_by_gap.items()}

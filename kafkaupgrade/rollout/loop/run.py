@@ -44,6 +44,7 @@ from kafkaupgrade.rollout.verification.gates import (
 )
 from kafkaupgrade.rollout.verification.node_requests import build_last_request
 from kafkaupgrade.rollout.verification.node_states import inspect_if_reachable
+from kafkaupgrade.rollout.verification.successor_check import check_known_losses
 from kafkaupgrade.rollout.verification.voter_check import warn_of_voter_authentication
 
 
@@ -240,6 +241,9 @@ class Run:
     async def _take_first_action(self, observation: Observation) -> Event | None:
         """Take one action, or return the last event."""
         context = self._context
+        # A stop has that check of its own, and a node that is down must be started in any case.
+        if not observation.actions or observation.actions[0].restart is None:
+            await check_known_losses(context, observation.plan.situation.facts)
         if not observation.actions:
             context.progress.end_rounds()
             return await self._complete(observation)

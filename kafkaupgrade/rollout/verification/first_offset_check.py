@@ -18,7 +18,9 @@ from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.verification.check import Check, RestartedNode, StoppingNode
 from kafkaupgrade.rollout.verification.first_offset_records import (
+    ACCEPTED_LOSS,
     FIRST_OFFSETS,
+    NOT_RECORDED,
     FirstOffsetRecord,
     Starts,
     advance_start,
@@ -55,7 +57,7 @@ class FirstOffsetCheck(Check[FirstOffsetRecord]):
     def __init__(self, node: RestartedNode) -> None:
         super().__init__(node)
         # No run records a broker that someone else restarts, so only the replicas that it leads are a gap.
-        gap = None if node.pending is None else "they were not recorded before the restart"
+        gap = None if node.pending is None else NOT_RECORDED
         self._record = self.before or FirstOffsetRecord(topics=[], gap=gap, follower_gaps=[])
         self._states: list[PartitionState] = []
         self._earlier: Starts = {}
@@ -202,7 +204,7 @@ class FirstOffsetCheck(Check[FirstOffsetRecord]):
         reasons = [reason for reason in (self._record["gap"], self._metadata_error) if reason is not None]
         reasons += [unknown.reason for unknown in comparison.unread.values()]
         if comparison.losses:
-            reasons.append("a loss was accepted, and spreads to the other replicas once this broker leads")
+            reasons.append(ACCEPTED_LOSS)
         for reason in reasons:
             coverage.add_gap(self.name, reason, is_lasting=True)
         for reason, partitions in _group_by_reason(comparison.doubts).items():

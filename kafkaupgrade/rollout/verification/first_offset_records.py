@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TypedDict
 
 from kafkaproto.uuids import uuid_to_text
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey, PartitionState
-from kafkaupgrade.rollout.cluster.replica_logs import ReplicaLogs, find_cutoff
+from kafkaupgrade.rollout.cluster.replica_logs import RecordPosition, ReplicaLogs, find_cutoff
 from kafkaupgrade.rollout.verification.first_offsets import EarlierStart, Trim
 
 FIRST_OFFSETS = "first offsets"
+NOT_RECORDED = "they were not recorded before the restart"
+ACCEPTED_LOSS = "a loss was accepted, and spreads to the other replicas once this broker leads"
 _SAMPLE_LIFETIME_S = 3600
 """A record from before a restart shows a loss only until it expires, so it must outlast the restart."""
 
@@ -48,13 +51,32 @@ def encode_starts(starts: Mapping[PartitionKey, EarlierStart], states: Iterable[
 
 def decode_starts(topics: Iterable[TopicStarts], states: Iterable[PartitionState]) -> Starts:
     """Return the starts of these partitions, except for a topic that was created again."""
-    recorded = {
+    recorded = _index_starts(topics)
+    found = {state.key: recorded.get((state.topic, uuid_to_text(state.topic_id), state.partition)) for state in states}
+    return {key: start for key, start in found.items() if start is not None}
+
+
+def replace_starts(
+    topics: Iterable[TopicStarts], *, removed: Iterable[TopicStarts], added: Iterable[TopicStarts]
+) -> list[TopicStarts]:
+    """Return the stored form with only these partitions changed."""
+    removed_keys = _index_starts(removed).keys()
+    kept = {key: start for key, start in _index_starts(topics).items() if key not in removed_keys}
+    starts_by_topic: dict[tuple[str, str], list[EarlierStart]] = {}
+    for (name, topic_id, _), start in (kept | _index_starts(added)).items():
+        starts_by_topic.setdefault((name, topic_id), []).append(start)
+    return [
+        TopicStarts(name=name, topic_id=topic_id, partitions=starts)
+        for (name, topic_id), starts in starts_by_topic.items()
+    ]
+
+
+def _index_starts(topics: Iterable[TopicStarts]) -> dict[tuple[str, str, int], EarlierStart]:
+    return {
         (topic["name"], topic["topic_id"], start["partition"]): start
         for topic in topics
         for start in topic["partitions"]
     }
-    found = {state.key: recorded.get((state.topic, uuid_to_text(state.topic_id), state.partition)) for state in states}
-    return {key: start for key, start in found.items() if start is not None}
 
 
 def _describe_start(state: PartitionState, offset: int, broker_epoch: int | None) -> EarlierStart:
@@ -91,14 +113,20 @@ async def read_starts(
 def advance_start(before: EarlierStart, state: PartitionState, offset: int, broker_epoch: int | None) -> EarlierStart:
     """Return the start of a replica that this process has whole. One that is copied again begins lower for a moment."""
     start = _describe_start(state, max(offset, before["offset"]), broker_epoch)
-    if "sample" in before and (offset <= before["offset"] or offset <= before["sample"]["offset"]):
-        start["sample"] = before["sample"]
+    if "sample" in before and "lost_until" not in before:
+        is_sample_kept = offset <= max(before["offset"], before["sample"]["offset"])
+        if is_sample_kept:
+            start["sample"] = before["sample"]
     return start
 
 
 def mark_loss(loss: Trim) -> EarlierStart:
     """Return the start by which a later run finds this loss, even after the other replicas have adopted it."""
+    if loss.before is not None and "lost_until" in loss.before:
+        return loss.before
     start = _describe_start(loss.state, loss.earlier_offset, broker_epoch=None)
+    # The loss counts until its newest record would have expired, which may be from just now.
+    start["sample"] = RecordPosition(offset=loss.earlier_offset, timestamp=int(time.time() * 1000))
     start["lost_until"] = loss.first_offset
     if loss.before is not None:
         # The election has happened, so the epoch from before it must stay.

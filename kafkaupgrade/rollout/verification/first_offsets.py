@@ -163,7 +163,9 @@ class FirstOffsets:
             if not isinstance(leader_offset, int) and key not in self._cleared:
                 self._result.doubts[key] = UNRECORDED if leader_offset is None else leader_offset
             return
-        if offset <= before["offset"]:
+        is_copied_again = offset < before.get("lost_until", 0)
+        has_led_throughout = state.leader == self._node_id and state.leader_epoch == before["leader_epoch"]
+        if offset <= before["offset"] or is_copied_again or has_led_throughout:
             return
 
         trim = Trim(state, before["offset"], offset, before)
@@ -174,9 +176,6 @@ class FirstOffsets:
             return
         elif isinstance(leader_offset, Unknown):
             self._result.doubts[key] = leader_offset
-        elif "lost_until" in before and offset >= before["lost_until"]:
-            # A proven loss does not expire with its oldest record.
-            self._result.losses[key] = trim
         else:
             self._suspects.append(trim)
 
@@ -233,7 +232,9 @@ class FirstOffsets:
         A broker always leads its only copies, so each restart of it would stop. Kafka seldom elects it for any other
         partition before the run has looked, and the rest of that topic then shows whether a client deletes records.
         """
-        if not trim.is_adopted or not (isinstance(retention, Retention) and retention.permits_deletion):
+        if trim.before is None or "lost_until" in trim.before:
+            return False
+        if not (isinstance(retention, Retention) and retention.permits_deletion):
             return False
         state = trim.state
         return state.leader != self._node_id or len(state.replicas) == 1 or state.topic in purged_topics

@@ -17,6 +17,7 @@ from kafkaproto.messages import (
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaupgrade import Goal
+from kafkaupgrade.rollout.verification.first_offset_records import replace_starts
 from tests.property.upgrades.specs import TopicSpec
 from tests.unit.kafkaupgrade.rollout.serving_cluster import (
     FIRST,
@@ -187,7 +188,7 @@ async def test_broker_is_not_stopped_while_that_could_elect_a_follower_with_a_lo
         assert (ending.node_id, ending.fields["accept"], cluster.restarted_ids) == (3, ["data-loss=3"], [])
         ending = await cluster.apply(accept=["data-loss=3"], **ONE_NODE)
 
-    assert find_gap(ending, "a loss of node 3 was accepted")
+    assert find_gap(ending, "On node 3, first offsets: a loss was accepted")
 
 
 @virtually
@@ -436,15 +437,17 @@ async def test_repeated_restart_compares_the_followers_again(tmp_path):
         assert ((await cluster.apply()).fields["accept"], cluster.restarted_ids) == (["data-loss=3"], [])
 
 
+@pytest.mark.parametrize("access", [{}, HIDDEN_LOG])
 @virtually
-async def test_repeated_restart_is_compared_with_the_offsets_just_before_it(tmp_path):
-    async with serve_logs(tmp_path, LED) as (cluster, logs):
+async def test_repeated_restart_is_compared_with_the_offsets_just_before_it(tmp_path, access):
+    async with serve_logs(tmp_path, LED, **access) as (cluster, logs):
+        options = {"accept": ["incomplete"], "command_waits": True, **ONE_NODE}
         fail_once(cluster, after_restart=False)
-        await cluster.apply()
+        await cluster.apply(**options)
         logs.delete_records(100)
         elect_during_command(cluster)
 
-        assert ((await cluster.apply(**ONE_NODE)).kind, is_verified(cluster)) == ("paused", True)
+        assert ((await cluster.apply(**options)).kind, is_verified(cluster)) == ("paused", True)
 
 
 @pytest.mark.parametrize("configs", [{}, COMPACTED])
@@ -532,3 +535,46 @@ async def test_doubt_that_arises_during_the_watch_takes_back_the_pass(tmp_path):
         ending = await cluster.apply(max_nodes=1)
 
     assert (bool(find_gap(ending, "the oldest records of partition orders-0")), is_verified(cluster)) == (True, False)
+
+
+@pytest.mark.parametrize(
+    ("configs", "offset"), [({}, 100), ({"retention.ms": "-1"}, 100), ({"retention.bytes": "1"}, 340)]
+)
+@virtually
+async def test_repaired_broker_that_leads_may_trim_its_log(tmp_path, configs, offset):
+    async with serve_logs(tmp_path, LED, configs=configs) as (cluster, logs):
+        logs.size = 0
+        trim_at_start(cluster, logs)
+        check_stopped_at_first(cluster, await cluster.apply(), LOSS)
+        logs.trim(FIRST, 0)
+        logs.size = 1000
+        await elect(cluster, FIRST)
+        logs.delete_records(offset)
+
+        assert ((await cluster.apply(**ONE_NODE)).kind, is_verified(cluster)) == ("paused", True)
+
+
+@virtually
+async def test_loss_of_a_follower_stops_the_hold_although_no_node_is_left_to_stop(tmp_path):
+    async with serve_logs(tmp_path, TopicSpec("orders", ((1, 3, FIRST),))) as (cluster, logs):
+        upgrade = {"goal": Goal(release_version="4.4"), **QUICK}
+        await cluster.apply(max_nodes=2, **upgrade)
+        logs.trim(3, LOST)
+        ending = await cluster.apply(**upgrade)
+        assert find_gap(ending, "On node 3, the oldest records: a run has found a loss")
+        await cluster.simulated.stop(1)
+        cluster.simulated.install(1, "4.4", drop_voters=(), properties={})
+        await cluster.start(1)
+        await elect(cluster, 3)
+
+        assert (await cluster.apply(**upgrade)).fields["accept"] == ["data-loss=3"]
+        ending = await cluster.apply(accept=["data-loss=3"], **upgrade)
+
+    assert (ending.kind, bool(find_gap(ending, "On node 3, first offsets: a loss was accepted"))) == ("held", True)
+
+
+def test_nodes_of_a_batch_keep_each_others_losses():
+    def build_topics(*indexes):
+        return [{"name": "orders", "topic_id": "a", "partitions": [{"partition": index} for index in indexes]}]
+
+    assert replace_starts(build_topics(0, 1), removed=build_topics(0), added=build_topics(7)) == build_topics(1, 7)
