@@ -15,9 +15,10 @@ from kafkaproto.kraft.controller_rules.release_changes import STATIC_VOTER_EDITS
 from kafkaupgrade.checks.findings import Finding, OutageKind, Severity
 from kafkaupgrade.checks.rules.partitions import partitions_are_available, topics_are_visible
 from kafkaupgrade.checks.rules.quorum import SMALLEST_REDUNDANT_QUORUM, is_voting, majority_is_caught_up
-from kafkaupgrade.checks.rules.voter_lists import has_majority, successors_are_listed
+from kafkaupgrade.checks.rules.voter_lists import has_majority, list_missing_voters, successors_are_listed
 from kafkaupgrade.facts.goal import Goal
 from kafkaupgrade.facts.members import Member
+from kafkaupgrade.facts.node_settings import has_controller_role
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.text.advice import AFTER_STOP_GATE
@@ -55,12 +56,19 @@ def advise_on_departure(situation: Situation, node_ids: Collection[int], action:
         # A stopped broker's only copy of a partition can no longer be moved.
         costs.append("To avoid that, first reassign those replicas.")
 
-    is_leader = situation.facts.quorum.leader_id in node_ids
-    sentences = costs or [
-        "The stop itself costs only an election." if is_leader else "The stop itself causes no outage."
-    ]
-    leaving_ids = situation.voter_ids & {*node_ids, *situation.goal.gone}
-    later = _NO_COST if leaving_ids.isdisjoint(node_ids) else _predict_later_restarts(situation, leaving_ids)
+    if stop.stopped_ids <= situation.goal.gone:
+        costs += _describe_broker_shortage(situation)
+
+    retiring_ids = {member.node_id for member in situation.voting_members if _drops_controller_role(member)}
+    leaving_ids = situation.voter_ids & {*node_ids, *situation.goal.gone, *retiring_ids}
+    later = _NO_COST
+    if not leaving_ids.isdisjoint(node_ids):
+        costs += _list_unsettled_voters(situation, leaving_ids)
+        later = _predict_later_restarts(situation, leaving_ids)
+    sentences = costs
+    if not costs and not later.sentences:
+        is_leader = situation.facts.quorum.leader_id in node_ids
+        sentences = ["The stop itself costs only an election." if is_leader else "The stop itself causes no outage."]
     if later.has_order:
         ending = f"Then {action}"
     elif costs or later.sentences:
@@ -68,6 +76,41 @@ def advise_on_departure(situation: Situation, node_ids: Collection[int], action:
     else:
         ending = f"To go on, {action}"
     return " ".join([*sentences, *later.sentences, ending])
+
+
+def _drops_controller_role(member: Member) -> bool:
+    return has_controller_role(member.config.next) is False
+
+
+def _describe_broker_shortage(situation: Situation) -> list[str]:
+    """Say so if the replicas of the brokers that are gone will have no other place."""
+    partitions = situation.facts.partitions
+    if isinstance(partitions, Unknown):
+        return []
+    remaining_count = len(situation.facts.brokers.keys() - situation.goal.gone)
+    leaving_layouts = partitions.find_layouts_on(situation.goal.gone)
+    topics = partitions.list_topics(layout for layout in leaving_layouts if layout.size > remaining_count)
+    if not topics:
+        return []
+    brokers = format_count(remaining_count, "broker")
+    return [
+        f"With {brokers} left, partitions of {format_names('topic', topics)} lose a replica, so first add a broker."
+    ]
+
+
+def _list_unsettled_voters(situation: Situation, leaving_ids: frozenset[int]) -> list[str]:
+    """Name what must be repaired first, since the prediction assumes that all other voters run with equal lists."""
+    remaining = [member for member in situation.voting_members if member.node_id not in leaving_ids]
+    sentences = []
+    if absent_ids := [member.node_id for member in remaining if is_voting(member.controller) is False]:
+        voters = format_names("voter", absent_ids)
+        sentences.append(f"Without the vote of {voters}, a later restart may cost the leader, so first repair that.")
+    if any(list_missing_voters(situation, member) - leaving_ids for member in remaining):
+        sentences.append(
+            f"{STATIC_VOTERS} also differs in another voter, so a later restart may cost the leader. "
+            "First make the lists equal, by a plan without --gone."
+        )
+    return sentences
 
 
 def _list_stop_costs(stop: Situation, findings: Sequence[Finding]) -> list[str]:
@@ -87,17 +130,19 @@ def _predict_later_restarts(situation: Situation, leaving_ids: frozenset[int]) -
         return _LaterCost(["The voters are not fully known, so the quorum may have no leader during later restarts."])
 
     remaining = [member for member in situation.voting_members if member.node_id not in leaving_ids]
-    has_old_voter = not quorum.is_dynamic and any(member.predates(STATIC_VOTER_EDITS) for member in remaining)
+    # Brokers have the list too.
+    staying = [member for member in situation.members.values() if member.node_id not in leaving_ids]
+    has_old_node = not quorum.is_dynamic and any(member.predates(STATIC_VOTER_EDITS) for member in staying)
     sentences = []
     if len(remaining) < SMALLEST_REDUNDANT_QUORUM:
         voters = format_count(len(remaining), "voter")
         sentences.append(f"With {voters} left, the quorum has no leader during each later restart of a voter.")
     elif not quorum.is_dynamic and _first_restart_loses_majority(situation, remaining, leaving_ids):
-        if not has_old_voter:
+        if not has_old_node:
             return _find_safe_order(situation, remaining, leaving_ids)
         sentences.append(_STILL_COUNTS)
-    if has_old_voter:
-        sentences.append(f"A voter before Kafka {STATIC_VOTER_EDITS} does not start with a shorter {STATIC_VOTERS}.")
+    if has_old_node:
+        sentences.append(f"A node before Kafka {STATIC_VOTER_EDITS} does not start with a shorter {STATIC_VOTERS}.")
     return _LaterCost(sentences)
 
 
@@ -127,13 +172,13 @@ def _find_safe_order(situation: Situation, remaining: Sequence[Member], leaving_
         return _LaterCost([_STILL_COUNTS, "A plan of the running cluster gives an order that avoids this."])
     if leader_id in leaving_ids:
         # A node sends its registration and its heartbeats only to an address in its own list.
-        handover = f"first restart node {leader_id} unchanged {AFTER_STOP_GATE}, and plan again under the next leader"
-        return _LaterCost([_STILL_COUNTS, f"To avoid that, {handover}."])
+        handover = f"first restart node {leader_id} with its controller role {AFTER_STOP_GATE}"
+        return _LaterCost([_STILL_COUNTS, f"To avoid that, {handover}, and plan again under the next leader."])
 
     followers = format_all_nodes([member.node_id for member in remaining if member.node_id != leader_id])
     dropped = format_names("id", sorted(leaving_ids))
     order = f"first restart {followers} without {dropped} in {STATIC_VOTERS}, one at a time and each after ok-to-stop"
     if not running_ids:
-        order = f"start the stopped voter again, and {order}"
+        order = f"let the leaving voter run with its controller role until it has caught up, and {order}"
     sentences = [_STILL_COUNTS, f"To avoid that, {order}.", f"Node {leader_id} must lead throughout."]
     return _LaterCost(sentences, has_order=True)

@@ -161,7 +161,10 @@ def _observe_follower(
     )
 
     as_voter = activity.find_fetching(activity.after.voters, node_id)
-    if as_voter is not None and not has_responded and _is_fetching_as_controller(facts, node_id) is False:
+    # The operator's file may already have the roles of the next start.
+    has_shown_roles = not facts.get_static_config(node_id).is_from_file
+    is_only_broker = has_shown_roles and _is_fetching_as_controller(facts, node_id) is False
+    if as_voter is not None and not has_responded and is_only_broker:
         # The leader takes a broker that has a voter's id for that voter, but it never votes.
         return replace(controller, running=False, caught_up=False)
     if as_voter is not None:

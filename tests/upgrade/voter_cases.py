@@ -205,7 +205,7 @@ def check_leaving_leader(cluster, release):
     cluster.boot(release, dict.fromkeys(_FOUR_IDS, COMBINED))
     _wait_until_healthy(cluster)
     leader_id = cluster.probe.find_leader_id()
-    assert f"first restart node {leader_id} unchanged" in _read_departure_advice(cluster, leader_id)
+    assert f"first restart node {leader_id} with its controller role" in _read_departure_advice(cluster, leader_id)
     follower = cluster.nodes[cluster.probe.find_follower_id()]
     follower.stop()
     follower.change(properties=_omit_voter(cluster, leader_id))

@@ -133,9 +133,11 @@ def _report_disputed_voter(situation: Situation, finding: Finding, voter_id: int
 
     obstacle = _explain_manual_completion(situation, lacking, voter_id)
     if obstacle is not None:
+        is_too_old = any(member.predates(STATIC_VOTER_EDITS) for member in lacking)
+        restart = f"restart each with Kafka {STATIC_VOTER_EDITS} or later," if is_too_old else "restart each"
         advice = Advice.of(
             f"the plan cannot make the lists equal, because {obstacle}. To keep voter {voter_id}, add it on {nodes}, "
-            f"and restart each {AFTER_STOP_GATE}. {removal}"
+            f"and {restart} {AFTER_STOP_GATE}. {removal}"
         )
         # A plan ends where it needs the operator, so none of its restarts would be checked.
         has_work = bool(situation.goal.updates) or situation.goal.restart_all
@@ -230,7 +232,12 @@ def successors_are_listed(situation: Situation) -> Iterator[Finding]:
     ]
     # A voter's id may belong to a node that now runs only as a broker.
     candidates = [member for member in remaining if member.controller and member.controller.running is not False]
-    successor_ids = frozenset(member.node_id for member in candidates).intersection(situation.voters)
+    # A voter that the present leader does not count can win by its own list.
+    successor_ids = frozenset(
+        member.node_id
+        for member in candidates
+        if member.node_id in situation.voters or has_majority(situation, member.node_id, situation.stopped_ids)
+    )
 
     ids_by_missing: dict[frozenset[int], list[int]] = {}
     for member in remaining:

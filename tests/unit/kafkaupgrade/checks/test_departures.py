@@ -7,12 +7,15 @@ from dataclasses import replace
 
 import pytest
 
-from kafkaupgrade import GoalError
+from kafkaupgrade import GoalError, check_stop
 from tests.unit.kafkaupgrade.clusters import (
+    VOTERS,
     Topic,
     build_cluster,
     build_static_cluster,
     change_controller,
+    configure,
+    format_voter_list,
     list_outages,
     plan,
     stop,
@@ -63,13 +66,13 @@ def test_error_predicts_whether_the_later_plan_loses_the_leader(voter_count, lea
 
 def test_leader_is_told_to_hand_over_first():
     error = read_error(STATIC_FOUR, 1)
-    assert "first restart node 1 unchanged" in error
+    assert "first restart node 1 with its controller role" in error
     assert "without id" not in error
 
 
 def test_voter_that_has_just_stopped_must_run_for_the_order():
     facts = change_controller(stop(STATIC_FOUR, 4), 4, last_fetch_age_ms=5_000)
-    assert f"start the stopped voter again, and {ORDER}" in read_error(facts, 4)
+    assert f"until it has caught up, and {ORDER}" in read_error(facts, 4)
 
 
 def test_order_is_not_given_before_3_8():
@@ -109,3 +112,42 @@ def test_unknown_cost_is_not_called_harmless():
     error = read_error(replace(STATIC_FOUR, partitions=UNREADABLE), 4)
     assert f"could not be checked: {UNREADABLE.reason}" in error
     assert "no outage" not in error
+
+
+FIVE = (*FOUR, 5)
+WITHOUT_2 = {1, 3, 4, 5}
+
+
+@pytest.mark.parametrize(
+    ("facts", "cost"),
+    [
+        (stop(build_cluster(voters=FIVE, dynamic=False), 2), "Without the vote of voter 2"),
+        (
+            build_static_cluster({1: WITHOUT_2, 2: set(FIVE), 3: set(FIVE), 4: WITHOUT_2, 5: WITHOUT_2}),
+            "First make the lists equal",
+        ),
+        (with_topics(build_cluster(voters=FIVE, brokers=(3, 4, 5)), a=Topic((3, 4, 5), 2)), "first add a broker"),
+    ],
+)
+def test_stop_that_costs_something_only_later_is_not_called_harmless(facts, cost):
+    error = read_error(facts, 5)
+    assert (cost in error, "no outage" in error) == (True, False)
+
+
+def test_voters_whose_files_drop_their_role_count_as_leaving():
+    facts = build_cluster(voters=FOUR, brokers=FOUR)
+    edited = replace(facts.static_configs[3], next={**facts.static_configs[3].next, "process.roles": "broker"})
+    assert "With 2 voters left" in read_error(facts.with_static_configs({3: edited}), 4)
+
+
+def test_leader_is_not_stopped_while_a_broker_lacks_a_voter_that_only_the_followers_list():
+    longer = {1, 2, 3, 9}
+    facts = build_static_cluster({1: {1, 2, 3}, 2: longer, 3: longer, 9: longer}, brokers=(100,))
+    (blocker,) = check_stop(configure(facts, 100, {VOTERS: format_voter_list((1, 2, 3))}), 1).blockers
+    assert "node 100 lacks voter 9" in blocker.text
+
+
+def test_list_of_3_7_is_completed_only_with_later_binaries():
+    longer = {1, 2, 3, 9}
+    assessment = plan(build_static_cluster({1: longer, 2: {1, 2, 3}, 3: {1, 2, 3}, 9: longer}, "3.7"), "3.9")
+    assert "restart each with Kafka 3.8 or later" in assessment.steps[-1].about
