@@ -32,6 +32,7 @@ class StepError(Exception):
         accept: Iterable[str] = (),
         options: Sequence[str] = (),
         suspect_ids: Iterable[int] = (),
+        advises_stop: bool = False,
     ) -> None:
         super().__init__(message)
         self.seen = list(seen)
@@ -49,6 +50,8 @@ class StepError(Exception):
         """The values of ``--accept`` with which a run would go on."""
         self.suspect_ids = list(suspect_ids)
         """The nodes to look at, if those may be others than ``node_id``."""
+        self.advises_stop = advises_stop
+        """Whether the advice stops ``node_id`` without a gate, since it cannot wait."""
         self.others: list[StepError] = []
         """The further failures of the same batch."""
 

@@ -5,6 +5,9 @@ from __future__ import annotations
 import shlex
 from collections.abc import Sequence
 
+from kafkaupgrade.checks.rules.quorum import majority_is_caught_up
+from kafkaupgrade.facts.goal import Goal
+from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.rollout.command_line import ACCEPT
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import StepError
@@ -26,7 +29,7 @@ def list_missing_acceptances(failures: Sequence[StepError]) -> list[str]:
 
 def list_remedies(context: RunContext, failures: Sequence[StepError]) -> list[Item]:
     """Return the preparations, the repairs with their command, and apart from them the command that does without."""
-    items = []
+    items = _describe_cost_of_stops(context, failures)
     for failure in failures:
         if failure.preparation is not None and failure.preparation not in items:
             items.append(failure.preparation)
@@ -42,6 +45,17 @@ def list_remedies(context: RunContext, failures: Sequence[StepError]) -> list[It
     flag = next((failure.remedy_flag for failure in repairable if failure.remedy_flag), None)
     items += [*map(Item, remedies), offer_command(context, last_remedy, flag, needed)]
     return [*items, *_offer_alternative(context, repairable, needed)]
+
+
+def _describe_cost_of_stops(context: RunContext, failures: Sequence[StepError]) -> list[Item]:
+    """Say so if the stops that these failures advise would leave the quorum without a leader."""
+    node_ids = frozenset(one.node_id for one in failures if one.advises_stop and one.node_id is not None)
+    facts = context.last_facts
+    if facts is None or not node_ids:
+        return []
+    stop = Situation(facts, Goal(gone=context.gone_ids), stopped_ids=node_ids)
+    costs = [finding.text for finding in majority_is_caught_up.apply(stop).findings if finding.outage is not None]
+    return [Item(f"The stop below has a cost. {text}") for text in costs]
 
 
 def _format_acceptances(failures: Sequence[StepError]) -> list[str]:

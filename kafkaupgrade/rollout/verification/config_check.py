@@ -252,7 +252,13 @@ class ConfigCheck(Check[ConfigRecord]):
         message = f"Node {node_id} {problem}."
         accept = [f"change={','.join(dict.fromkeys(names))}"]
         raise StepError(
-            message, seen, node_id=node_id, remedy=remedy, condition="If the changes are intended", accept=accept
+            message,
+            seen,
+            node_id=node_id,
+            remedy=remedy,
+            condition="If the changes are intended",
+            accept=accept,
+            advises_stop=True,
         )
 
     def _report(self, node_id: int, changes: list[Change], hidden_names: list[str]) -> None:

@@ -221,6 +221,7 @@ class DataCheck(Check[DataRecord]):
             preparation=preparation,
             remedy=f"{start}. {correction} {RESUME}.",
             condition="If the loss is intended",
+            advises_stop=True,
             accept=accept,
         )
 

@@ -12,7 +12,7 @@ from kafkaupgrade.facts.cluster import StaticConfig
 from kafkaupgrade.rollout.entry_points import Console
 from kafkaupgrade.rollout.verification.config_comparison import record_announcements
 from kafkaupgrade.rollout.verification.config_harms import ENDPOINT_CONFIGS, RULES
-from tests.unit.kafkaupgrade.clusters import configure, edit_file
+from tests.unit.kafkaupgrade.clusters import build_cluster, configure, edit_file
 from tests.unit.kafkaupgrade.rollout.described_configs import HOURS, describe
 
 MILLISECONDS = "log.retention.ms"
@@ -332,3 +332,13 @@ def test_a_flush_interval_that_stays_in_effect_stops_nothing(cluster, before, ch
     change_in_restarts(cluster, before, changes)
 
     assert cluster.apply().kind == "held"
+
+
+@pytest.mark.parametrize(("voters", "has_cost"), [((1, 2), True), ((1, 2, 3), False)])
+def test_advice_to_stop_a_voter_follows_its_cost(cluster, voters, has_cost):
+    cluster.facts = build_cluster("4.1", voters=voters)
+    change_in_restarts(cluster, {HOURS: "720"}, {HOURS: "1"})
+
+    first_advice, *_ = cluster.apply(accept=["quorum"]).fields["goOn"].splitlines()
+
+    assert ("no leader while" in first_advice, first_advice.startswith("Act now")) == (has_cost, not has_cost)
