@@ -16,6 +16,7 @@ from kafkaupgrade.checks.findings import Finding, OutageKind, Severity
 from kafkaupgrade.checks.rules.partitions import partitions_are_available, topics_are_visible
 from kafkaupgrade.checks.rules.quorum import SMALLEST_REDUNDANT_QUORUM, is_voting, majority_is_caught_up
 from kafkaupgrade.checks.rules.voter_lists import has_majority, list_missing_voters, successors_are_listed
+from kafkaupgrade.facts.cluster import StaticConfig
 from kafkaupgrade.facts.goal import Goal
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.node_settings import has_controller_role
@@ -26,6 +27,12 @@ from kafkaupgrade.text.wording import format_all_nodes, format_count, format_nam
 
 _STOP_RULES = (majority_is_caught_up, successors_are_listed, partitions_are_available, topics_are_visible)
 _STILL_COUNTS = "A stopped static voter still counts, so the quorum then has no leader during the next voter's restart."
+
+_ONE_AT_A_TIME = "To avoid that, remove one voter at a time, and keep the others' controller roles in their files."
+_NEEDS_LATER_RELEASE = (
+    f"A node before Kafka {STATIC_VOTER_EDITS} does not start with a shorter {STATIC_VOTERS}, so it needs a later "
+    "--release-version."
+)
 
 
 class _LaterCost(NamedTuple):
@@ -59,11 +66,11 @@ def advise_on_departure(situation: Situation, node_ids: Collection[int], action:
     if stop.stopped_ids <= situation.goal.gone:
         costs += _describe_broker_shortage(situation)
 
-    retiring_ids = {member.node_id for member in situation.voting_members if _drops_controller_role(member)}
+    retiring_ids = {member.node_id for member in situation.voting_members if _drops_controller_role(member.config)}
     leaving_ids = situation.voter_ids & {*node_ids, *situation.goal.gone, *retiring_ids}
     later = _NO_COST
     if not leaving_ids.isdisjoint(node_ids):
-        costs += _list_unsettled_voters(situation, leaving_ids)
+        costs += _list_unsettled_voters(situation, leaving_ids - retiring_ids.difference(node_ids))
         later = _predict_later_restarts(situation, leaving_ids)
     sentences = costs
     if not costs and not later.sentences:
@@ -78,8 +85,8 @@ def advise_on_departure(situation: Situation, node_ids: Collection[int], action:
     return " ".join([*sentences, *later.sentences, ending])
 
 
-def _drops_controller_role(member: Member) -> bool:
-    return has_controller_role(member.config.next) is False
+def _drops_controller_role(config: StaticConfig) -> bool:
+    return has_controller_role(config.next) is False
 
 
 def _describe_broker_shortage(situation: Situation) -> list[str]:
@@ -87,8 +94,14 @@ def _describe_broker_shortage(situation: Situation) -> list[str]:
     partitions = situation.facts.partitions
     if isinstance(partitions, Unknown):
         return []
-    remaining_count = len(situation.facts.brokers.keys() - situation.goal.gone)
-    leaving_layouts = partitions.find_layouts_on(situation.goal.gone)
+    # --gone spares the broker of a node that gives up only its controller role.
+    configs = {node_id: situation.facts.get_static_config(node_id) for node_id in situation.goal.gone}
+    spared_ids = {
+        node_id for node_id in situation.voter_ids & configs.keys() if _drops_controller_role(configs[node_id])
+    }
+    leaving_ids = configs.keys() - spared_ids
+    remaining_count = len(situation.facts.brokers.keys() - leaving_ids)
+    leaving_layouts = partitions.find_layouts_on(leaving_ids)
     topics = partitions.list_topics(layout for layout in leaving_layouts if layout.size > remaining_count)
     if not topics:
         return []
@@ -104,7 +117,10 @@ def _list_unsettled_voters(situation: Situation, leaving_ids: frozenset[int]) ->
     sentences = []
     if absent_ids := [member.node_id for member in remaining if is_voting(member.controller) is False]:
         voters = format_names("voter", absent_ids)
-        sentences.append(f"Without the vote of {voters}, a later restart may cost the leader, so first repair that.")
+        sentences.append(
+            f"Without the vote of {voters}, a later restart may cost the leader. "
+            "First let each catch up, or add it to --gone."
+        )
     if any(list_missing_voters(situation, member) - leaving_ids for member in remaining):
         sentences.append(
             f"{STATIC_VOTERS} also differs in another voter, so a later restart may cost the leader. "
@@ -130,20 +146,20 @@ def _predict_later_restarts(situation: Situation, leaving_ids: frozenset[int]) -
         return _LaterCost(["The voters are not fully known, so the quorum may have no leader during later restarts."])
 
     remaining = [member for member in situation.voting_members if member.node_id not in leaving_ids]
-    # Brokers have the list too.
     staying = [member for member in situation.members.values() if member.node_id not in leaving_ids]
-    has_old_node = not quorum.is_dynamic and any(member.predates(STATIC_VOTER_EDITS) for member in staying)
+    old_members = [] if quorum.is_dynamic else [member for member in staying if member.predates(STATIC_VOTER_EDITS)]
+    # Brokers have the list too, but their restarts need no order.
+    cautions = [_NEEDS_LATER_RELEASE] if old_members else []
     sentences = []
     if len(remaining) < SMALLEST_REDUNDANT_QUORUM:
         voters = format_count(len(remaining), "voter")
         sentences.append(f"With {voters} left, the quorum has no leader during each later restart of a voter.")
     elif not quorum.is_dynamic and _first_restart_loses_majority(situation, remaining, leaving_ids):
-        if not has_old_node:
-            return _find_safe_order(situation, remaining, leaving_ids)
+        if not any(member.is_voter for member in old_members):
+            order = _find_safe_order(situation, remaining, leaving_ids)
+            return order._replace(sentences=[*cautions, *order.sentences])
         sentences.append(_STILL_COUNTS)
-    if has_old_node:
-        sentences.append(f"A node before Kafka {STATIC_VOTER_EDITS} does not start with a shorter {STATIC_VOTERS}.")
-    return _LaterCost(sentences)
+    return _LaterCost([*sentences, *cautions])
 
 
 def _first_restart_loses_majority(
@@ -167,7 +183,7 @@ def _find_safe_order(situation: Situation, remaining: Sequence[Member], leaving_
     running_ids = [node_id for node_id in leaving_ids if is_voting(controllers.get(node_id)) is not False]
     leader_id = situation.facts.quorum.leader_id
     if len(running_ids) > 1:
-        return _LaterCost([_STILL_COUNTS, "To avoid that, remove one voter at a time."])
+        return _LaterCost([_STILL_COUNTS, _ONE_AT_A_TIME])
     if leader_id is None:
         return _LaterCost([_STILL_COUNTS, "A plan of the running cluster gives an order that avoids this."])
     if leader_id in leaving_ids:

@@ -161,12 +161,12 @@ def _observe_follower(
     )
 
     as_voter = activity.find_fetching(activity.after.voters, node_id)
-    # The operator's file may already have the roles of the next start.
-    has_shown_roles = not facts.get_static_config(node_id).is_from_file
-    is_only_broker = has_shown_roles and _is_fetching_as_controller(facts, node_id) is False
-    if as_voter is not None and not has_responded and is_only_broker:
+    lacks_role = has_controller_role(facts.get_static_config(node_id).current) is False
+    if as_voter is not None and not has_responded and lacks_role:
         # The leader takes a broker that has a voter's id for that voter, but it never votes.
-        return replace(controller, running=False, caught_up=False)
+        running = _is_fetching_as_controller(facts, node_id)
+        if running is not True:
+            return replace(controller, running=running, caught_up=running)
     if as_voter is not None:
         return replace(controller, running=True, caught_up=activity.is_caught_up(as_voter))
 
@@ -190,7 +190,10 @@ def _is_fetching_as_controller(facts: ClusterFacts, node_id: int) -> bool | Unkn
     """Return whether the fetches with this id come from a controller, and not from a broker that took over the id."""
     if node_id not in facts.brokers:
         return True
-    has_role = has_controller_role(facts.get_static_config(node_id).current)
+    config = facts.get_static_config(node_id)
+    has_role = has_controller_role(config.current)
+    if has_role is False and config.is_from_file:
+        return Unknown("a broker has the same id, and its file may already have the roles of its next start")
     if isinstance(has_role, Unknown):
         return Unknown(f"a broker has the same id, and its process.roles is unknown: {has_role.reason}")
     return has_role

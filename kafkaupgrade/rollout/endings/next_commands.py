@@ -5,6 +5,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Sequence
 
+from kafkaupgrade.checks.findings import Severity
 from kafkaupgrade.checks.rules.quorum import majority_is_caught_up
 from kafkaupgrade.facts.goal import Goal
 from kafkaupgrade.facts.situation import Situation
@@ -49,13 +50,19 @@ def list_remedies(context: RunContext, failures: Sequence[StepError]) -> list[It
 
 def _describe_cost_of_stops(context: RunContext, failures: Sequence[StepError]) -> list[Item]:
     """Say so if the stops that these failures advise would leave the quorum without a leader."""
-    node_ids = frozenset(one.node_id for one in failures if one.advises_stop and one.node_id is not None)
+    approval = context.state.approval
     facts = context.last_facts
-    if facts is None or not node_ids:
+    if approval is None or facts is None:
+        return []
+    node_ids = approval.voter_ids.intersection(failure.node_id for failure in failures if failure.advises_stop)
+    if not node_ids:
         return []
     stop = Situation(facts, Goal(gone=context.gone_ids), stopped_ids=node_ids)
-    costs = [finding.text for finding in majority_is_caught_up.apply(stop).findings if finding.outage is not None]
-    return [Item(f"The stop below has a cost. {text}") for text in costs]
+    findings = majority_is_caught_up.apply(stop).findings
+    items = [Item(f"The stop below has a cost. {finding.text}") for finding in findings if finding.outage is not None]
+    if not items and any(finding.severity is Severity.NOT_CHECKED for finding in findings):
+        return [Item("The stop below may cost the quorum its leader, which could not be checked.")]
+    return items
 
 
 def _format_acceptances(failures: Sequence[StepError]) -> list[str]:

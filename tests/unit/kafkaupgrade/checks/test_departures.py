@@ -8,6 +8,7 @@ from dataclasses import replace
 import pytest
 
 from kafkaupgrade import GoalError, check_stop
+from kafkaupgrade.facts.members import find_release_ranges
 from tests.unit.kafkaupgrade.clusters import (
     VOTERS,
     Topic,
@@ -134,10 +135,29 @@ def test_stop_that_costs_something_only_later_is_not_called_harmless(facts, cost
     assert (cost in error, "no outage" in error) == (True, False)
 
 
+def drop_controller_role(facts, node_id):
+    config = facts.static_configs[node_id]
+    return facts.with_static_configs({node_id: replace(config, next={**config.next, "process.roles": "broker"})})
+
+
 def test_voters_whose_files_drop_their_role_count_as_leaving():
-    facts = build_cluster(voters=FOUR, brokers=FOUR)
-    edited = replace(facts.static_configs[3], next={**facts.static_configs[3].next, "process.roles": "broker"})
-    assert "With 2 voters left" in read_error(facts.with_static_configs({3: edited}), 4)
+    assert "With 2 voters left" in read_error(drop_controller_role(build_cluster(voters=FOUR, brokers=FOUR), 3), 4)
+
+
+def test_voter_that_is_down_is_named_although_its_file_drops_the_role():
+    facts = drop_controller_role(stop(build_cluster(voters=FIVE, brokers=FIVE), 4), 4)
+    assert "Without the vote of voter 4" in read_error(facts, 5)
+
+
+def test_node_that_keeps_its_broker_causes_no_shortage_of_brokers():
+    facts = with_topics(build_cluster(voters=FIVE, brokers=(3, 4, 5)), a=Topic((3, 4, 5), 2))
+    assert "add a broker" not in read_error(drop_controller_role(facts, 5), 5)
+
+
+def test_broker_before_3_8_gets_a_caution_beside_the_order():
+    facts = build_cluster("3.9", voters=FOUR, brokers=(100,), dynamic=False, level="3.7")
+    error = read_error(facts.with_brokers(replace(facts.brokers[100], ranges=find_release_ranges("3.7"))), 4)
+    assert (ORDER in error, "before Kafka 3.8" in error) == (True, True)
 
 
 def test_leader_is_not_stopped_while_a_broker_lacks_a_voter_that_only_the_followers_list():

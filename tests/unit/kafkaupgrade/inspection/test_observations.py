@@ -158,8 +158,8 @@ def test_fetching_alone_does_not_prove_that_a_broker_runs():
     assert observe_unresponsive_broker(fetched_ms=NOW_MS).running == TIMED_OUT
 
 
-def test_file_without_the_controller_role_does_not_show_that_a_fetching_voter_is_down():
+def test_file_without_the_controller_role_does_not_show_whether_a_fetching_voter_runs():
     file = {"process.roles": "broker"}
     facts = build_cluster(brokers=[FOLLOWER_ID])
     facts = facts.with_static_configs({FOLLOWER_ID: StaticConfig(current=file, next=file, is_from_file=True)})
-    assert observe_follower(facts, build_activity(build_replica(FOLLOWER_ID))).running is True
+    assert "its next start" in observe_follower(facts, build_activity(build_replica(FOLLOWER_ID))).running.reason
