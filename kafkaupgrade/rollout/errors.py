@@ -51,7 +51,7 @@ class StepError(Exception):
         self.suspect_ids = list(suspect_ids)
         """The nodes to look at, if those may be others than ``node_id``."""
         self.advises_stop = advises_stop
-        """Whether the advice stops ``node_id`` without a gate, since it cannot wait."""
+        """Whether the advice stops or restarts ``node_id`` without a gate, so that an ending must name the cost."""
         self.others: list[StepError] = []
         """The further failures of the same batch."""
 

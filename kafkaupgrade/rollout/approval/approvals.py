@@ -169,7 +169,8 @@ def _depends_on_unread_configs(action: Action, approval: Approval) -> bool:
     restart = action.restart
     if restart is None:
         # A plan leaves out a feature unless the configs of all nodes show that it is safe.
-        return bool(approval.down_ids and (action.step.updates or action.step.config_change))
+        has_unread_nodes = bool(approval.down_ids or approval.tolerances.unseen_nodes)
+        return has_unread_nodes and bool(action.step.updates or action.step.config_change)
     is_running = restart.ok_to_stop is not None
     return restart.node_id in approval.down_ids and is_running and bool(action.edited_configs)
 

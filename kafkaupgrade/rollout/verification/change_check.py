@@ -48,6 +48,7 @@ def find_later_release(
         [f"It runs Kafka {release}, but the plan was checked only for {planned_release}."],
         node_id=node_id,
         remedy=f"{repair}, and {RESUME}.",
+        advises_stop=node_id not in context.state.pending,
         condition=f"If a plan for {release} needs nothing before its restarts",
         accept=[f"risk={_LATER_RELEASE}"],
     )

@@ -176,4 +176,5 @@ class RackCheck(Check[RackRecord]):
             f"Restart each corrected node, one at a time, and {RESUME}.",
             condition="If the change is intended",
             accept=[f"change={_RACK}"],
+            advises_stop=True,
         )

@@ -29,6 +29,10 @@ def test_an_admin_does_not_fail_at_a_node_that_the_first_plan_could_not_read(num
     verify_clusters(verify_repairs, 2638904535, [number], generate=generate_damaged_cluster, make_target="gate-test")
 
 
+def test_an_admin_is_asked_for_a_review_once_equal_voter_lists_show_a_further_voter():
+    verify_clusters(verify_repairs, 7, [1571], generate=generate_damaged_cluster, make_target="gate-test")
+
+
 def test_apply_asks_for_a_review_if_a_started_node_permits_another_feature():
     counts = Counter()
     run_virtually(verify_repairs, describe_cluster_with_a_stopped_broker(), random.Random(0), counts)
