@@ -85,19 +85,21 @@ class ReplicaLogs:
         """
         positions = await self._look_up(keys, cutoffs)
         empty_keys = [key for key, found in positions.items() if not isinstance(found, Unknown) and found["offset"] < 0]
-        hidden_keys = []
+        # What is known of the timestamp of the first record, where that may have to be kept.
+        least_timestamps = {}
         for key, newest in (await self._look_up(empty_keys, MAX_TIMESTAMP)).items():
             if isinstance(newest, Unknown):
                 positions[key] = newest
             elif newest["timestamp"] < 0:
-                positions[key] = Unknown("no record has a timestamp")
+                # The records have no timestamps, or retention has just deleted all of them.
+                least_timestamps[key] = 0
             elif newest["timestamp"] >= cutoffs[key.topic]:
-                hidden_keys.append(key)
-        for key, offset in (await self.read_first_offsets(hidden_keys)).items():
+                least_timestamps[key] = cutoffs[key.topic]
+        for key, offset in (await self.read_first_offsets(least_timestamps)).items():
             if isinstance(offset, Unknown):
                 positions[key] = offset
             else:
-                positions[key] = RecordPosition(offset=offset, timestamp=cutoffs[key.topic])
+                positions[key] = RecordPosition(offset=offset, timestamp=least_timestamps[key])
         return positions
 
     async def read_retentions(self, topics: Collection[str]) -> dict[str, Retention | Unknown]:

@@ -73,7 +73,7 @@ class SimulatedLogs:
     def _look_up(self, first_offset, selector):
         records = [(offset, self._now_ms - self.ages_ms[offset]) for offset in range(first_offset, END_OFFSET)]
         if selector == MAX_TIMESTAMP:
-            return max(records, key=lambda record: record[1])
+            return max(records, key=lambda record: record[1], default=(-1, -1))
         if selector < 0:
             return (first_offset if selector == EARLIEST else END_OFFSET), -1
         return next((record for record in records if record[1] >= selector and not self.hides_records), (-1, -1))

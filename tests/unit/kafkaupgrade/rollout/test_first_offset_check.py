@@ -578,3 +578,17 @@ def test_nodes_of_a_batch_keep_each_others_losses():
         return [{"name": "orders", "topic_id": "a", "partitions": [{"partition": index} for index in indexes]}]
 
     assert replace_starts(build_topics(0, 1), removed=build_topics(0), added=build_topics(7)) == build_topics(1, 7)
+
+
+@virtually
+async def test_leader_whose_log_expires_during_the_comparison_is_no_gap(tmp_path):
+    async with serve_logs(tmp_path, LED, configs=DAY, expired_count=END_OFFSET) as (cluster, logs):
+        trim_at_start(cluster, logs)
+
+        def expire_at_leader(node_id, response):
+            if cluster.restarted_ids and response.results[0].resource_type == ConfigResourceType.TOPIC:
+                logs.delete_records(END_OFFSET)
+
+        cluster.edit(ApiKey.DESCRIBE_CONFIGS, expire_at_leader)
+
+        assert ((await cluster.apply(**ONE_NODE)).kind, is_verified(cluster)) == ("paused", True)
