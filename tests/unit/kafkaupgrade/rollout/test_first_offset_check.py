@@ -582,13 +582,15 @@ def test_nodes_of_a_batch_keep_each_others_losses():
 
 @virtually
 async def test_leader_whose_log_expires_during_the_comparison_is_no_gap(tmp_path):
-    async with serve_logs(tmp_path, LED, configs=DAY, expired_count=END_OFFSET) as (cluster, logs):
-        trim_at_start(cluster, logs)
+    async with serve_logs(tmp_path, configs=DAY, expired_count=END_OFFSET) as (cluster, logs):
+        cluster.on_event = lambda event: "It leads partition" in event.message and logs.trim(FIRST, LOST, indexes=[0])
 
-        def expire_at_leader(node_id, response):
-            if cluster.restarted_ids and response.results[0].resource_type == ConfigResourceType.TOPIC:
-                logs.delete_records(END_OFFSET)
+        def expire_at_leader(_, response):
+            is_ahead = logs.list_first_offsets(FIRST)[0] == LOST
+            configs = {config.name for result in response.results for config in result.configs}
+            if is_ahead and "retention.ms" in configs:
+                logs.delete_records(END_OFFSET, indexes=[0])
 
         cluster.edit(ApiKey.DESCRIBE_CONFIGS, expire_at_leader)
 
-        assert ((await cluster.apply(**ONE_NODE)).kind, is_verified(cluster)) == ("paused", True)
+        assert ((await cluster.apply(max_nodes=1)).kind, is_verified(cluster)) == ("paused", True)
