@@ -94,8 +94,8 @@ def _check_removal(node: NodeState, controller_id: int) -> tuple[ErrorCode, str]
 
     if is_static_voter and behaviour.enforces("static"):
         message = (
-            f"controller {controller_id} is in controller.quorum.voters of the active controller; "
-            f"{_describe_static_removal(controller_id)}"
+            f"controller {controller_id} is in controller.quorum.voters of the active controller; stop the node, "
+            "remove the id from controller.quorum.voters on every node, then retry"
         )
         return ErrorCode.INVALID_REQUEST, message
     if behaviour.enforces("live") and any(voter.voter_id == controller_id for voter in node.live_voters()):
@@ -109,16 +109,8 @@ def _describe_voter_removal(node: NodeState, controller_id: int) -> str:
     if node.pending.quorum.kraft_version > 0:
         return f"remove it with '{remedies.remove_voter(node.pending.quorum, controller_id)}', then retry"
     return (
-        f"the quorum is static: {_describe_static_removal(controller_id)} "
+        "the quorum is static: stop the node and remove the id from controller.quorum.voters on every node, then retry "
         "(kafka-metadata-quorum remove-controller works from kraft.version 1 on)"
-    )
-
-
-def _describe_static_removal(controller_id: int) -> str:
-    """Return the instructions for removing an id from controller.quorum.voters, which begin with their cost."""
-    return (
-        f"stopping a voter can cost the majority, as 'kafka-upgrade plan --gone {controller_id}' reports beforehand; "
-        "stop the node, remove the id from controller.quorum.voters on every node, then retry"
     )
 
 

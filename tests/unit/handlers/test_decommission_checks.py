@@ -47,9 +47,7 @@ async def test_d9_id_in_the_static_voter_list_is_rejected_with_the_steps_to_take
 
     assert error_code == ErrorCode.INVALID_REQUEST
     assert "controller.quorum.voters" in message
-    positions = [
-        message.index(step) for step in ("cost the majority", "stop the node", "remove the id", "every node", "retry")
-    ]
+    positions = [message.index(step) for step in ("stop the node", "remove the id", "every node", "retry")]
     assert positions == sorted(positions)
 
 

@@ -42,7 +42,7 @@ def serve_offsets(cluster, *, before, after, end_of_epoch=None, epoch_errors=())
 
     def set_latest(_, response):
         _, request = cluster.requests[-1]
-        if request.topics[0].partitions[0].timestamp == LATEST:
+        if all(topic.partitions[0].timestamp == LATEST for topic in request.topics):
             for topic in response.topics:
                 for partition in topic.partitions:
                     partition.offset = after if cluster.restarted_ids else before

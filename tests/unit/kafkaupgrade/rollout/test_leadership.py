@@ -122,7 +122,7 @@ async def test_a_denied_election_stops_nothing(tmp_path):
 
     assert list_own_gaps(ending) == ["On nodes 1, 2, 3, leadership: an election needs ALTER permission on the cluster."]
     (gaps,) = [section for section in ending.sections if section.title == "Not verified"]
-    assert gaps.items[-1].text == ACL_CAUTION
+    assert gaps.items[-2].text == ACL_CAUTION
 
 
 @virtually
