@@ -144,6 +144,9 @@ def build_batches(rng: random.Random) -> list[bytes]:
 
 
 def count_blocks() -> int:
+    # The interpreter's cache of attribute lookups keeps their names, and takes many rounds to fill.
+    clear_caches = getattr(sys, "_clear_internal_caches", None) or sys._clear_type_cache
+    clear_caches()
     gc.collect()
     return sys.getallocatedblocks()
 
