@@ -89,7 +89,10 @@ class FirstOffsetCheck(Check[FirstOffsetRecord]):
             self._reject_losses(node.facts)
         fresh = await self.record(node)
         if self._metadata_error is not None:
-            return self._record
+            record = self._record.copy()
+            record["gap"] = f"they were not compared before its repeated restart: {self._metadata_error}"
+            record["follower_gaps"] = [*record["follower_gaps"], *fresh["follower_gaps"]]
+            return record
         renewed = decode_starts(fresh["topics"], self._states)
         starts = self._earlier | {key: start for key, start in renewed.items() if key in self._comparison.intact}
         return FirstOffsetRecord(

@@ -6,6 +6,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
+from kafkaproto.client import ClientError
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import (
     ConfigRecord,
@@ -17,6 +18,7 @@ from kafkaproto.messages import (
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaupgrade import Goal
+from kafkaupgrade.rollout.verification import first_offset_check
 from kafkaupgrade.rollout.verification.first_offset_records import replace_starts
 from tests.property.upgrades.specs import TopicSpec
 from tests.unit.kafkaupgrade.rollout.serving_cluster import (
@@ -594,3 +596,22 @@ async def test_leader_whose_log_expires_during_the_comparison_is_no_gap(tmp_path
         cluster.edit(ApiKey.DESCRIBE_CONFIGS, expire_at_leader)
 
         assert ((await cluster.apply(max_nodes=1)).kind, is_verified(cluster)) == ("paused", True)
+
+
+@virtually
+async def test_comparison_that_fails_before_a_repeated_restart_is_a_gap(tmp_path, monkeypatch):
+    async with serve_logs(tmp_path, LED) as (cluster, _):
+        fail_once(cluster, after_restart=False)
+        await cluster.apply()
+        read_partitions = first_offset_check.read_partitions
+
+        async def fail_before_the_restart(*arguments):
+            if not cluster.restarted_ids:
+                raise ClientError("no broker responds")
+            return await read_partitions(*arguments)
+
+        monkeypatch.setattr(first_offset_check, "read_partitions", fail_before_the_restart)
+        ending = await cluster.apply(**ONE_NODE)
+
+    assert find_gap(ending, "not compared before its repeated restart")
+    assert not is_verified(cluster)
