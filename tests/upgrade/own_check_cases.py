@@ -44,8 +44,11 @@ def check_canary(cluster):
     with under_load(cluster, final_roll=False) as executor:
         ending = executor.apply(*upgrade, *verify)
         assert (ending["accept"], ending["doneNodeIds"]) == (["verify=3"], [1, 2]), ending
-        for topic in cluster.probe.read_partitions().keys() - {"orders", "__consumer_offsets"}:
-            # The end of --wait may have killed the last attempt.
+        leftovers = cluster.probe.read_partitions().keys() - {"orders", "__consumer_offsets"}
+        # The script deletes its topic after a pass and after a failure. Only the end of --wait may kill it before.
+        assert len(leftovers) <= 1, leftovers
+        for topic in leftovers:
+            assert topic.startswith("canary-3-"), leftovers
             cluster.topics.acknowledged[topic] = set()
             cluster.topics.delete(topic)
 
