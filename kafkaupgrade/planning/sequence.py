@@ -16,7 +16,6 @@ from kafkaproto.constants import MIN_INSYNC_REPLICAS
 from kafkaproto.kraft.controller_rules.features import Update
 from kafkaproto.kraft.controller_rules.release_changes import MINIMUM_LEVEL
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
-from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
 from kafkaproto.protocol.releases import METADATA_VERSION
 from kafkaupgrade.checks.config_hazards import find_all_hazards
 from kafkaupgrade.checks.finalization import select_downgrades, select_updates
@@ -25,10 +24,9 @@ from kafkaupgrade.checks.rules.min_isr import compare_min_isr
 from kafkaupgrade.checks.rules.partitions import find_departed_brokers, find_only_copies, no_only_copy_is_given_up
 from kafkaupgrade.checks.rules.quorum import list_displaced_voters
 from kafkaupgrade.checks.rules.startup import needs_floor, needs_migration
-from kafkaupgrade.facts.dry_runs import names_controller
 from kafkaupgrade.facts.partitions import Layout
 from kafkaupgrade.facts.situation import Situation
-from kafkaupgrade.facts.unknown import Unknown, UnknownFactError, collect_until_unknown, require
+from kafkaupgrade.facts.unknown import Unknown, collect_until_unknown, require
 from kafkaupgrade.planning import (
     config_steps,
     decision_steps,
@@ -39,6 +37,7 @@ from kafkaupgrade.planning import (
     transitions,
 )
 from kafkaupgrade.planning.gate_access import describe_missing_access
+from kafkaupgrade.planning.registration_removal import RegistrationRemoval
 from kafkaupgrade.planning.simulation import Simulation
 from kafkaupgrade.planning.steps import ConfigChange, Phase, Step
 from kafkaupgrade.text import remedies
@@ -91,8 +90,6 @@ class _Planner:
         self._simulation = Simulation(situation)
         self._includes_manual_steps = not commands_only
         self._connection = situation.connection
-        self._decommissioned_ids: list[int] = []
-        """The controllers whose registrations are only marked as decommissioned, and remain to be deleted."""
         self._ids_in_decisions: set[int] = set()
         """The nodes that the decisions at the beginning of the plan name."""
         self._has_restarted = False
@@ -147,10 +144,11 @@ class _Planner:
             yield from self._choose_static_configs()
             yield from self._restart_nodes()
 
-        yield from self._unregister_brokers()
-        yield from self._decommission_controllers()
+        removal = RegistrationRemoval(self._simulation, includes_manual_steps=self._includes_manual_steps)
+        yield from removal.unregister_brokers(self._ids_in_decisions)
+        yield from removal.decommission_controllers()
         yield from self._finalize()
-        yield from self._delete_registrations()
+        yield from removal.delete_registrations()
 
     def _remove_gone_voters(self) -> Iterator[Step]:
         """Remove the voters that were declared gone from a dynamic quorum.
@@ -310,50 +308,6 @@ class _Planner:
             dropped_ids = self._situation.goal.gone - self._situation.listed_ids
             self._simulation.assume(transitions.remove_voters(self._situation, dropped_ids))
 
-    def _unregister_brokers(self) -> Iterator[Step]:
-        """Unregister the brokers that are gone, except those that may hold the only copy of a partition.
-
-        Raises ``UnknownFactError`` if a broker is gone and the facts may lack a partition.
-        """
-        facts = self._situation.facts
-        gone_ids = [node_id for node_id, broker in facts.brokers.items() if self._situation.is_gone(broker)]
-        gap = self._situation.partition_gap
-        if gone_ids and gap is not None:
-            raise UnknownFactError(gap.subject, gap.unknown)
-        removable_ids = [node_id for node_id in gone_ids if node_id not in self._situation.indispensable_broker_ids]
-
-        steps = [membership_steps.plan_broker_unregistration(self._situation, node_id) for node_id in removable_ids]
-        yield from self._simulation.apply_steps(steps, transitions.remove_brokers(facts, removable_ids))
-
-        kept_ids = set(gone_ids).difference(removable_ids)
-        unexplained_ids = sorted(kept_ids - self._ids_in_decisions)
-        if unexplained_ids and self._includes_manual_steps:
-            yield decision_steps.plan_decision_on_kept_brokers(self._situation, unexplained_ids)
-
-    def _decommission_controllers(self) -> Iterator[Step]:
-        """Decommission the controllers that are gone, and the stale controllers that may block the target."""
-        situation = self._situation
-        steps_by_id = {}
-        for node_id, controller in situation.facts.controllers.items():
-            is_retired = situation.is_gone(controller) or situation.is_stale(controller)
-            if not is_retired or controller.registered is None:
-                continue
-            if node_id in situation.listed_ids:
-                # A leader rejects every update while its controller.quorum.voters lists a decommissioned controller.
-                continue
-            if membership_steps.needs_decommissioning(situation, controller):
-                steps_by_id[node_id] = membership_steps.plan_decommissioning(situation, node_id)
-                # Below this level, the command only marks the registration instead of deleting it.
-                if situation.level < CONTROLLER_UNREGISTRATION_LEVEL:
-                    self._decommissioned_ids.append(node_id)
-            elif controller.decommissioned or situation.deletes_unread(controller):
-                self._decommissioned_ids.append(node_id)
-
-        outcome = transitions.remove_controllers(situation.facts, steps_by_id.keys())
-        # Without the log, only the controller that Kafka names is certain to need its step, so it goes first.
-        ordered_ids = sorted(steps_by_id, key=lambda node_id: not names_controller(situation.facts, node_id))
-        yield from self._simulation.apply_steps([steps_by_id[node_id] for node_id in ordered_ids], outcome)
-
     def _finalize(self) -> Iterator[Step]:
         """Raise the feature levels, after preserving min.insync.replicas if the new levels would change it."""
         updates = select_updates(self._situation)
@@ -389,14 +343,3 @@ class _Planner:
             # The leader judges a restarted node by its old registration until the node has loaded the metadata.
             step = replace(step, dry_run=remedies.as_dry_run(step.command))
         return self._simulation.apply_step(step, transitions.finalize(self._situation, step.updates))
-
-    def _delete_registrations(self) -> Iterator[Step]:
-        """Delete the decommissioned registrations, if the finalized metadata.version allows that."""
-        if self._situation.level < CONTROLLER_UNREGISTRATION_LEVEL:
-            return
-        steps = [
-            membership_steps.plan_controller_unregistration(self._situation, node_id)
-            for node_id in self._decommissioned_ids
-        ]
-        outcome = transitions.remove_controllers(self._situation.facts, self._decommissioned_ids)
-        yield from self._simulation.apply_steps(steps, outcome)
