@@ -220,10 +220,11 @@ class FirstOffsets:
             if isinstance(retention, Unknown):
                 verdicts[key] = retention
                 continue
-            record = records.get(key, _UNSAMPLED) if trim.before is None else trim.before.get("sample", _UNSAMPLED)
+            # A present leader that lacks the records cannot say how old they were.
+            record = trim.before.get("sample", _UNSAMPLED) if trim.before is not None else records.get(key, _UNSAMPLED)
             by_time = key.topic in cutoffs and _has_expired(trim, record, cutoffs[key.topic])
             by_size = key in sizes and _exceeds_limit(retention, sizes[key])
-            verdicts[key] = by_size if by_size is True or by_time is False else by_time
+            verdicts[key] = _holds_for_any(by_time, by_size)
         return verdicts
 
     def _may_be_requested(self, trim: Trim, retention: Retention | Unknown, purged_topics: Collection[str]) -> bool:
@@ -238,6 +239,13 @@ class FirstOffsets:
             return False
         state = trim.state
         return state.leader != self._node_id or len(state.replicas) == 1 or state.topic in purged_topics
+
+
+def _holds_for_any(*causes: bool | Unknown) -> bool | Unknown:
+    """Return whether any cause applies. Without a certain one, an unknown one leaves that open."""
+    if any(cause is True for cause in causes):
+        return True
+    return next((cause for cause in causes if isinstance(cause, Unknown)), False)
 
 
 def _has_expired(trim: Trim, record: RecordPosition | Unknown, cutoff: int) -> bool | Unknown:
