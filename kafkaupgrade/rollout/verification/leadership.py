@@ -40,7 +40,6 @@ _MAX_PROBES = 3
 """Bounds the watch where topics come and go all the time."""
 _PROBE_LOST = "its partition was moved or deleted during the watch"
 WITHHELD = "an election could spread a loss of its oldest records"
-"""State files store this reason, and a later run recognizes it by these words."""
 """The reason of a gap, by which an ending recognizes it in a state file."""
 _OUTDATED_CHOICE = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE)
 """The errors of an election whose partition has been deleted or reassigned since it was read."""

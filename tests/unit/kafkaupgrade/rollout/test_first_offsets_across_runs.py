@@ -231,3 +231,22 @@ async def test_comparison_that_fails_before_a_repeated_restart_is_a_gap(tmp_path
 
     assert find_gap(ending, "not compared before its repeated restart")
     assert not is_verified(cluster)
+
+
+@virtually
+async def test_repeated_restart_keeps_the_doubt_about_a_partition_that_was_not_recorded(tmp_path):
+    async with serve_logs(tmp_path, LED) as (cluster, logs):
+        trim_at_start(cluster, logs)
+        fail_once(cluster, after_restart=True)
+        await cluster.apply()
+        # The record is then that of a broker which got its partition during the restart.
+        state = json.loads(cluster.state_file.read_text())
+        state["progress"]["pending"][0]["evidence"]["first offsets"]["topics"] = []
+        cluster.state_file.write_text(json.dumps(state))
+        await elect(cluster, FIRST)
+        assert logs.list_first_offsets(3) == [LOST]
+
+        ending = await cluster.apply(**ONE_NODE)
+
+    assert find_gap(ending, "not compared before its repeated restart: it leads already")
+    assert not is_verified(cluster)
