@@ -1,7 +1,9 @@
 """What the next run does with a restart that an earlier one has left unfinished."""
 
+import json
 from contextlib import suppress
 from dataclasses import replace
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -10,6 +12,8 @@ from kafkaproto.protocol.addresses import Address
 from kafkaupgrade import Goal
 from kafkaupgrade.inspection.live import ClusterInspector
 from kafkaupgrade.planning.steps import Restart
+from kafkaupgrade.rollout.cluster import admin_steps
+from kafkaupgrade.rollout.errors import StepError
 from tests.unit.kafkaupgrade.clusters import build_cluster, stop, with_topic_configs
 
 RESTART_ALL = Goal(restart_all=True)
@@ -50,6 +54,19 @@ def test_a_failed_rolling_restart_is_repeated_although_another_node_would_now_go
 
     assert cluster.apply(RESTART_ALL).kind == "completed"
     assert cluster.restarted_ids == [2, 2, 1, 3]
+
+
+def test_a_failed_restart_that_is_left_to_a_later_step_stays_in_the_rollback(cluster, monkeypatch):
+    cluster.facts = build_cluster("3.9")
+    fail_once(cluster)
+    # The plan must now repair this config first.
+    cluster.facts = with_topic_configs(cluster.facts, a={"segment.bytes": "100"})
+    monkeypatch.setattr(admin_steps, "take_step", AsyncMock(side_effect=StepError("The step has failed.", [])))
+
+    ending = cluster.apply(accept=["edit=segment.bytes"], replan=True)
+
+    assert json.loads(cluster.state_file.read_text())["progress"]["pending"] == []
+    assert [node["nodeId"] for node in ending.fields["goBackRestarts"]] == cluster.restarted_ids == [2]
 
 
 def test_the_wait_for_an_earlier_command_asks_the_cluster_once_a_second(cluster, monkeypatch):
