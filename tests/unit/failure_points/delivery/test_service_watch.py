@@ -1,0 +1,114 @@
+"""When a service gets SIGTERM. The clock is virtual."""
+
+import math
+from contextlib import asynccontextmanager
+
+import pytest
+import trio
+
+from mockcontroller.failure_points.delivery.ledger import StopReason
+from mockcontroller.failure_points.delivery.service.pace import Pace
+from mockcontroller.failure_points.delivery.service.watch import ServiceWatch
+from mockcontroller.failure_points.delivery.triggers import CaseFaults, Hold
+
+from .simulated_run import INPUT, SimulatedRun
+
+QUIET_S = 2
+TIMEOUT_S = 30
+
+
+@pytest.fixture
+def run(tmp_path):
+    return SimulatedRun(tmp_path, quiet_time=QUIET_S, timeout=TIMEOUT_S)
+
+
+@asynccontextmanager
+async def watch_service(run):
+    """Yield a function that waits for some seconds, and returns how the service was stopped by then, if it was."""
+    faults = CaseFaults(None, (), timeout=math.inf, hold=Hold.NONE, traffic=run.traffic, leave_groups=None)
+    with faults.watch_attempt() as process:
+        watch = ServiceWatch(run.context, Pace(run.settings), process, faults)
+
+        async def wait(seconds):
+            await trio.sleep(seconds)
+            assert process.is_terminating == (watch.finish() is not None)
+            return watch.finish()
+
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(watch.stop_when_done)
+            run.join()
+            run.fetch()
+            yield wait
+            nursery.cancel_scope.cancel()
+
+
+async def test_service_that_has_committed_all_is_stopped_after_the_quiet_time(run, autojump_clock):
+    async with watch_service(run) as wait:
+        run.write("abc")
+        run.commit(3)
+
+        assert await wait(QUIET_S - 0.5) is None
+        assert (await wait(1)).reason is StopReason.COMMITTED
+
+
+async def test_each_write_begins_the_quiet_time_anew(run, autojump_clock):
+    async with watch_service(run) as wait:
+        run.commit(3)
+        for value in "abc":
+            assert await wait(QUIET_S - 0.5) is None
+            run.write(value)
+
+        assert (await wait(QUIET_S + 0.5)).reason is StopReason.COMMITTED
+
+
+def begin_write(run):
+    return run.begin_write("abc")
+
+
+def begin_transaction(run):
+    run.write("abc", is_transactional=True)
+    return run.commit_transaction
+
+
+@pytest.mark.parametrize("begin", [begin_write, begin_transaction])
+async def test_service_is_not_stopped_before_its_write_has_ended(run, begin, autojump_clock):
+    async with watch_service(run) as wait:
+        finish = begin(run)
+        run.commit(3)
+        assert await wait(5 * QUIET_S) is None
+
+        finish()
+
+        assert (await wait(QUIET_S + 0.5)).reason is StopReason.COMMITTED
+
+
+@pytest.mark.parametrize("begin", [begin_write, begin_transaction])
+async def test_write_that_never_ends_is_a_stall(run, begin, autojump_clock):
+    async with watch_service(run) as wait:
+        begin(run)
+        run.commit(3)
+
+        stop = await wait(TIMEOUT_S + 1)
+
+    assert (stop.reason, stop.unfinished) == (StopReason.STALLED, "a write or a transaction is still open")
+
+
+async def test_service_that_leaves_its_last_record_uncommitted_is_not_done(run, autojump_clock):
+    async with watch_service(run) as wait:
+        run.write("ab")
+        run.commit(2)
+
+        assert await wait(5 * QUIET_S) is None
+
+
+async def test_further_input_comes_in_place_of_the_first_stop(run, autojump_clock):
+    run.context.has_further_input = True
+    async with watch_service(run) as wait:
+        run.write("abc")
+        run.commit(3)
+        assert (await wait(3 * QUIET_S), len(run.broker.batches[INPUT])) == (None, 4)
+
+        run.fetch(offset=3)
+        run.commit(4)
+
+        assert (await wait(QUIET_S + 0.5)).reason is StopReason.COMMITTED
