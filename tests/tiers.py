@@ -54,6 +54,7 @@ CORE = {
     "Kafka's classes": ("tests/interop/test_fixtures.py",),
     "an upgrade of real nodes with apply": ("tests/interop/test_upgrade_guide.py::test_guides_upgrade_a_secured",),
     "a real broker, with Java's client and confluent-kafka": ("tests/interop/test_mock_as_broker.py",),
+    "a lossy and a correct service under every-fault": ("tests/interop/test_guide_service.py",),
     "Ansible": ("tests/interop/test_automation_recipes.py::test_the_play_stops_no_node_without_the_release",),
     "Chromium": ("tests/unit/control/test_page.py::test_submitted_fault_rejects_one_request",),
     "curl": (f"{_EXAMPLES}[reference/control-curl]",),

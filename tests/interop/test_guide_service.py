@@ -1,0 +1,48 @@
+"""The service of the delivery guide and the README on a real broker, with few cases, so that each change can run it."""
+
+import json
+import re
+import sys
+
+import pytest
+
+from mockcontroller.real_kafka.process import reserve_port
+from tests.interop.delivery_commands import SERVICE_FLAGS
+from tests.unit.command.every_fault_runs import run_every_fault
+from tests.unit.docs.console import ROOT
+from tests.unit.docs.pages import find_files
+
+pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+
+PAGE = (ROOT / "docs/guides/testing/delivery.md").read_text("utf-8")
+LOSSY_SERVICE = find_files(PAGE)["billing.py"]
+CRASH_BEFORE_WRITE = "crash=before@Produce#1"
+
+
+def judge_service(directory, source, faults):
+    """Return the exit code, and the outcome of each case with its lost and duplicated records."""
+    port = reserve_port()
+    program = directory / "billing.py"
+    program.write_text(source.replace(":9092", f":{port}"))
+    options = [*SERVICE_FLAGS, "--broker-listen", f"127.0.0.1:{port}", "--faults", faults, "--format", "json"]
+
+    process = run_every_fault(*options, "--", sys.executable, str(program))
+
+    assert process.stdout, process.stderr
+    cases = json.loads(process.stdout)["cases"]
+    return process.returncode, [
+        (case["outcome"], case["delivery"]["lost"], case["delivery"]["duplicated"]) for case in cases
+    ]
+
+
+def test_service_that_commits_first_loses_a_record(tmp_path):
+    assert judge_service(tmp_path, LOSSY_SERVICE, CRASH_BEFORE_WRITE) == (1, [("lost", 1, 0)])
+
+
+def test_service_that_commits_last_only_repeats_a_record(tmp_path):
+    write, commit = re.search(r"```text\n(.*\n)(.*\n)```", PAGE).groups()
+    repaired = LOSSY_SERVICE.replace(commit + write, write + commit)
+
+    verdict = judge_service(tmp_path, repaired, f"{CRASH_BEFORE_WRITE},crash=after@Produce#1")
+
+    assert verdict == (0, [("same", 0, 0), ("duplicated", 0, 1)])
