@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from mockcontroller.failure_points.points import REJECTED_WRITE
+from mockcontroller.failure_points.cases.points import REJECTED_WRITE
 from scripts.pages import render_table
 from tests.clients.applications import APPLICATIONS, Application
 from tests.clients.tables import replace_generated_text

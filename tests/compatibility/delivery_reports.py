@@ -3,10 +3,10 @@
 import json
 from typing import Any
 
-from mockcontroller.failure_points.client_under_test import OUTPUT_TOPIC
-from mockcontroller.failure_points.coverage import Coverage
-from mockcontroller.failure_points.delivery.judge import judge_run
-from mockcontroller.failure_points.report import Report
+from mockcontroller.failure_points.delivery.verdict.judge import judge_run
+from mockcontroller.failure_points.process.client_under_test import OUTPUT_TOPIC
+from mockcontroller.failure_points.report.coverage import Coverage
+from mockcontroller.failure_points.report.results import Report
 from tests.compatibility.recordings import mask
 from tests.unit.failure_points.delivery.runs import build_attempt, build_baseline, build_case, build_entries, build_run
 

@@ -6,8 +6,8 @@ import pytest
 
 from mockcontroller import every_fault
 from mockcontroller.failure_points.delivery import trial
-from mockcontroller.failure_points.delivery.cases import select_cases
-from mockcontroller.failure_points.delivery.service.cases import select_service_cases
+from mockcontroller.failure_points.delivery.selection.case_selection import select_cases
+from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
 from mockcontroller.failure_points.settings import NUMBERED_COUNT
 from tests.clients.relay_defects import DEFECTS, MODES, SPEEDS
 

@@ -19,9 +19,9 @@ from mockcontroller.options.table import check
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from mockcontroller.failure_points.case_runs import Progress
-    from mockcontroller.failure_points.client_under_test import Command
-    from mockcontroller.failure_points.report import Report
+    from mockcontroller.failure_points.process.client_under_test import Command
+    from mockcontroller.failure_points.report.case_runs import Progress
+    from mockcontroller.failure_points.report.results import Report
 
 EXIT_RIGHT = 0
 """The exit code if all cases passed."""
@@ -52,11 +52,11 @@ def main(argv: Sequence[str]) -> int:
 
     # Imported late, since --help does not need them.
     from kafkaproto.kraft.log_reading.errors import DirectoryError
-    from mockcontroller.failure_points.case_runs import BaselineFailedError
-    from mockcontroller.failure_points.commands import build_client, build_output_command, build_setup
     from mockcontroller.failure_points.every_fault import SETTINGS, add_broker_listener, mock_options
-    from mockcontroller.failure_points.redaction import Redactor
-    from mockcontroller.failure_points.runner import run_every_fault
+    from mockcontroller.failure_points.modes import run_every_fault
+    from mockcontroller.failure_points.process.commands import build_client, build_output_command, build_setup
+    from mockcontroller.failure_points.report.case_runs import BaselineFailedError
+    from mockcontroller.failure_points.report.redaction import Redactor
     from mockcontroller.failure_points.settings import Settings
     from mockcontroller.node.errors import RealBrokerError
 
@@ -185,16 +185,16 @@ def _write_reports(
     html: str | None,
 ) -> None:
     """Write the requested report files, and print the report to stdout as text or JSON."""
-    from mockcontroller.failure_points.rerun_commands import format_rerun_commands
+    from mockcontroller.failure_points.report.rerun_commands import format_rerun_commands
 
     rerun_commands = format_rerun_commands(report, own_arguments, command)
 
     if junit_xml is not None:
-        from mockcontroller.failure_points.junit import write_junit
+        from mockcontroller.failure_points.report.junit import write_junit
 
         write_junit(report, junit_xml, shlex.join(command))
     if html is not None:
-        from mockcontroller.failure_points.page import write_page
+        from mockcontroller.failure_points.report.page import write_page
 
         write_page(report, html, shlex.join(command), rerun_commands)
     if form == "json":
@@ -203,7 +203,7 @@ def _write_reports(
 
     from rich.console import Console
 
-    from mockcontroller.failure_points.report import WIDE
+    from mockcontroller.failure_points.report.results import WIDE
 
     width = None if sys.stdout.isatty() else WIDE
     report.print_to(Console(width=width, highlight=False), rerun_commands)

@@ -118,7 +118,7 @@ def _add_application_options(parser: argparse.ArgumentParser) -> None:
 
 
 def _add_case_options(parser: argparse.ArgumentParser) -> None:
-    from mockcontroller.failure_points.points import DEFAULT_DELIVERY_FAULTS, DEFAULT_FAULTS
+    from mockcontroller.failure_points.cases.points import DEFAULT_DELIVERY_FAULTS, DEFAULT_FAULTS
     from mockcontroller.failure_points.settings import Settings
 
     defaults = Settings._field_defaults

@@ -18,24 +18,24 @@ import trio
 
 from kafkaproto.event_loops import require_trio
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.case_runs import BaselineFailedError
-from mockcontroller.failure_points.client_under_test import ClientUnderTest, Command, Function
-from mockcontroller.failure_points.commands import (
+from mockcontroller.failure_points.modes import run_every_fault
+from mockcontroller.failure_points.process.client_under_test import ClientUnderTest, Command, Function
+from mockcontroller.failure_points.process.commands import (
     build_client,
     build_output_command,
     build_setup,
     has_fixed_address,
     read_words,
 )
-from mockcontroller.failure_points.redaction import Redactor
-from mockcontroller.failure_points.rerun_commands import format_arguments, format_rerun_commands
-from mockcontroller.failure_points.runner import run_every_fault
+from mockcontroller.failure_points.report.case_runs import BaselineFailedError
+from mockcontroller.failure_points.report.redaction import Redactor
+from mockcontroller.failure_points.report.rerun_commands import format_arguments, format_rerun_commands
 from mockcontroller.failure_points.settings import REPEATED_SETTINGS, Settings
 from mockcontroller.options.scenario import with_scenario
 from mockcontroller.options.table import CLIENT_OPTIONS, OPTIONS, Option, Scope, default_of
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.report import Report
+    from mockcontroller.failure_points.report.results import Report
     from mockcontroller.options.typed import ClusterOptions
 
     class EveryFaultOptions(ClusterOptions, total=False):

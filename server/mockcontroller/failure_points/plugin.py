@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.report import Report, Result
+    from mockcontroller.failure_points.report.results import Report, Result
 
 EveryFault = Callable[..., Any]
 """``every_fault`` in a test. In a trio test the call is awaited."""
@@ -76,7 +76,7 @@ def _warn(text: str) -> None:
 
 def _check_result(result: Result, report: Report) -> None:
     """Skip or fail the subtest of one case."""
-    from mockcontroller.failure_points.report import describe_result
+    from mockcontroller.failure_points.report.results import describe_result
 
     if not result.is_counted:
         pytest.skip(describe_result(result))

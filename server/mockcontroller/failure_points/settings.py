@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from kafkaproto.constants import COORDINATOR_TOPICS
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.points import ALL_FAULTS, SIGTERM, check_faults, list_actions
+from mockcontroller.failure_points.cases.points import ALL_FAULTS, SIGTERM, check_faults, list_actions
 from mockcontroller.options.configs import check_topic_name
 from mockcontroller.options.table import flag
 

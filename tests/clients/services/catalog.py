@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from mockcontroller.failure_points.points import REJECTED_WRITE
+from mockcontroller.failure_points.cases.points import REJECTED_WRITE
 from tests.clients.applications import CONFLUENT_KAFKA, FRANZ_GO, Library
 from tests.clients.installation import read_pinned_version
 from tests.releases import NEWEST

@@ -4,7 +4,7 @@ import pytest
 
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running_cluster
-from mockcontroller.failure_points.cluster_state import Comparison, capture_state
+from mockcontroller.failure_points.admin.cluster_state import Comparison, capture_state
 from mockcontroller.real_kafka.process import wait_until
 from tests.differential.steps import View, build_broker_registration, build_heartbeat
 from tests.unit.broker_role.requests import create_assigned_topic, fetch, send

@@ -10,7 +10,7 @@ from selenium.webdriver.common.keys import Keys
 
 from kafkaproto.client import ClientConfig, blocking
 from mockcontroller import MockCluster, every_fault
-from mockcontroller.failure_points.page import write_page
+from mockcontroller.failure_points.report.page import write_page
 from tests.browser import fits_its_window, save_screenshot, wait_for_text
 
 STALE_ID = 9990

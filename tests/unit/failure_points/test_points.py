@@ -5,7 +5,7 @@ A request's ``refusal`` is the error that a follower returns for it. It replaces
 
 import pytest
 
-from mockcontroller.failure_points.points import BaselineRequest, Point, build_cases, format_case, sample_pairs
+from mockcontroller.failure_points.cases.points import BaselineRequest, Point, build_cases, format_case, sample_pairs
 
 REQUESTS = (
     BaselineRequest(Point("ApiVersions", nth=1), refusal=None),

@@ -8,7 +8,8 @@ from kafkaproto.messages.register_broker_record import BrokerEndpoint
 from mockcontroller import aevery_fault, arunning_cluster
 from mockcontroller.command import every_fault
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.failure_points import cluster_state, runner
+from mockcontroller.failure_points import modes
+from mockcontroller.failure_points.admin import cluster_state
 from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS, unregister
 
 NODES = "1=4.4,2=4.4,3=4.4"
@@ -52,7 +53,7 @@ def test_command_reports_a_timeout_without_usage_advice(monkeypatch, capsys):
     async def time_out(*_):
         raise TimeoutError("did not settle")
 
-    monkeypatch.setattr(runner, "run_every_fault", time_out)
+    monkeypatch.setattr(modes, "run_every_fault", time_out)
     assert every_fault.main(["--", "true", "{bootstrap_controller}"]) == 2
     assert capsys.readouterr().err == "mock-controller every-fault: did not settle\n"
 

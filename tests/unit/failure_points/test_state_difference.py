@@ -4,7 +4,7 @@ import pytest
 
 from kafkaproto import messages
 from mockcontroller import arunning
-from mockcontroller.failure_points.cluster_state import capture_state
+from mockcontroller.failure_points.admin.cluster_state import capture_state
 from tests.large_cluster import PARTITIONS_PER_TOPIC, write_cluster
 from tests.unit.controller.harness import Peer
 

@@ -11,32 +11,32 @@ import trio
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.embedded.cluster import AsyncMockCluster
 from mockcontroller.embedded.start import plan_of_any
-from mockcontroller.failure_points.case_runs import Progress, combine_runs, count_progress, needs_run
-from mockcontroller.failure_points.client_under_test import ClientUnderTest, Command
-from mockcontroller.failure_points.commands import has_fixed_address
-from mockcontroller.failure_points.delivery.acknowledgements import Account
-from mockcontroller.failure_points.delivery.application import Application
-from mockcontroller.failure_points.delivery.baseline import Baseline
-from mockcontroller.failure_points.delivery.baseline_checks import check_baseline, check_run
-from mockcontroller.failure_points.delivery.cases import (
+from mockcontroller.failure_points.cases.points import Case, format_case, sample_pairs
+from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline, check_run
+from mockcontroller.failure_points.delivery.explain.remarks import Remark
+from mockcontroller.failure_points.delivery.explain.summary import Summary
+from mockcontroller.failure_points.delivery.kafka.cluster_options import add_defaults, bind_both_loopbacks
+from mockcontroller.failure_points.delivery.model.ledger import Ledger
+from mockcontroller.failure_points.delivery.run.runner import ApplicationRunner
+from mockcontroller.failure_points.delivery.run.triggers import Hold, get_crash_delay
+from mockcontroller.failure_points.delivery.selection.case_selection import (
     CaseSelection,
     check_fault_names,
     list_further_writes,
     sample_requests,
     select_cases,
 )
-from mockcontroller.failure_points.delivery.cluster_options import add_defaults, bind_both_loopbacks
-from mockcontroller.failure_points.delivery.findings import compare_with_baseline
-from mockcontroller.failure_points.delivery.judge import judge_run, may_skip_records, needs_rerun
-from mockcontroller.failure_points.delivery.ledger import Ledger
-from mockcontroller.failure_points.delivery.output_command import OutputCommandError
-from mockcontroller.failure_points.delivery.remarks import Remark
-from mockcontroller.failure_points.delivery.runner import ApplicationRunner
-from mockcontroller.failure_points.delivery.service.cases import select_service_cases
-from mockcontroller.failure_points.delivery.summary import Summary
-from mockcontroller.failure_points.delivery.triggers import Hold, get_crash_delay
-from mockcontroller.failure_points.points import Case, format_case, sample_pairs
-from mockcontroller.failure_points.report import Outcome, Report, Result
+from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
+from mockcontroller.failure_points.delivery.subject.application import Application
+from mockcontroller.failure_points.delivery.subject.output_command import OutputCommandError
+from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
+from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+from mockcontroller.failure_points.delivery.verdict.findings import compare_with_baseline
+from mockcontroller.failure_points.delivery.verdict.judge import judge_run, may_skip_records, needs_rerun
+from mockcontroller.failure_points.process.client_under_test import ClientUnderTest, Command
+from mockcontroller.failure_points.process.commands import has_fixed_address
+from mockcontroller.failure_points.report.case_runs import Progress, combine_runs, count_progress, needs_run
+from mockcontroller.failure_points.report.results import Outcome, Report, Result
 from mockcontroller.node.errors import ClusterStateError, RealBrokerError
 
 if TYPE_CHECKING:

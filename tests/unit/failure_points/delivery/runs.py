@@ -4,9 +4,8 @@ import uuid
 
 from kafkaproto import messages
 from mockcontroller.exchange.received import Completion, ReceivedRequest
-from mockcontroller.failure_points.client_under_test import INPUT_TOPIC, OUTPUT_TOPIC, ClientResult
-from mockcontroller.failure_points.delivery.baseline import Baseline
-from mockcontroller.failure_points.delivery.ledger import (
+from mockcontroller.failure_points.cases.points import BaselineRequest, Point, build_cases
+from mockcontroller.failure_points.delivery.model.ledger import (
     Attempt,
     Entry,
     FaultLog,
@@ -16,7 +15,8 @@ from mockcontroller.failure_points.delivery.ledger import (
     Write,
     WriteState,
 )
-from mockcontroller.failure_points.points import BaselineRequest, Point, build_cases
+from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+from mockcontroller.failure_points.process.client_under_test import INPUT_TOPIC, OUTPUT_TOPIC, ClientResult
 from mockcontroller.failure_points.settings import Settings
 
 TOPIC_ID = uuid.UUID(int=7)

@@ -25,12 +25,12 @@ from kafkaproto.protocol.prefixes import ControlRecordType
 from kafkaproto.records import Record, encode_batch, iter_batches
 from kafkaproto.records.entries import encode_control_record
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
-from mockcontroller.failure_points.client_under_test import Command
-from mockcontroller.failure_points.delivery.application import Application
-from mockcontroller.failure_points.delivery.direct_client import DirectClient
-from mockcontroller.failure_points.delivery.run_context import RunContext
-from mockcontroller.failure_points.delivery.traffic import Traffic
-from mockcontroller.failure_points.delivery.workspace import Workspace
+from mockcontroller.failure_points.delivery.kafka.direct_client import DirectClient
+from mockcontroller.failure_points.delivery.observe.traffic import Traffic
+from mockcontroller.failure_points.delivery.run.run_context import RunContext
+from mockcontroller.failure_points.delivery.subject.application import Application
+from mockcontroller.failure_points.delivery.subject.workspace import Workspace
+from mockcontroller.failure_points.process.client_under_test import Command
 from mockcontroller.failure_points.settings import Settings
 
 INPUT = "orders"

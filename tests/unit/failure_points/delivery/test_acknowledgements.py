@@ -4,9 +4,9 @@ import uuid
 
 import pytest
 
-from mockcontroller.failure_points.client_under_test import OUTPUT_TOPIC
-from mockcontroller.failure_points.delivery.judge import judge_run
-from mockcontroller.failure_points.delivery.ledger import WriteState
+from mockcontroller.failure_points.delivery.model.ledger import WriteState
+from mockcontroller.failure_points.delivery.verdict.judge import judge_run
+from mockcontroller.failure_points.process.client_under_test import OUTPUT_TOPIC
 
 from .runs import RELAY, build_attempt, build_baseline, build_case, build_log, build_run, build_write
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from mockcontroller.failure_points.delivery.service.backlog import BacklogReader
+from mockcontroller.failure_points.delivery.run.service.backlog import BacklogReader
 
 from .simulated_run import INPUT, OUTPUT, SimulatedRun, build_records
 

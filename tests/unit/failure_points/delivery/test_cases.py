@@ -3,8 +3,8 @@
 import pytest
 
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.delivery.cases import sample_requests, select_cases
-from mockcontroller.failure_points.points import format_case, sample_pairs
+from mockcontroller.failure_points.cases.points import format_case, sample_pairs
+from mockcontroller.failure_points.delivery.selection.case_selection import sample_requests, select_cases
 from mockcontroller.node.plan import Plan
 
 from .runs import build_attempt, build_request

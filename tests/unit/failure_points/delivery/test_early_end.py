@@ -2,8 +2,8 @@
 
 import pytest
 
-from mockcontroller.failure_points.delivery.judge import judge_run, needs_rerun
-from mockcontroller.failure_points.delivery.ledger import WriteState
+from mockcontroller.failure_points.delivery.model.ledger import WriteState
+from mockcontroller.failure_points.delivery.verdict.judge import judge_run, needs_rerun
 
 from .runs import RELAY, build_attempt, build_baseline, build_case, build_run, build_write
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from mockcontroller.failure_points.delivery.judge import judge_run
-from mockcontroller.failure_points.delivery.ledger import FaultLog, WriteState
+from mockcontroller.failure_points.delivery.model.ledger import FaultLog, WriteState
+from mockcontroller.failure_points.delivery.verdict.judge import judge_run
 
 from .runs import (
     CRASHED,

@@ -6,13 +6,13 @@ from decimal import Decimal
 import pytest
 
 from kafkaproto.records import Record
-from mockcontroller.failure_points.case_runs import BaselineFailedError
-from mockcontroller.failure_points.client_process import ClientResult
-from mockcontroller.failure_points.delivery.baseline_checks import check_baseline
-from mockcontroller.failure_points.delivery.baseline_warnings import list_baseline_warnings
-from mockcontroller.failure_points.delivery.judge import judge_run
-from mockcontroller.failure_points.delivery.ledger import TopicLog, WriteState
-from mockcontroller.failure_points.delivery.output import OutputReader
+from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
+from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
+from mockcontroller.failure_points.delivery.model.ledger import TopicLog, WriteState
+from mockcontroller.failure_points.delivery.model.output import OutputReader
+from mockcontroller.failure_points.delivery.verdict.judge import judge_run
+from mockcontroller.failure_points.process.client_process import ClientResult
+from mockcontroller.failure_points.report.case_runs import BaselineFailedError
 from mockcontroller.failure_points.settings import Settings
 
 from .runs import TOPIC_ID, build_baseline, build_case, build_entries, build_run, build_write

@@ -2,8 +2,8 @@
 
 import pytest
 
-from mockcontroller.failure_points.delivery.ledger import FaultLog, WriteState
-from mockcontroller.failure_points.delivery.ledger_builder import LedgerBuilder
+from mockcontroller.failure_points.delivery.model.ledger import FaultLog, WriteState
+from mockcontroller.failure_points.delivery.run.ledger_builder import LedgerBuilder
 from mockcontroller.node.errors import ClusterStateError
 
 from .runs import RELAY

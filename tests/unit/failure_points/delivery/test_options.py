@@ -9,9 +9,9 @@ import pytest
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import every_fault
 from mockcontroller.command.every_fault import build_parser
-from mockcontroller.failure_points.client_under_test import Command
-from mockcontroller.failure_points.delivery.application import Application
-from mockcontroller.failure_points.rerun_commands import format_arguments
+from mockcontroller.failure_points.delivery.subject.application import Application
+from mockcontroller.failure_points.process.client_under_test import Command
+from mockcontroller.failure_points.report.rerun_commands import format_arguments
 from mockcontroller.failure_points.settings import Settings
 
 from .runs import build_case

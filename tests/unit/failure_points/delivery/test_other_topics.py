@@ -5,9 +5,9 @@ import json
 
 import pytest
 
-from mockcontroller.failure_points.client_under_test import INPUT_TOPIC
-from mockcontroller.failure_points.delivery.judge import judge_run
-from mockcontroller.failure_points.delivery.ledger import WriteState
+from mockcontroller.failure_points.delivery.model.ledger import WriteState
+from mockcontroller.failure_points.delivery.verdict.judge import judge_run
+from mockcontroller.failure_points.process.client_under_test import INPUT_TOPIC
 
 from .runs import CRASHED, RELAY, build_attempt, build_baseline, build_case, build_log, build_run, build_write
 

@@ -2,11 +2,11 @@
 
 import pytest
 
-from mockcontroller.failure_points.case_runs import BaselineFailedError
-from mockcontroller.failure_points.delivery.baseline_checks import check_baseline
-from mockcontroller.failure_points.delivery.baseline_warnings import list_baseline_warnings
-from mockcontroller.failure_points.delivery.judge import judge_run
-from mockcontroller.failure_points.delivery.ledger import Outputs, WriteState
+from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
+from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
+from mockcontroller.failure_points.delivery.model.ledger import Outputs, WriteState
+from mockcontroller.failure_points.delivery.verdict.judge import judge_run
+from mockcontroller.failure_points.report.case_runs import BaselineFailedError
 
 from .runs import build_baseline, build_case, build_run, build_write
 

@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from mockcontroller.failure_points.client_under_test import Command
-from mockcontroller.failure_points.delivery.output_command import OutputCommand, OutputCommandError
-from mockcontroller.failure_points.delivery.workspace import open_workspace
+from mockcontroller.failure_points.delivery.subject.output_command import OutputCommand, OutputCommandError
+from mockcontroller.failure_points.delivery.subject.workspace import open_workspace
+from mockcontroller.failure_points.process.client_under_test import Command
 from mockcontroller.failure_points.settings import Settings
 
 pytestmark = pytest.mark.trio

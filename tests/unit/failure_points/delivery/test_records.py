@@ -9,11 +9,11 @@ from kafkaproto.protocol.prefixes import ControlRecordType
 from kafkaproto.records import Record, encode_batch
 from kafkaproto.records.entries import encode_control_record
 from kafkaproto.text_files import MAX_FILE_BYTES
-from mockcontroller.failure_points.client_under_test import ClientResult
-from mockcontroller.failure_points.delivery.input_records import load_input_records
-from mockcontroller.failure_points.delivery.key_hash import hash_key
-from mockcontroller.failure_points.delivery.output import OutputReader
-from mockcontroller.failure_points.delivery.topic_reader import decode_committed
+from mockcontroller.failure_points.delivery.kafka.topic_reader import decode_committed
+from mockcontroller.failure_points.delivery.model.output import OutputReader
+from mockcontroller.failure_points.delivery.subject.input_records import load_input_records
+from mockcontroller.failure_points.delivery.subject.key_hash import hash_key
+from mockcontroller.failure_points.process.client_under_test import ClientResult
 from mockcontroller.failure_points.settings import Settings
 from tests.unit.docs.pages import read_manual
 

@@ -4,12 +4,12 @@ from xml.etree import ElementTree
 
 import pytest
 
-from mockcontroller.failure_points.coverage import Coverage
-from mockcontroller.failure_points.delivery.judge import judge_run
-from mockcontroller.failure_points.junit import write_junit
-from mockcontroller.failure_points.page import write_page
-from mockcontroller.failure_points.redaction import Redactor
-from mockcontroller.failure_points.report import Report
+from mockcontroller.failure_points.delivery.verdict.judge import judge_run
+from mockcontroller.failure_points.report.coverage import Coverage
+from mockcontroller.failure_points.report.junit import write_junit
+from mockcontroller.failure_points.report.page import write_page
+from mockcontroller.failure_points.report.redaction import Redactor
+from mockcontroller.failure_points.report.results import Report
 
 from .runs import build_attempt, build_baseline, build_case, build_run
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from mockcontroller.failure_points.delivery.ledger import StopReason
-from mockcontroller.failure_points.delivery.service.backlog import TopicBacklog
-from mockcontroller.failure_points.delivery.service.pace import Pace, Status
+from mockcontroller.failure_points.delivery.model.ledger import StopReason
+from mockcontroller.failure_points.delivery.run.service.backlog import TopicBacklog
+from mockcontroller.failure_points.delivery.run.service.pace import Pace, Status
 from mockcontroller.failure_points.settings import Settings
 
 COMMITTED = TopicBacklog(20, is_fetched=True, group_count=1, finished_group_count=1)

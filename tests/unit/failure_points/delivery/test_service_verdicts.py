@@ -2,14 +2,14 @@
 
 import pytest
 
-from mockcontroller.failure_points.case_runs import BaselineFailedError
-from mockcontroller.failure_points.delivery.baseline_checks import check_baseline, check_run
-from mockcontroller.failure_points.delivery.baseline_warnings import list_baseline_warnings
-from mockcontroller.failure_points.delivery.judge import judge_run, needs_rerun
-from mockcontroller.failure_points.delivery.ledger import FaultLog, Outputs, ServiceStop, StopReason
-from mockcontroller.failure_points.delivery.service.cases import select_service_cases
-from mockcontroller.failure_points.delivery.service.slow_settings import name_slow_settings
-from mockcontroller.failure_points.points import format_case
+from mockcontroller.failure_points.cases.points import format_case
+from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline, check_run
+from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
+from mockcontroller.failure_points.delivery.explain.slow_settings import name_slow_settings
+from mockcontroller.failure_points.delivery.model.ledger import FaultLog, Outputs, ServiceStop, StopReason
+from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
+from mockcontroller.failure_points.delivery.verdict.judge import judge_run, needs_rerun
+from mockcontroller.failure_points.report.case_runs import BaselineFailedError
 from mockcontroller.node.plan import Plan
 from tests.clients.relay_defects import DEFECTS
 

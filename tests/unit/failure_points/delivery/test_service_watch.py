@@ -6,10 +6,10 @@ from contextlib import asynccontextmanager
 import pytest
 import trio
 
-from mockcontroller.failure_points.delivery.ledger import StopReason
-from mockcontroller.failure_points.delivery.service.pace import Pace
-from mockcontroller.failure_points.delivery.service.watch import ServiceWatch
-from mockcontroller.failure_points.delivery.triggers import CaseFaults, Hold
+from mockcontroller.failure_points.delivery.model.ledger import StopReason
+from mockcontroller.failure_points.delivery.run.service.pace import Pace
+from mockcontroller.failure_points.delivery.run.service.watch import ServiceWatch
+from mockcontroller.failure_points.delivery.run.triggers import CaseFaults, Hold
 
 from .simulated_run import INPUT, SimulatedRun
 

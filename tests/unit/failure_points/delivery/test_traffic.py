@@ -18,8 +18,8 @@ from kafkaproto.messages import (
 from kafkaproto.protocol.frames import Request
 from kafkaproto.records import Record, encode_batch
 from mockcontroller.exchange.requests import Client, FaultyResponse, Reply, RequestContext
-from mockcontroller.failure_points.delivery.ledger import WriteState
-from mockcontroller.failure_points.delivery.traffic import Traffic
+from mockcontroller.failure_points.delivery.model.ledger import WriteState
+from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 
 from .runs import TOPIC_ID
 

@@ -5,10 +5,10 @@ from dataclasses import replace
 import pytest
 import trio
 
-from mockcontroller.failure_points.client_under_test import OUTPUT_TOPIC
-from mockcontroller.failure_points.delivery.ledger import FaultLog, ServiceStop, StopReason
+from mockcontroller.failure_points.delivery.model.ledger import FaultLog, ServiceStop, StopReason
+from mockcontroller.failure_points.delivery.run.triggers import Hold
 from mockcontroller.failure_points.delivery.trial import Trial
-from mockcontroller.failure_points.delivery.triggers import Hold
+from mockcontroller.failure_points.process.client_under_test import OUTPUT_TOPIC
 from mockcontroller.failure_points.settings import Settings
 from mockcontroller.node.plan import Plan
 

@@ -1,0 +1,284 @@
+"""Runs a client without faults, and then with each fault at each of its requests, every time in a fresh cluster.
+
+A *case* is one or more faults, each injected at a particular request. A *run* is one execution of the client under
+test. The *baseline* is the two runs without faults.
+"""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
+from contextlib import asynccontextmanager
+from functools import partial
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import trio
+
+from kafkaproto.event_loops import unwrap_exception_group
+from kafkaproto.messages import RequestHeader
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.error_fields import errors_of
+from kafkaproto.protocol.frames import Request
+from mockcontroller.embedded.start import plan_of_any
+from mockcontroller.exchange.api_error import ApiError
+from mockcontroller.exchange.requests import Client, Reply, RequestContext
+from mockcontroller.failure_points.admin.client_runs import ClientRun, ClientRunner
+from mockcontroller.failure_points.admin.cluster_state import wait_until_idle
+from mockcontroller.failure_points.admin.judge import Judge
+from mockcontroller.failure_points.admin.offline_partitions import list_offline_partitions, move_partitions
+from mockcontroller.failure_points.admin.slots import Slots
+from mockcontroller.failure_points.admin.stale_cases import (
+    build_advisory_cases,
+    check_stale_cases,
+    warn_of_advisories,
+    warn_of_late_reads,
+)
+from mockcontroller.failure_points.cases.points import (
+    DEFAULT_FAULTS,
+    BaselineRequest,
+    Case,
+    build_cases,
+    number_requests,
+    sample_pairs,
+)
+from mockcontroller.failure_points.process.client_under_test import AsyncLibraryError, Command
+from mockcontroller.failure_points.report.case_runs import (
+    BaselineFailedError,
+    Progress,
+    check_success,
+    count_progress,
+    run_case,
+)
+from mockcontroller.failure_points.report.results import Report, Result
+from mockcontroller.failure_points.settings import Settings
+from mockcontroller.faults.fault import Fault
+
+if TYPE_CHECKING:
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.process.client_under_test import AnyCluster, ClientUnderTest
+    from mockcontroller.node.cluster import Cluster
+    from mockcontroller.node.plan import Plan
+
+T = TypeVar("T")
+
+_FOLLOWER_ERRORS = frozenset({ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER})
+
+
+async def run_admin_trial(
+    client: ClientUnderTest,
+    options: Mapping[str, Any],
+    settings: Settings,
+    report_progress: Callable[[Progress], None],
+    setup: ClientUnderTest | None,
+) -> Report:
+    """Run the cases of an admin client. The arguments and errors are those of ``run_every_fault``."""
+    plan = await _build_plan(options)
+    if setup is not None:
+        plan = await _retry_in_other_library(partial(_run_setup, setup, plan, settings.timeout))
+    return await _Trial(client, plan, settings, report_progress).run()
+
+
+async def _retry_in_other_library(first_run: Callable[[], Awaitable[T]]) -> T:
+    """Start again if a client's first run shows that it needs the other async library."""
+    try:
+        with unwrap_exception_group():
+            return await first_run()
+    except AsyncLibraryError:
+        pass
+    return await first_run()
+
+
+async def _build_plan(options: Mapping[str, Any]) -> Plan:
+    """Return the plan that all clusters share, so that they begin in the same state."""
+    async with trio.open_nursery() as nursery:
+        from mockcontroller.embedded.cluster import AsyncMockCluster
+
+        plan = await plan_of_any(options)
+        cluster = AsyncMockCluster(plan)
+        await cluster.start_in(nursery)
+        await wait_until_idle(cluster.cluster)
+        # Whatever changes from here on is the client's doing.
+        cluster.cluster.raft.background_changes = False
+        plan = cluster.cluster.fork()
+        nursery.cancel_scope.cancel()
+    # Each new leader would create the topics of --topic again, after the client deleted them.
+    nodes = []
+    for node in plan.nodes:
+        configs = node.configs._replace(topics=())
+        nodes.append(node._replace(configs=configs))
+    return plan._replace(nodes=tuple(nodes))
+
+
+async def _run_setup(setup: ClientUnderTest, plan: Plan, seconds: float) -> Plan:
+    """Run the setup once. Returns the plan of clusters that begin with its changes."""
+    async with trio.open_nursery() as nursery:
+        cluster = setup.cluster(plan, nursery)
+        await cluster.start_in(nursery)
+        await wait_until_idle(cluster.cluster)
+        check_success(await setup.run(cluster, seconds), "the setup")
+        await wait_until_idle(cluster.cluster)
+        plan = cluster.cluster.fork()
+        nursery.cancel_scope.cancel()
+    return plan
+
+
+class _Trial:
+    """The baseline runs and all cases of one client."""
+
+    def __init__(
+        self, client: ClientUnderTest, plan: Plan, settings: Settings, report_progress: Callable[[Progress], None]
+    ) -> None:
+        self._client_under_test = client
+        self._plan = plan
+        self._settings = settings
+        self._runner = ClientRunner(client, settings.timeout, compare_output=settings.compare_output)
+        self._slots = Slots(settings.jobs or client.usual_jobs, client.most_waiting)
+        self._report_progress = report_progress
+
+    async def run(self) -> Report:
+        """Run the baseline, and then all cases concurrently."""
+        start_time = trio.current_time()
+        requests, judge = await _retry_in_other_library(self._run_baseline)
+        cases = build_cases(self._settings.faults or DEFAULT_FAULTS, requests)
+        if self._settings.pairs:
+            cases += sample_pairs(cases, self._settings.pairs, self._plan.seed)
+        check_stale_cases(cases, requests, self._settings.timeout)
+        results = await self._run_cases(cases, judge, self._report_progress)
+        # These run apart from the others, whose load could delay a read until the lag has ended.
+        advisory_cases = [] if self._settings.faults else build_advisory_cases(requests)
+        advisories = await self._run_cases(advisory_cases, judge, report_progress=lambda _: None)
+        late_reads = warn_of_late_reads([*results, *advisories], requests)
+        return Report(
+            points=[request.point for request in requests],
+            results=results,
+            seconds=trio.current_time() - start_time,
+            changes_state=judge.changes_state,
+            compares_output=self._settings.compare_output,
+            has_output=judge.has_output,
+            warnings=[*self._list_warnings(), *warn_of_advisories(advisories), *late_reads],
+            advisories=advisories,
+        )
+
+    async def _run_cases(
+        self, cases: Sequence[Case], judge: Judge, report_progress: Callable[[Progress], None]
+    ) -> list[Result]:
+        results: dict[int, Result] = {}
+
+        async def run_and_report(case_index: int, case: Case) -> None:
+            results[case_index] = await run_case(partial(self._run_case_once, case, judge), self._settings.repeat)
+            report_progress(count_progress(results.values(), len(cases)))
+
+        report_progress(Progress(done=0, total=len(cases), wrong=0))
+        async with trio.open_nursery() as nursery:
+            for case_index, case in enumerate(cases):
+                nursery.start_soon(run_and_report, case_index, case)
+        return [results[case_index] for case_index in range(len(cases))]
+
+    def _list_warnings(self) -> list[str]:
+        client = self._client_under_test
+        unreplaced = sorted(client.run_placeholders) if isinstance(client, Command) else []
+        return [f"{placeholder} was passed as it is, since it needs --real-brokers" for placeholder in unreplaced]
+
+    async def _run_baseline(self) -> tuple[list[BaselineRequest], Judge]:
+        """Run the client twice without faults. Returns its requests, and the judge that compares with these runs."""
+        runs: list[ClientRun] = []
+        requests: list[BaselineRequest] = []
+        # The second run shows which fields and output differ even without a fault, so that the judge ignores them.
+        for _ in range(2):
+            async with self._start_cluster() as cluster:
+                run = await self._runner.run(cluster)
+                check_success(run.result, "without any fault it")
+                requests = await _describe_baseline(cluster.cluster, run.requests)
+            runs.append(run)
+        first, second = runs
+        judge = Judge(self._runner, first, second)
+        if not judge.comparison.are_equal(first.after, second.after):
+            lines = "\n".join(judge.comparison.difference(second.after, first.after))
+            raise BaselineFailedError(f"without any fault, two runs left different states:\n{lines}")
+        if lines := "\n".join(judge.outputs.difference(second.output_lines)):
+            raise BaselineFailedError(f"--compare-output: without any fault, two runs had different output:\n{lines}")
+        if not requests:
+            raise BaselineFailedError("it sent no request to the cluster")
+        return requests, judge
+
+    async def _run_case_once(self, case: Case, judge: Judge) -> Result:
+        """Run and judge a case. A failure that offline partitions may excuse is tested again with them online."""
+        async with self._start_cluster() as cluster:
+            run, faults = await self._run_with_faults(cluster, case)
+            result = await judge.judge(case, cluster, run, all_triggered=all(fault.hits for fault in faults))
+            result = result._replace(stale_count=sum(fault.stale_count for fault in faults))
+            survivor_id = min(cluster.cluster.nodes, default=None)
+        is_excused_failure = bool(result.offline) and result.exit != 0
+        if not is_excused_failure or survivor_id is None:
+            return result
+        is_own_failure = await self._fails_with_partitions_online(case, result.offline, survivor_id)
+        return result._replace(offline=(), wrong=1) if is_own_failure else result
+
+    async def _run_with_faults(self, cluster: AnyCluster, case: Case) -> tuple[ClientRun, list[Fault]]:
+        """Return the run, and the case's faults, which are removed afterwards."""
+        faults = [Fault(injection.words) for injection in case]
+        for fault in faults:
+            cluster.cluster.faults.add(fault)
+        run = await self._runner.run(cluster)
+        for fault in faults:
+            fault.remove()
+        return run, faults
+
+    async def _fails_with_partitions_online(self, case: Case, offline: Sequence[str], survivor_id: int) -> bool:
+        """Whether the client also fails when these partitions survive the fault. This is the control experiment."""
+        partitions = []
+        for name in offline:
+            topic, _, index = name.rpartition("-")
+            partitions.append((topic, int(index)))
+
+        async def fails(faults: Case) -> bool:
+            async with self._start_cluster() as cluster:
+                await move_partitions(cluster.cluster, partitions, survivor_id)
+                run, _ = await self._run_with_faults(cluster, faults)
+                # The client may have put a partition back on the broker that the fault kills.
+                is_offline_again = bool(list_offline_partitions(cluster.cluster, run.requests))
+            return run.result.exit != 0 and not is_offline_again
+
+        try:
+            # A client that fails at the mere move depends on the placement, so the experiment says nothing about it.
+            return await fails(faults=case) and not await fails(faults=())
+        except ApiError:
+            # The client creates such a partition itself, so it cannot be moved beforehand.
+            return False
+
+    @asynccontextmanager
+    async def _start_cluster(self) -> AsyncIterator[AnyCluster]:
+        with unwrap_exception_group():
+            async with self._slots.acquire() as slot, trio.open_nursery() as nursery:
+                cluster = self._client_under_test.cluster(self._plan, nursery)
+                await cluster.start_in(nursery)
+                await wait_until_idle(cluster.cluster)
+                nursery.start_soon(slot.release_when_idle, cluster.received)
+                yield cluster
+                nursery.cancel_scope.cancel()
+
+
+async def _describe_baseline(cluster: Cluster, requests: Sequence[ReceivedRequest]) -> list[BaselineRequest]:
+    """Number the requests of each API, and find out how a follower would reject each."""
+    baseline = []
+    for point, request in zip(number_requests(requests), requests, strict=True):
+        follower_error = await _find_follower_error(cluster, request)
+        assert request.completion is not None
+        at_broker = request.listener == "broker"
+        baseline.append(BaselineRequest(point, follower_error, at_broker, time=request.completion.time))
+    return baseline
+
+
+async def _find_follower_error(cluster: Cluster, received: ReceivedRequest) -> str | None:
+    """Return the error with which a follower rejects this request, if any. Brokers forward instead."""
+    follower = next((node for node_id, node in cluster.nodes.items() if node_id != cluster.active_id), None)
+    if follower is None or received.listener == "broker":
+        return None
+    header = RequestHeader(
+        request_api_key=received.api_key, request_api_version=received.api_version, client_id=received.client_id
+    )
+    host, _, _ = received.peer.rpartition(":")
+    client = Client(received.peer, host, principal=received.principal)
+    request = Request(header, header_version=1, body=received.body)
+    response = follower.controller.answer(RequestContext(request, client))
+    reply = response if isinstance(response, Reply) else await response
+    return next((ErrorCode(code).name for code in errors_of(reply.body) if code in _FOLLOWER_ERRORS), None)

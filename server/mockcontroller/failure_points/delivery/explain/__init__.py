@@ -1,0 +1,1 @@
+"""Puts the verdicts into words: results, causes, timelines, warnings and the coverage."""

@@ -1,0 +1,164 @@
+"""Warns of the losses that the cases can miss, as far as a run without faults shows them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from kafkaupgrade.text.wording import format_count, format_names
+from mockcontroller.failure_points.delivery.kafka.topic_reader import READ_COMMITTED
+from mockcontroller.failure_points.delivery.kafka.topics import ACKS_ALL
+from mockcontroller.failure_points.delivery.model.ledger import count_texts
+from mockcontroller.failure_points.delivery.selection.case_selection import AUTO_COMMIT_WAIT_S
+from mockcontroller.failure_points.delivery.verdict.last_values import find_obstacle, have_equal_last_values
+from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic
+from mockcontroller.failure_points.delivery.verdict.value_search import ValueSearch
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger
+    from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+
+_MIN_VISIBLE_SHARE = 0.25
+"""If less of the input shows in the output, most lost input records would change nothing there."""
+_SEARCHED_INPUT_COUNT = 100
+
+
+def list_baseline_warnings(baseline: Baseline) -> Iterator[str]:
+    """Yield a sentence for each warning."""
+    account = baseline.first
+    # Both runs have the same output, but a write may fail in only one.
+    yield from dict.fromkeys([*_warn_of_writes(account), *_warn_of_writes(baseline.second)])
+    yield from _warn_of_late_commit(account.ledger)
+    yield from _warn_of_topics(baseline)
+    if baseline.settings.compares_last:
+        yield (
+            "only the last value of each key was judged, and no earlier value; numbers were taken for counts, so a "
+            "lower one is lost and a higher one duplicated, and a duplicate can hide a loss"
+        )
+        if 0 < len(account.ledger.inputs) <= baseline.record_count:
+            yield "there is a last value for each input record, so lost state cannot show; --keys makes the keys repeat"
+    else:
+        yield from _warn_of_output(account)
+    if baseline.settings.service and baseline.outputs.is_printed:
+        yield "only its printed lines were judged; if it writes a file or a database, judge that with --output-command"
+    yield from _warn_of_missing_input(account.ledger)
+    yield from _warn_of_input(account.ledger, exactly_once=baseline.settings.exactly_once)
+
+
+def _warn_of_writes(account: Account) -> Iterator[str]:
+    for acks in sorted(account.ledger.acks - {ACKS_ALL}):
+        yield (
+            f"the producer uses acks={acks}, so it can lose records when a leader crashes, even if no case shows "
+            "that; set acks=all"
+        )
+    if account.retried_count:
+        yield (
+            f"without any fault, the brokers took {format_count(account.retried_count, 'record')} for retries of equal "
+            "ones; if they were none, the producer repeats sequence numbers and loses records"
+        )
+    for topic in sorted({write.topic for write in account.ledger.writes} - account.ledger.unreadable.keys()):
+        unstored = count_texts(account.list_abandoned(topic)).keys() - count_texts(account.list_entries(topic)).keys()
+        if unstored:
+            yield (
+                f"without any fault, topic {topic} lacks {format_count(len(unstored), 'record')} whose write failed or "
+                "was aborted, and the application exits with 0; no case can show the loss of those"
+            )
+
+
+def _warn_of_late_commit(ledger: Ledger) -> Iterator[str]:
+    """Warn if offsets are committed only after all output, as by an auto-commit whose interval outlasts the input."""
+    apis = [request.api for request in ledger.requests]
+    if "OffsetCommit" not in apis:
+        return
+    problem = "offsets are committed only at the end, so the cases can miss an early commit"
+    if "Produce" not in apis:
+        if apis.count("OffsetCommit") == 1:
+            yield f"{problem}; with auto-commit, lower auto.commit.interval.ms or give more --input"
+    elif "Produce" not in apis[apis.index("OffsetCommit") :]:
+        yield (
+            f"{problem} on a timer of {AUTO_COMMIT_WAIT_S:g} s or more; if there is one, hold a write for longer with "
+            "--faults 'crash=before delay=SECONDS@Produce'"
+        )
+
+
+def _warn_of_topics(baseline: Baseline) -> Iterator[str]:
+    for topic in baseline.varying_topics:
+        first = baseline.first.list_entries(topic)
+        reason = "the runs without faults do not agree on it; --output-topic shows how they differ"
+        if baseline.settings.compares_last:
+            reason = find_obstacle(first) or reason
+        elif have_equal_last_values(first, baseline.second.list_entries(topic)):
+            reason = "the runs without faults agree only on its last values; --compare last judges those"
+        yield f"topic {topic} is not judged, since {reason}"
+    for topic in baseline.outputs.topics:
+        if not baseline.first.outputs[topic]:
+            yield f"without any fault, topic {topic} gets no record, so no case can show a loss there"
+
+
+def _warn_of_output(account: Account) -> Iterator[str]:
+    output_count = len(account.output)
+    repeated_count = output_count - len(count_texts(account.output))
+    if repeated_count:
+        yield (
+            f"{repeated_count:,} of the {output_count:,} compared records equal an earlier one, so a duplicate can "
+            "hide a loss"
+        )
+    if _hardly_depends_on_input(account):
+        ledger = account.ledger
+        output = format_count(output_count, "record" if ledger.has_output_topic else "line")
+        yield (
+            f"the judged output hardly depends on the input, with {output} for "
+            f"{format_count(len(ledger.fetched_inputs), 'input record')}, so a loss can go unnoticed; if the results "
+            "go to a file or a database, let --output-command print a line for each"
+        )
+
+
+def _hardly_depends_on_input(account: Account) -> bool:
+    inputs = account.ledger.fetched_inputs
+    if not inputs:
+        return False
+    if len(account.output) < _MIN_VISIBLE_SHARE * len(inputs):
+        return True
+    if not account.ledger.outputs.is_printed or len(account.output) % len(inputs) == 0:
+        return False
+    # A banner may be long, but it does not quote the input.
+    lines = ValueSearch(account.output)
+    searched = inputs[:_SEARCHED_INPUT_COUNT]
+    visible_count = sum(lines.contains(entry.value) or lines.contains(entry.key) for entry in searched)
+    return visible_count < _MIN_VISIBLE_SHARE * len(searched)
+
+
+def _warn_of_missing_input(ledger: Ledger) -> Iterator[str]:
+    read_topics = set(ledger.fetched).difference(ledger.input_topics, ledger.outputs.topics, ledger.other_topics)
+    empty_topics = {topic for topic in read_topics & ledger.logs.keys() if not ledger.logs[topic].entries}
+    # A topic that it has written and then deleted is missing too.
+    missing_topics = set(ledger.missing_topics).difference(ledger.other_topics)
+    topics = sorted(topic for topic in empty_topics | missing_topics if not is_state_topic(topic))
+    if topics:
+        yield (
+            f"the application asks for the empty or missing {format_names('topic', topics)}, so no case shows what it "
+            "does with records from there; add --input-topic for any that it reads"
+        )
+
+
+def _warn_of_input(ledger: Ledger, *, exactly_once: bool) -> Iterator[str]:
+    fetched_count = len(ledger.fetched_inputs)
+    if fetched_count < len(ledger.inputs):
+        yield (
+            f"without any fault, the application fetches only {fetched_count:,} of the {len(ledger.inputs):,} input "
+            "records, so the others are not judged"
+        )
+    for topic in sorted(ledger.fetched.keys() & ledger.logs.keys() & {write.topic for write in ledger.writes}):
+        skipped = set(ledger.committed.get(topic, ())).difference(ledger.fetched[topic])
+        if skipped or (ledger.logs[topic].entries and not ledger.fetched[topic] and not is_state_topic(topic)):
+            yield (
+                f"without any fault, the application skips records that it has written to topic {topic}, so its next "
+                "stage is not judged on them; set auto.offset.reset=earliest"
+            )
+    fetches = [request.body for request in ledger.requests if request.api == "Fetch"]
+    if exactly_once and any(getattr(fetch, "isolation_level", None) != READ_COMMITTED for fetch in fetches):
+        yield (
+            "the input is read as read_uncommitted, so the application also processes the records of aborted "
+            "transactions, which no case shows; set isolation.level=read_committed"
+        )

@@ -1,0 +1,102 @@
+"""The usual cause of each wrong outcome, with its remedy. It is a hint from the requests, and not a finding."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from mockcontroller.failure_points.cases.points import BROKER_CRASH, MOVE, REBALANCE, REJECTED_WRITE, SIGTERM, has_fault
+from mockcontroller.failure_points.delivery.kafka.topics import ACKS_ALL
+from mockcontroller.failure_points.report.results import Outcome
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.cases.points import Case
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger
+    from mockcontroller.failure_points.delivery.verdict.findings import Findings
+
+_GENERAL_CAUSES = {
+    Outcome.UNEXPECTED: "the output depends on state that a restart loses or on the size of a batch, or an error "
+    "message is among it; derive each record from its input alone, or select a part with --compare-pattern; "
+    "counts need --compare last",
+    Outcome.REORDERED: "later records are written before a failed send is repeated; enable idempotence, let the client "
+    "retry, and write no later record of a key after a send has failed for good",
+    Outcome.FAILED: "every restart fails too, as on state that the first failure left behind; see its last output",
+    Outcome.HUNG: "it ignores an error after which its client stalls, blocks without a timeout, or waits for a count "
+    "of records that a restart cannot reach; exit on errors, set timeouts, and end at the input's end offsets",
+}
+
+
+def find_usual_cause(outcome: Outcome, case: Case, ledger: Ledger, findings: Findings) -> str:
+    """Return the usual cause of a wrong outcome."""
+    if findings.unstored:
+        return _explain_unstored(case, ledger)
+    if outcome is Outcome.LOST:
+        # A record whose content has changed counts as both lost and unexpected.
+        has_changed_records = findings.difference.unexpected.total() >= findings.difference.lost.total()
+        return _GENERAL_CAUSES[Outcome.UNEXPECTED] if has_changed_records else _explain_loss(case, ledger)
+    if outcome is Outcome.DUPLICATED:
+        return _explain_duplicates(case, ledger)
+    if outcome is Outcome.HUNG and ledger.stop is not None:
+        return "an error has ended its consumer but not its process, or it blocks without a timeout; exit on errors"
+    return _GENERAL_CAUSES[outcome]
+
+
+def _explain_unstored(case: Case, ledger: Ledger) -> str:
+    if has_fault(case, MOVE, BROKER_CRASH) and ledger.acks - {ACKS_ALL}:
+        return "with acks=1 the new leader can lack an acknowledged record; set acks=all"
+    return (
+        "the client gives different batches the same sequence number, so the broker takes them for retries; update "
+        "the client, or send one batch at a time"
+    )
+
+
+def _explain_loss(case: Case, ledger: Ledger) -> str:
+    was_restarted = len(ledger.attempts) > 1
+    if 0 in ledger.acks:
+        return "with acks=0 the producer does not learn that a request failed; set acks=all"
+    if has_fault(case, REJECTED_WRITE) and not _aborted(ledger):
+        return (
+            "it goes on after a send has failed for good, or commits the offset in any case; exit with an error and "
+            "without that commit, or write the record to another topic"
+        )
+    if has_fault(case, SIGTERM) and ledger.has_output_topic:
+        return (
+            "offsets are committed while a write is pending, at shutdown or by auto-commit; commit only what is "
+            "acknowledged, also when a flush times out"
+        )
+    if was_restarted and ledger.outputs.has_command:
+        return "offsets are committed before the records are stored; flush the file or commit to the database first"
+    if was_restarted and not ledger.has_output_topic:
+        return "offsets are committed before the lines are printed and flushed; flush each line, and commit afterwards"
+    if was_restarted and "OffsetCommit" in ledger.apis:
+        return (
+            "offsets are committed before the output is acknowledged, by auto-commit or an early commit; flush the "
+            "producer and check its results, and commit afterwards"
+        )
+    if _aborted(ledger):
+        return "it goes on after an aborted transaction; seek back to the committed offsets first"
+    if has_fault(case, REBALANCE):
+        return "it discards records when it loses its partitions, but keeps their offsets; resume at the committed ones"
+    if any(injection.point.api in ("Produce", "InitProducerId") for injection in case):
+        return (
+            "a send failed, and was neither retried nor checked; enable retries and idempotence, and exit with an "
+            "error if a send fails"
+        )
+    return "it takes an error or an empty poll for the end of its input; end only at the input's end offsets"
+
+
+def _explain_duplicates(case: Case, ledger: Ledger) -> str:
+    if not ledger.has_output_topic:
+        return "a line cannot be printed together with a commit; skip the records that were already processed"
+    if "EndTxn" in ledger.apis:
+        return (
+            "a transaction is repeated although it was committed, or its offsets are committed outside it; send the "
+            "offsets with the transaction, and retry the commit instead of the records"
+        )
+    has_disturbed_write = any(injection.point.api == "Produce" and injection.action != REBALANCE for injection in case)
+    if len(ledger.attempts) == 1 and has_disturbed_write:
+        return "a send is repeated although the broker has stored it; enable idempotence, and let the client retry"
+    return "records are processed again, since their offsets were not committed with the output; use a transaction"
+
+
+def _aborted(ledger: Ledger) -> bool:
+    return any(request.api == "EndTxn" and not getattr(request.body, "committed", True) for request in ledger.requests)

@@ -1,0 +1,67 @@
+"""What a user must know about a run, beside its outcome."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, NamedTuple
+
+from kafkaupgrade.text.wording import format_names
+from mockcontroller.failure_points.cases.points import REBALANCE, Case, has_fault
+from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason
+from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account, RecordState
+from mockcontroller.failure_points.process.client_output import last_lines
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.verdict.findings import Findings
+    from mockcontroller.failure_points.process.client_process import ClientResult
+
+
+class Remark(NamedTuple):
+    """A sentence about a run. Runs with the same ``text`` share a warning."""
+
+    text: str
+    detail: str = ""
+
+
+def list_remarks(case: Case, account: Account, findings: Findings) -> Iterator[Remark]:
+    """Yield the remarks that do not depend on the outcome."""
+    ledger = account.ledger
+    yield from _list_service_remarks(case, ledger)
+    if ledger.before_rerun is not None and not ledger.has_stalled:
+        text = "the application ended early, with input unread, and ran once more before it was judged"
+        yield Remark(text, _describe_exit(ledger.before_rerun.result))
+    failures = [attempt.result for attempt in ledger.attempts[:-1] if attempt.result.exit]
+    if failures and has_fault(case, REBALANCE):
+        yield Remark("a rebalance ended the application, and it was restarted", _describe_exit(failures[0]))
+    if findings.diverted_count:
+        topics = format_names("topic", findings.grown_topics)
+        yield Remark(f"missing records do not count as lost, since their values or inputs are in {topics}")
+    for topic in findings.incomplete_topics:
+        yield Remark(f"topic {topic} is not judged, but lacks records that were sent or that it has without faults")
+    for topic in sorted({record.write.topic for record in account.select(RecordState.CLEANED, RecordState.DELETED)}):
+        yield Remark(f"acknowledged records of topic {topic} were not checked, since they were deleted or compacted")
+    for topic, reason in ledger.unreadable.items():
+        yield Remark(f"records of topic {topic} were not checked, since they cannot be decoded", reason)
+
+
+def _list_service_remarks(case: Case, ledger: Ledger) -> Iterator[Remark]:
+    if ledger.has_stalled and ledger.faults.has_fatal_error:
+        text = "after an error that clients do not retry, the service stayed alive without finishing, and was restarted"
+        yield Remark(text, "in production, something must notice that and restart it")
+    if ledger.stop is not None and ledger.stop.reason is StopReason.UNCOMMITTED:
+        text = "the service wrote its output, but its offsets left input unread"
+        yield Remark(text, "whether it would go on with further input was not checked")
+    if any(attempt.stop is not None and attempt.stop.was_killed for attempt in ledger.attempts):
+        yield Remark("the service did not exit in time after SIGTERM, and was killed")
+    if any(attempt.stop is not None and attempt.stop.has_late_descendants for attempt in ledger.attempts):
+        text = "processes of the command still ran long after SIGTERM, so their shutdown was not checked"
+        yield Remark(text, "either they shut down slowly, or a script must pass the signal on or use exec")
+    for point in (injection.point for injection in case if injection.point.api == "Produce"):
+        topics = {write.topic for write in ledger.writes if write.nth == point.nth}
+        if topics and topics <= set(ledger.endless_topics):
+            yield Remark(f"the fault hit a write to {format_names('topic', sorted(topics))}, and none of the output")
+
+
+def _describe_exit(result: ClientResult) -> str:
+    lines = last_lines(result.output)
+    return f"it exited with {result.exit}" + (f", and its last output was: {lines[-1]}" if lines else "")

@@ -1,0 +1,142 @@
+"""Collects what all runs have shown, and builds the report with its warnings and its coverage."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from kafkaupgrade.text.wording import format_count, format_list, format_names
+from mockcontroller.failure_points.cases.broker_apis import CONSUMER_APIS
+from mockcontroller.failure_points.cases.points import (
+    ALL_FAULTS,
+    BROKER_CRASH,
+    MOVE,
+    REBALANCE,
+    REJECTED_WRITE,
+    Case,
+    format_case,
+    number_requests,
+)
+from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
+from mockcontroller.failure_points.delivery.explain.slow_settings import name_slow_settings
+from mockcontroller.failure_points.delivery.run.triggers import get_crash_delay
+from mockcontroller.failure_points.delivery.selection.case_selection import APIS_WITH_LAST_REQUEST, CaseSelection
+from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic
+from mockcontroller.failure_points.process.client_under_test import OUTPUT_TOPIC
+from mockcontroller.failure_points.report.coverage import Coverage
+from mockcontroller.failure_points.report.results import Outcome, Report, Result
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.explain.remarks import Remark
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+
+_MAX_NAMED_CASES = 3
+
+
+class Summary:
+    """The remarks and written topics of every run, also of those that no result describes."""
+
+    def __init__(self, baseline: Baseline) -> None:
+        self._baseline = baseline
+        self._other_topics: set[str] = set()
+        self._rejected_topics: set[str] = set()
+        """The topics that a rejected write has hit."""
+        self._first_remarks: dict[str, Remark] = {}
+        self._case_names: dict[str, list[str]] = defaultdict(list)
+        """By the text of a remark, the cases that have it."""
+
+    def add_run(self, case: Case, ledger: Ledger, remarks: Sequence[Remark]) -> None:
+        """Add a run, which has an empty ``case`` if it had no fault."""
+        self._other_topics.update(ledger.other_topics)
+        rejected_numbers = {injection.point.nth for injection in case if injection.fault == REJECTED_WRITE}
+        self._rejected_topics.update(write.topic for write in ledger.writes if write.nth in rejected_numbers)
+        for remark in remarks:
+            self._first_remarks.setdefault(remark.text, remark)
+            self._case_names[remark.text].append(format_case(case) or "a run without faults")
+
+    def build_report(self, results: Sequence[Result], selection: CaseSelection, error: str | None = None) -> Report:
+        """Return the report, without its time. ``error`` says how the cluster has failed, if it has."""
+        if error is None and not any(result.is_counted for result in results):
+            error = "no fault triggered, so nothing was tested"
+        account = self._baseline.first
+        ledger = account.ledger
+        coverage = Coverage(
+            input=len(ledger.inputs),
+            fetched=len(ledger.fetched_inputs),
+            acknowledged=len(account.records),
+            output=self._baseline.record_count,
+            judged_topics=list(ledger.outputs.topics),
+            other_topics=sorted(self._other_topics),
+            not_tried=list(self._list_untried(results, selection)),
+            has_output_command=ledger.outputs.has_command,
+        )
+        return Report(
+            points=list(number_requests(ledger.requests)),
+            results=results,
+            seconds=0.0,
+            record_count=coverage.output,
+            warnings=[*list_baseline_warnings(self._baseline), *selection.warnings, *self._list_warnings(results)],
+            error=error,
+            coverage=coverage,
+        )
+
+    def _list_warnings(self, results: Sequence[Result]) -> Iterator[str]:
+        yield from self._baseline.second.ledger.notes
+        yield from name_slow_settings(self._baseline.second.ledger)
+        if topics := sorted(topic for topic in self._other_topics if not is_state_topic(topic)):
+            yield (
+                f"the records in {format_names('topic', topics)} were not judged, beyond "
+                f"acknowledged and abandoned writes; to judge a topic, let {OUTPUT_TOPIC} or --output-topic name it"
+            )
+        for text, remark in self._first_remarks.items():
+            names = format_list(list(dict.fromkeys(self._case_names[text])), _MAX_NAMED_CASES)
+            yield f"{names}: {text}" + (f"; {remark.detail}" if remark.detail else "")
+        clean_seconds = max(ledger.seconds for ledger in self._baseline.ledgers)
+        has_hung = any(result.outcome is Outcome.HUNG for result in results)
+        if has_hung and not self._baseline.settings.service and 2 * clean_seconds > self._baseline.settings.timeout:
+            yield f"a run without faults takes {clean_seconds:.0f} s, so hung may only mean slow; raise --timeout"
+
+    def _list_untried(self, results: Sequence[Result], selection: CaseSelection) -> Iterator[str]:
+        baseline = self._baseline
+        if not selection.cases:
+            yield "any fault, since records are lost without one"
+            return
+        counted_names = {result.name for result in results if result.is_counted}
+        if missed_names := [name for name in map(format_case, selection.cases) if name not in counted_names]:
+            yield format_list(missed_names, _MAX_NAMED_CASES)
+        if selection.omitted_count:
+            yield f"{format_count(selection.omitted_count, 'further case')} (--faults {ALL_FAULTS})"
+        if baseline.settings.named_faults is None:
+            yield from self._list_omitted_faults(selection)
+        else:
+            yield "the cases that --faults omits"
+        if hold_s := max(get_crash_delay(injection) for case in selection.cases for injection in case):
+            yield f"an auto-commit interval of {hold_s:g} s or more"
+        if baseline.apis & CONSUMER_APIS and baseline.outputs.is_printed:
+            yield "an auto-commit while a line is not yet printed"
+        if baseline.outputs.has_command:
+            yield "a slow or failed write to the file or database, and an auto-commit during it"
+        if baseline.settings.compares_last:
+            yield "the earlier values of each key"
+        elif not baseline.settings.ordered:
+            yield "the order of records (--ordered)" if baseline.has_output_topic else "the order of lines"
+        elif any(entry.key is None for entry in baseline.first.output):
+            yield "the order of records without a key"
+        if (stop := baseline.first.ledger.stop) is not None:
+            yield f"output after {stop.quiet_s:.0f} s of silence (--quiet-time)"
+        yield "a second instance"
+        yield "other effects outside Kafka" if baseline.outputs.has_command else "effects outside Kafka"
+
+    def _list_omitted_faults(self, selection: CaseSelection) -> Iterator[str]:
+        selected_faults = {injection.fault for case in selection.cases for injection in case}
+        faults = (MOVE, BROKER_CRASH, REBALANCE) if self._baseline.reads_input else (MOVE, BROKER_CRASH)
+        yield from (fault for fault in faults if fault not in selected_faults)
+        first, second = (Counter(request.api for request in ledger.requests) for ledger in self._baseline.ledgers)
+        for api in APIS_WITH_LAST_REQUEST:
+            if first[api] != second[api]:
+                yield f"{api} after #{min(first[api], second[api])}, which only some runs send"
+        written_topics = {write.topic for write in self._baseline.first.ledger.writes}
+        if topics := sorted(written_topics.intersection(self._baseline.outputs.topics) - self._rejected_topics):
+            yield f"{REJECTED_WRITE} for {format_names('topic', topics)}"

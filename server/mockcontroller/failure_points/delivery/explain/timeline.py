@@ -1,0 +1,93 @@
+"""Describes the requests around a fault, and the restarts among them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, NamedTuple
+
+from mockcontroller.embedded.json_views import request_shape
+from mockcontroller.failure_points.cases.broker_apis import DELIVERY_APIS, READ_APIS
+from mockcontroller.failure_points.cases.points import number_requests
+
+if TYPE_CHECKING:
+    from mockcontroller.embedded.json_views import RequestShape
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.cases.points import Case
+    from mockcontroller.failure_points.delivery.model.ledger import Attempt, Ledger
+
+_LINES_BEFORE = 2
+_LINES_AFTER = 4
+_KEPT_REQUESTS = 100
+"""The HTML report has this many requests on each side of the first fault. An application may send any number."""
+
+
+class _Event(NamedTuple):
+    text: str
+    is_fault: bool = False
+    is_end: bool = False
+
+
+def describe_timeline(case: Case, ledger: Ledger) -> list[str]:
+    """Return a line for each fault, for a few requests before and after it, and for the end of each attempt."""
+    events = list(_list_events(case, ledger))
+    shown_positions = {position for position, event in enumerate(events) if event.is_end}
+    for position, event in enumerate(events):
+        if event.is_fault:
+            shown_positions.update(range(position - _LINES_BEFORE, position + _LINES_AFTER + 1))
+    lines: list[str] = []
+    for position, event in enumerate(events):
+        if position in shown_positions:
+            lines.append(event.text)
+        elif lines and lines[-1] != "…":
+            lines.append("…")
+    return lines
+
+
+def list_nearby_requests(case: Case, ledger: Ledger) -> list[RequestShape]:
+    """Return the requests around the first fault with their bodies, or the first ones if it did not trigger."""
+    requests = ledger.requests
+    points = {injection.point for injection in case}
+    position = next((offset for offset, point in enumerate(number_requests(requests)) if point in points), 0)
+    offsets = range(max(position - _KEPT_REQUESTS, 0), min(position + _KEPT_REQUESTS + 1, len(requests)))
+    return [request_shape(offset, requests[offset]) for offset in offsets]
+
+
+def _list_events(case: Case, ledger: Ledger) -> Iterator[_Event]:
+    """Yield the requests that bear on delivery or have failed. A consumer's routine polling is left out."""
+    faults = {injection.point: injection.fault for injection in case}
+    apis = set(DELIVERY_APIS).difference(READ_APIS).union(point.api for point in faults)
+    points = number_requests(ledger.requests)
+    for attempt in ledger.attempts:
+        for request, point in zip(attempt.requests, points, strict=False):
+            outcome = _describe_outcome(request)
+            text = f"{point} at broker {request.node_id}: {outcome}"
+            if point in faults:
+                yield _Event(f"{text}  <- {faults[point]}", is_fault=True)
+            elif request.api in apis or _has_error(request):
+                yield _Event(text)
+        yield _Event(f"the application {_describe_end(attempt)}", is_end=True)
+        if ledger.before_rerun is not None and attempt is ledger.before_rerun.attempts[-1]:
+            reason = "it has not finished" if ledger.has_stalled else "input is still unread"
+            yield _Event(f"{reason}, so it runs once more without faults", is_end=True)
+
+
+def _has_error(request: ReceivedRequest) -> bool:
+    return request.completion is not None and request.completion.outcome not in (None, "NONE")
+
+
+def _describe_outcome(request: ReceivedRequest) -> str:
+    if request.completion is None or request.completion.outcome is None:
+        return "no response"
+    if getattr(request.body, "acks", None) == 0 and not _has_error(request):
+        return "sent with acks=0"
+    if not getattr(request.body, "committed", True) and not _has_error(request):
+        return "aborted"
+    return request.completion.outcome if _has_error(request) else "ok"
+
+
+def _describe_end(attempt: Attempt) -> str:
+    if attempt.has_crashed:
+        return "is killed"
+    if attempt.stop is not None:
+        return f"gets SIGTERM because {attempt.stop.reason.value}"
+    return "times out" if attempt.result.exit is None else f"exits with {attempt.result.exit}"

@@ -1,0 +1,1 @@
+"""The runner's own access to the real brokers."""

@@ -1,0 +1,294 @@
+"""The ledger of a run: its input, and what was fetched, sent, acknowledged, committed and stored.
+
+A ledger is plain data, so that verdicts need no cluster. The names of a run's topics and group differ between runs, so
+their placeholders stand for them, also inside keys and values.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections import Counter
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from decimal import Decimal
+    from uuid import UUID
+
+    from kafkaproto.records import Header
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.process.client_process import ClientResult
+
+NO_OFFSET = -1
+LINES = ""
+"""Stands for the compared lines where a topic is expected. No topic has this name."""
+
+Partition = tuple[str, int]
+"""A topic's name, and a partition's index."""
+Position = tuple[int, int]
+"""A partition's index, and an offset in it."""
+
+
+class Entry(NamedTuple):
+    """A record or a printed line. ``text`` is its compared part, quoted so that it can be printed."""
+
+    text: str
+    key: bytes | None = None
+    value: bytes | None = None
+    headers: tuple[Header, ...] = ()
+    partition: int = 0
+    offset: int = NO_OFFSET
+    number: Decimal | None = None
+    """With ``--compare last``, its compared value as a number, if it is one."""
+
+    @property
+    def position(self) -> Position:
+        """Where it is stored, or where the acknowledgement says that it is."""
+        return self.partition, self.offset
+
+    @property
+    def content(self) -> object:
+        """What a retry repeats. Some clients give a retry a new timestamp."""
+        return self.key, self.value, self.headers
+
+
+def count_texts(entries: Iterable[Entry]) -> Counter[str]:
+    """Return how often each compared text occurs."""
+    return Counter(entry.text for entry in entries)
+
+
+class WriteState(enum.Enum):
+    """What the application has learnt about a write."""
+
+    UNACKNOWLEDGED = enum.auto()
+    """It got an error or no response. The records may still be stored."""
+    UNCOMMITTED = enum.auto()
+    """It was acknowledged, but the commit of its transaction was not."""
+    ACKNOWLEDGED = enum.auto()
+
+
+class Write(NamedTuple):
+    """The records of the ``nth`` Produce request for one partition. ``attempt`` is an index of `Ledger.attempts`."""
+
+    topic: str
+    topic_id: UUID | None
+    entries: Sequence[Entry]
+    state: WriteState
+    nth: int
+    attempt: int
+
+
+class TopicLog(NamedTuple):
+    """What a ``read_committed`` consumer gets from a topic after a run, without the records of earlier runs."""
+
+    topic_id: UUID
+    entries: Sequence[Entry]
+    start_offsets: Mapping[int, int]
+    """The log start offset of each partition, which retention and DeleteRecords raise."""
+    gaps: Collection[Position]
+    """The positions inside the log that have neither a record nor a marker. Only compaction leaves those."""
+
+
+class Outputs(NamedTuple):
+    """What is compared between runs: topics, the lines of ``--output-command``, or else the printed lines."""
+
+    topics: Sequence[str] = ()
+    has_command: bool = False
+    is_undecided: bool = False
+    """Whether the runs without faults are yet to show the topics."""
+
+    @property
+    def is_printed(self) -> bool:
+        """Whether the printed lines are compared."""
+        return not self.topics and not self.has_command
+
+    @property
+    def sources(self) -> list[str]:
+        """The topics, and `LINES` if lines are compared."""
+        return [*self.topics, LINES] if self.has_command or self.is_printed else list(self.topics)
+
+    def label(self, source: str, text: str) -> str:
+        """Return a record's text, with its topic unless that is the only output."""
+        return text if source == LINES or self.sources == [source] else f"topic={source} {text}"
+
+
+class StopReason(enum.Enum):
+    """Why the runner has stopped a service. Each value completes a sentence in the timeline."""
+
+    COMMITTED = "its offsets leave nothing unread"
+    QUIET = "it has fetched all input and is quiet"
+    UNCOMMITTED = "it has fetched all input and does not commit the rest"
+    STALLED = "it makes no progress"
+    DEPLOYMENT = "of the deployment"
+
+
+class ServiceStop(NamedTuple):
+    """How the runner has stopped a service."""
+
+    reason: StopReason
+    unfinished: str = ""
+    """What a stalled service has not finished, as a clause."""
+    may_go_on: bool = False
+    """Whether a stalled service has fetched all input and still polls, so that it may go on with further input."""
+    was_killed: bool = False
+    """Whether it did not exit in time after SIGTERM."""
+    has_late_descendants: bool = False
+    """Whether its descendants may not have got that signal in time."""
+    busy_request_count: int | None = None
+    """The number of its requests until it last read, wrote or committed anything."""
+    quiet_s: float = 0.0
+    """How long it had been idle at its stop."""
+    startup_s: float = 0.0
+    commit_wait_s: float = 0.0
+    """How long it was idle with input that it had fetched and not committed."""
+    shutdown_s: float = 0.0
+
+
+class Attempt(NamedTuple):
+    """One process of the application. If a fault or the timeout has killed it, it has no exit code.
+
+    The exit code of a service after SIGTERM means nothing. It is replaced by 0 if the service was done, else by none.
+    """
+
+    result: ClientResult
+    has_crashed: bool
+    requests: Sequence[ReceivedRequest]
+    stop: ServiceStop | None = None
+
+
+class FaultLog(NamedTuple):
+    """What became of the faults of a run."""
+
+    all_matched: bool = True
+    """Whether the application has sent the request of each fault."""
+    crash_count: int = 0
+    """The number of crashes in the case."""
+    obstacles: Sequence[str] = ()
+    """The reasons why faults had no effect."""
+    has_shortened_hold: bool = False
+    """Whether a commit has ended the hold before a crash."""
+    has_fatal_error: bool = False
+    """Whether the application has got an error that clients do not retry."""
+
+
+@dataclass(frozen=True)
+class Ledger:
+    """All observations of one run."""
+
+    attempts: Sequence[Attempt]
+    faults: FaultLog
+    seconds: float
+    fetched: Mapping[str, Collection[Position]]
+    """By topic, the records in the responses that the application got."""
+    writes: Sequence[Write]
+    groups: Collection[str]
+    """The groups for which it has committed offsets."""
+    committed: Mapping[str, Collection[Position]]
+    """By topic, the records that the application's groups would not get again."""
+    logs: Mapping[str, TopicLog]
+    """The topics of the command, and those that it has read or written, unless they are deleted or unreadable."""
+    unreadable: Mapping[str, str]
+    """By topic, why its records could not be decoded."""
+    lines: Sequence[Entry]
+    """The lines of ``--output-command``, or else the printed lines if they may be the output."""
+    input_topics: Collection[str]
+    outputs: Outputs
+    has_refetched: bool = False
+    """Whether it got a record twice, from the input or a topic between two stages."""
+    endless_topics: Collection[str] = ()
+    """The topics that a service goes on writing without input, as for a heartbeat."""
+    missing_topics: Collection[str] = ()
+    """The topics that it has asked for, and that do not exist."""
+    notes: Sequence[str] = ()
+    """Sentences about how the runner has adapted to the application."""
+    before_rerun: Ledger | None = None
+    """If the application ran once more because it had ended early or stalled, the ledger until then."""
+
+    @cached_property
+    def requests(self) -> list[ReceivedRequest]:
+        """The requests of all attempts."""
+        return [request for attempt in self.attempts for request in attempt.requests]
+
+    @cached_property
+    def apis(self) -> set[str]:
+        """The APIs of its requests."""
+        return {request.api for request in self.requests}
+
+    @property
+    def result(self) -> ClientResult:
+        """The result of the last attempt."""
+        return self.attempts[-1].result
+
+    @property
+    def all_triggered(self) -> bool:
+        """Whether each fault took effect. A process that does not wait for a response may exit before its crash."""
+        has_missed_crash = sum(attempt.has_crashed for attempt in self.attempts) < self.faults.crash_count
+        return self.faults.all_matched and not self.faults.obstacles and not has_missed_crash
+
+    @property
+    def acks(self) -> set[int]:
+        """The values of ``acks`` in its Produce requests."""
+        return collect_acks(self.requests)
+
+    @property
+    def has_output_topic(self) -> bool:
+        """Whether a topic is among the outputs."""
+        return bool(self.outputs.topics)
+
+    @property
+    def stop(self) -> ServiceStop | None:
+        """How the runner has stopped the last attempt, if it has."""
+        return self.attempts[-1].stop
+
+    @property
+    def has_committed_all(self) -> bool:
+        """Whether a service was stopped because its offsets left nothing unread."""
+        return self.stop is not None and self.stop.reason is StopReason.COMMITTED
+
+    @property
+    def has_caught_up(self) -> bool:
+        """Whether a service was stopped because it had read and committed as much as it does without faults."""
+        return self.stop is not None and self.stop.reason in (StopReason.COMMITTED, StopReason.QUIET)
+
+    @property
+    def has_stalled(self) -> bool:
+        """Whether a service stayed alive without finishing, and so ran once more."""
+        return self.before_rerun is not None and self.before_rerun.stop is not None
+
+    @cached_property
+    def other_topics(self) -> list[str]:
+        """The written topics that are not the output."""
+        return sorted({write.topic for write in self.writes}.difference(self.outputs.topics))
+
+    @cached_property
+    def inputs(self) -> list[tuple[str, Entry]]:
+        """The records of the input topics and of each topic that was only read, with their topics."""
+        read_only_topics = set(self.fetched).difference(self.other_topics, self.outputs.topics)
+        topics = sorted(self.logs.keys() & {*self.input_topics, *read_only_topics})
+        return [(topic, entry) for topic in topics for entry in self.logs[topic].entries]
+
+    @property
+    def fetched_inputs(self) -> list[Entry]:
+        """The input records that the application got."""
+        return [entry for topic, entry in self.inputs if entry.position in self.fetched.get(topic, ())]
+
+    @property
+    def has_unread_records(self) -> bool:
+        """Whether its groups would get records in a further run, from the input or a topic between two stages."""
+        topics = self.logs.keys() & {*self.input_topics, *self.fetched}
+        return any(len(self.committed.get(topic, ())) < len(self.logs[topic].entries) for topic in topics)
+
+    @property
+    def has_failed_write(self) -> bool:
+        """Whether a write got no acknowledgement, in a process that no crash has killed."""
+        return any(
+            write.state is WriteState.UNACKNOWLEDGED and not self.attempts[write.attempt].has_crashed
+            for write in self.writes
+        )
+
+
+def collect_acks(requests: Iterable[ReceivedRequest]) -> set[int]:
+    """Return the values of ``acks`` in the Produce requests."""
+    return {request.body.acks for request in requests if request.api == "Produce"}  # type: ignore[attr-defined]

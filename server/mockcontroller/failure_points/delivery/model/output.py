@@ -1,0 +1,142 @@
+"""Turns an application's output into texts that can be compared, and compares them without regard to order."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from mockcontroller.failure_points.delivery.model.ledger import Entry, count_texts
+from mockcontroller.failure_points.delivery.model.numbers import decode_binary_number, parse_decimal
+
+if TYPE_CHECKING:
+    from decimal import Decimal
+
+    from kafkaproto.records import Record
+    from mockcontroller.failure_points.process.client_process import ClientResult
+    from mockcontroller.failure_points.settings import Settings
+
+_MAX_EXAMPLES = 3
+_MAX_EXAMPLE_LENGTH = 120
+
+
+class OutputReader:
+    """Selects the compared part of each record or line, and quotes it so that it can be printed safely.
+
+    ``names`` has the value of each placeholder. They differ between runs, so the placeholders take their place.
+    """
+
+    def __init__(self, settings: Settings, names: Mapping[str, str]) -> None:
+        self._names = names
+        self._pattern = None if settings.compare_pattern is None else re.compile(settings.compare_pattern)
+        self._parts = [settings.compare]
+        self._compares_last = settings.compares_last
+        self._has_keyed_lines = settings.has_keyed_lines
+        if settings.compare == "record":
+            self._parts = ["key", "value"] if self._pattern is None else ["value"]
+
+    def read_record(self, record: Record, partition: int) -> Entry:
+        """Return a record's entry. One that the pattern does not match is compared whole, so garbage is noticed."""
+        parts = {"key": self._decode(record.key), "value": self._decode(record.value)}
+        if self._compares_last:
+            value_text, number = self._read_aggregate(record.value)
+            text = f"key={'null' if record.key is None else repr(parts['key'])} value={value_text}"
+        else:
+            text = " ".join(f"{name}={self._quote(parts[name])}" for name in self._parts)
+            number = None
+        key, value = (None if part is None else part.encode("utf-8", "surrogateescape") for part in parts.values())
+        return Entry(text, key, value, tuple(record.headers), partition, record.offset, number)
+
+    def read_lines(self, result: ClientResult) -> list[Entry]:
+        """Return an entry for each printed line, unless it is blank or the pattern does not match it."""
+        lines = str(result.value).split("\n")
+        if result.exit is None:
+            # The process was killed, perhaps in the middle of its last line.
+            lines.pop()
+        lines = [self.restore_placeholders(line.removesuffix("\r")) for line in lines if line.strip()]
+        if self._has_keyed_lines and self._pattern is not None:
+            return [_build_keyed_line(*match.groups("")) for line in lines if (match := self._pattern.search(line))]
+        return [Entry(text, value=line.encode()) for line in lines if (text := self._select(line)) is not None]
+
+    def restore_placeholders(self, text: str) -> str:
+        """Return the text with the placeholders in place of their values."""
+        for placeholder, name in self._names.items():
+            text = text.replace(name, placeholder)
+        return text
+
+    def _read_aggregate(self, data: bytes | None) -> tuple[str, Decimal | None]:
+        """Return the compared part of a value as text, and as a number if it is one."""
+        number = decode_binary_number(data or b"")
+        if number is not None:
+            return str(number), number
+        text = self._decode(data)
+        selected = text or ""
+        if self._pattern is not None and (match := self._pattern.search(selected)):
+            selected = " ".join(match.groups("") or [match[0]])
+        return self._quote(text), parse_decimal(selected)
+
+    def _decode(self, data: bytes | None) -> str | None:
+        return None if data is None else self.restore_placeholders(data.decode("utf-8", "surrogateescape"))
+
+    def _quote(self, part: str | None) -> str:
+        return "null" if part is None else self._select(part) or repr(part)
+
+    def _select(self, text: str) -> str | None:
+        if self._pattern is None:
+            return repr(text)
+        match = self._pattern.search(text)
+        if match is None:
+            return None
+        return " ".join(map(repr, match.groups() or [match[0]]))
+
+
+def _build_keyed_line(key: str, value: str) -> Entry:
+    return Entry(f"key={key!r} value={value!r}", key.encode(), value.encode(), number=parse_decimal(value))
+
+
+class OutputDifference(NamedTuple):
+    """The records that an output lacks, those that it has too often, and those that it should not have at all."""
+
+    lost: Counter[str]
+    duplicated: Counter[str]
+    unexpected: Counter[str]
+
+    @classmethod
+    def of(cls, actual: Sequence[Entry], expected: Sequence[Entry], *, copies: int = 1) -> OutputDifference:
+        """Compare two outputs. A record is a duplicate once it occurs over ``copies`` times as often as expected."""
+        actual_counts = count_texts(actual)
+        expected_counts = count_texts(expected)
+        surplus = actual_counts - count_texts([*expected] * copies)
+        return cls(
+            lost=expected_counts - actual_counts,
+            duplicated=Counter({text: number for text, number in surplus.items() if text in expected_counts}),
+            unexpected=Counter({text: number for text, number in surplus.items() if text not in expected_counts}),
+        )
+
+    @property
+    def is_surplus(self) -> bool:
+        """Whether the output is complete, and has further records."""
+        return bool(self.unexpected) and not self.lost
+
+    def describe(self, *, is_complete: bool) -> list[str]:
+        """Return a line for each kind of difference, with examples. An incomplete output has lost nothing yet."""
+        kinds = {
+            "lost" if is_complete else "missing": self.lost,
+            "unexpected": self.unexpected,
+            "duplicated": self.duplicated,
+        }
+        return [f"{texts.total():,} {kind}: {format_examples(texts)}" for kind, texts in kinds.items() if texts]
+
+
+def format_examples(texts: Counter[str]) -> str:
+    """Format the first few records."""
+    examples = [shorten(text) for text in texts]
+    if len(examples) > _MAX_EXAMPLES:
+        examples[_MAX_EXAMPLES:] = ["…"]
+    return ", ".join(examples)
+
+
+def shorten(text: str) -> str:
+    """Return the beginning of a record's text."""
+    return text if len(text) <= _MAX_EXAMPLE_LENGTH else f"{text[:_MAX_EXAMPLE_LENGTH]}…"

@@ -1,0 +1,1 @@
+"""Records the application's requests and responses as they pass the proxies."""

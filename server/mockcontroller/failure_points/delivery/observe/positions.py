@@ -1,0 +1,67 @@
+"""Where the consumers of an application read and commit, as their requests show it."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Collection
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.ledger import Partition
+
+
+class Positions:
+    """The positions and groups of one run."""
+
+    def __init__(self) -> None:
+        self.fetch_offsets: dict[Partition, int] = {}
+        """The next offset that the newest process would fetch."""
+        self.start_offsets: dict[Partition, dict[str, int]] = defaultdict(dict)
+        """The offset of the first Fetch on each connection, in their order."""
+        self.groups: dict[str, set[str]] = defaultdict(set)
+        """By topic, the groups whose offsets were requested or committed."""
+        self.committing_groups: dict[str, set[str]] = defaultdict(set)
+        """By topic, the groups for which a commit was sent."""
+        self.shared_topics: set[str] = set()
+        """The topics that a share group reads."""
+        self.advances: Counter[str] = Counter()
+        """By topic, how often a fetch or commit went beyond all earlier ones."""
+        self._refetched_topics: set[str] = set()
+        self._delivered_ends: dict[Partition, int] = {}
+        self._commits: dict[tuple[str, Partition], int] = {}
+
+    @property
+    def consumed_topics(self) -> set[str]:
+        """The topics that a group reads. A changelog has no group, and a monitor of lag does not fetch."""
+        return {topic for topic, _ in self.start_offsets if self.groups.get(topic)} | self.shared_topics
+
+    def has_refetched(self, input_topics: Collection[str]) -> bool:
+        """Whether a record of these topics, or of one that a group reads, was delivered twice."""
+        return not self._refetched_topics.isdisjoint({*input_topics, *self.consumed_topics})
+
+    def record_fetch_request(self, partition: Partition, offset: int, peer: str) -> None:
+        """Note that a connection asks for the records from that offset on."""
+        self.fetch_offsets[partition] = offset
+        self.start_offsets[partition].setdefault(peer, offset)
+
+    def record_delivery(self, partition: Partition, offsets: range) -> None:
+        """Note that a response with these offsets has reached the application."""
+        topic, _ = partition
+        earlier_end = self._delivered_ends.get(partition, 0)
+        if offsets.start < earlier_end:
+            self._refetched_topics.add(topic)
+        if offsets.stop > earlier_end:
+            self._delivered_ends[partition] = offsets.stop
+            self.advances[topic] += 1
+        self.fetch_offsets[partition] = offsets.stop
+
+    def record_commit(self, group: str, partition: Partition, offset: int) -> bool:
+        """Note a commit request, and return whether it is progress. An idle auto-commit repeats its offsets."""
+        topic, _ = partition
+        self.groups[topic].add(group)
+        self.committing_groups[topic].add(group)
+        if offset <= self._commits.get((group, partition), 0):
+            return False
+        self._commits[group, partition] = offset
+        self.advances[topic] += 1
+        return True

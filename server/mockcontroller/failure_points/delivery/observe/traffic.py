@@ -1,0 +1,288 @@
+"""Records what passes the proxies during a run: writes and their acknowledgements, fetched records, and commits.
+
+The request history cannot serve for this, since it has no responses, and keeps only the newest records. The bodies have
+the type ``Any``, since the versions that Kafka 4 removed have classes of their own.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from kafkaproto.records import BatchError, RecordBatch, iter_batches
+from mockcontroller.exchange.requests import FaultyResponse
+from mockcontroller.failure_points.delivery.model.ledger import NO_OFFSET, Partition, WriteState
+from mockcontroller.failure_points.delivery.observe.activity import Activity
+from mockcontroller.failure_points.delivery.observe.positions import Positions
+
+if TYPE_CHECKING:
+    from uuid import UUID
+
+    from kafkaproto.kraft.metadata.topics import Topics
+    from mockcontroller.exchange.requests import Reply, RequestContext
+
+_WirePartition = tuple[str, "UUID | None", int]
+"""A partition as a message has it. Either the topic's name or its id is empty, depending on the version."""
+_Producer = tuple[int, int]
+"""A producer's id and epoch."""
+
+_ACCEPT = 1
+_REJECT = 3
+"""After these two types of acknowledgement, a share group does not get the record again."""
+
+
+@dataclass
+class SentBatch:
+    """A `Write` whose records are still encoded, so that the proxy spends no time on them."""
+
+    topic: str
+    partition: int
+    data: bytes
+    nth: int
+    attempt: int
+    topic_id: UUID | None = None
+    base_offset: int = NO_OFFSET
+    state: WriteState = WriteState.UNACKNOWLEDGED
+
+
+class Traffic:
+    """The traffic of one run. ``get_topics`` returns the cluster's current topics."""
+
+    def __init__(self, get_topics: Callable[[], Topics]) -> None:
+        self.sent: list[SentBatch] = []
+        self.fetched: dict[Partition, set[range]] = defaultdict(set)
+        """The offsets of each batch that the application got."""
+        self.share_acknowledged: dict[Partition, set[int]] = defaultdict(set)
+        """The offsets that a share consumer has accepted or rejected."""
+        self.written_counts: Counter[str] = Counter()
+        """By topic, the records that were acknowledged, or sent with acks=0."""
+        self.share_lock_s = 0.0
+        """How long a broker withholds a record that a share consumer has acquired."""
+        self.positions = Positions()
+        self.activity = Activity()
+        """That of the newest process."""
+        self._get_topics = get_topics
+        self._attempt = -1
+        self._running_attempt: int | None = None
+        self._produce_count = 0
+        self._acknowledged_count = 0
+        self._committed_offsets: dict[Partition, int] = {}
+        self._transactions: dict[_Producer, list[SentBatch]] = defaultdict(list)
+
+    def begin_attempt(self) -> None:
+        """Attribute the following requests to a new process."""
+        self._attempt += 1
+        self.activity = Activity()
+        self.positions.fetch_offsets.clear()
+        self._running_attempt = self._attempt
+
+    def end_attempt(self) -> None:
+        """Note that the process has ended, so that no later response reaches it."""
+        self._running_attempt = None
+
+    @property
+    def has_early_commit(self) -> bool:
+        """Whether commits cover all that was fetched, or more records than were acknowledged.
+
+        While a write is held, that suggests a commit of its input. It proves none, since the application may filter.
+        """
+        fetched_count = 0
+        committed_count = sum(map(len, self.share_acknowledged.values()))
+        for partition, batches in self.fetched.items():
+            committed_offset = self._committed_offsets.get(partition, 0)
+            for offsets in batches:
+                fetched_count += len(offsets)
+                committed_count += len(range(offsets.start, min(offsets.stop, committed_offset)))
+        return committed_count > self._acknowledged_count or 0 < fetched_count <= committed_count
+
+    def observe(self, context: RequestContext) -> Callable[[Reply | None], None]:
+        """Record a request, and return the function that records its response."""
+        record_response = self._record_request(context.api_name, context.request.body)
+        self._record_positions(context.api_name, context.request.body, context.client.peer)
+        attempt = self._attempt
+        activity = self.activity
+        activity.begin_request(context.api_name)
+
+        def on_response(reply: Reply | None) -> None:
+            activity.end_request(context.api_name)
+            if reply is None:
+                return
+            self._record_share_state(context.api_name, context.request.body, reply.body)
+            is_dropped = isinstance(reply, FaultyResponse) and bool(reply.reason)
+            if not is_dropped and attempt == self._running_attempt:
+                record_response(reply.body)
+
+        return on_response
+
+    def _record_request(self, api: str, request: Any) -> Callable[[Any], None]:
+        match api:
+            case "Produce":
+                return partial(self._record_acknowledgements, self._record_batches(request))
+            case "EndTxn" if request.committed:
+                return partial(self._record_transaction, (request.producer_id, request.producer_epoch))
+            case "EndTxn":
+                # The next transaction may have the same epoch, even if this response is lost.
+                self._transactions.pop((request.producer_id, request.producer_epoch), None)
+            case "Fetch":
+                return partial(self._record_fetch, self._list_fetch_offsets(request))
+            case "OffsetCommit":
+                return partial(self._record_commit, request)
+            case "ShareFetch":
+                return self._record_share_fetch
+        return lambda _: None
+
+    def _record_positions(self, api: str, request: Any, peer: str) -> None:
+        if api == "Fetch":
+            for partition, offset in self._list_fetch_offsets(request).items():
+                self.positions.record_fetch_request(partition, offset, peer)
+        elif api == "OffsetFetch":
+            # Before version 8, the request has the fields of its only group.
+            for group in getattr(request, "groups", None) or [request]:
+                for topic in group.topics or ():
+                    self.positions.groups[self._find_name(topic)].add(group.group_id)
+        elif api in ("OffsetCommit", "TxnOffsetCommit"):
+            for (topic, index), commit in self._iter_partitions(request.topics):
+                if self.positions.record_commit(request.group_id, (topic, index), commit.committed_offset):
+                    self.activity.reads[topic] += 1
+        elif api == "ShareFetch":
+            self.positions.shared_topics.update(map(self._find_name, request.topics))
+
+    def _list_fetch_offsets(self, request: Any) -> dict[Partition, int]:
+        return {
+            (self._find_name(topic), partition.partition): partition.fetch_offset
+            for topic in request.topics
+            for partition in topic.partitions
+        }
+
+    def _record_batches(self, request: Any) -> dict[_WirePartition, SentBatch]:
+        self._produce_count += 1
+        batches = {}
+        for topic in request.topic_data:
+            for partition in topic.partition_data:
+                data = partition.records or b""
+                batch = SentBatch(self._find_name(topic), partition.index, data, self._produce_count, self._attempt)
+                batches[_identify(topic, partition.index)] = batch
+                self.sent.append(batch)
+                self.activity.writes[batch.topic] += 1
+                if request.acks == 0:
+                    self.written_counts[batch.topic] += _count_records(data)
+                else:
+                    self.activity.unacknowledged_count += 1
+        return batches
+
+    def _record_acknowledgements(self, batches: dict[_WirePartition, SentBatch], response: Any) -> None:
+        for topic in response.responses:
+            for result in topic.partition_responses:
+                batch = batches.get(_identify(topic, result.index))
+                if batch is not None and not result.error_code:
+                    self._acknowledge(batch, result.base_offset)
+
+    def _acknowledge(self, batch: SentBatch, base_offset: int) -> None:
+        batch.topic_id = self._get_topics().id_of(batch.topic)
+        batch.base_offset = base_offset
+        batch.state = WriteState.ACKNOWLEDGED
+        record_count = _count_records(batch.data)
+        self._acknowledged_count += record_count
+        self.written_counts[batch.topic] += record_count
+        self.activity.writes[batch.topic] += 1
+        self.activity.unacknowledged_count -= 1
+        for header in _iter_headers(batch.data):
+            if header.is_transactional:
+                batch.state = WriteState.UNCOMMITTED
+                self._transactions[header.producer_id, header.producer_epoch].append(batch)
+
+    def _record_transaction(self, producer: _Producer, response: Any) -> None:
+        if not response.error_code:
+            for batch in self._transactions.pop(producer, ()):
+                batch.state = WriteState.ACKNOWLEDGED
+
+    def _record_fetch(self, fetch_offsets: dict[Partition, int], response: Any) -> None:
+        for partition, result in self._iter_partitions(response.responses):
+            headers = [header for header in _iter_headers(result.records or b"") if not header.is_control]
+            self.fetched[partition].update(range(header.base_offset, header.last_offset + 1) for header in headers)
+            if headers:
+                # The first batch may begin before the requested offset.
+                start = max(headers[0].base_offset, fetch_offsets.get(partition, 0))
+                self._record_delivery(partition, range(start, headers[-1].last_offset + 1))
+
+    def _record_delivery(self, partition: Partition, offsets: range) -> None:
+        topic, _ = partition
+        self.activity.reads[topic] += 1
+        self.positions.record_delivery(partition, offsets)
+
+    def _record_commit(self, request: Any, response: Any) -> None:
+        results = dict(self._iter_partitions(response.topics))
+        for partition, commit in self._iter_partitions(request.topics):
+            if partition in results and not results[partition].error_code:
+                self._committed_offsets[partition] = commit.committed_offset
+
+    def _record_share_state(self, api: str, request: Any, response: Any) -> None:
+        """Record locks and acknowledgements, which hold at the broker even if the application gets no response."""
+        if api == "ShareFetch":
+            self.share_lock_s = max(self.share_lock_s, response.acquisition_lock_timeout_ms / 1000)
+            self._record_share_acknowledgements(request, response, error_field="acknowledge_error_code")
+        elif api == "ShareAcknowledge":
+            self._record_share_acknowledgements(request, response, error_field="error_code")
+
+    def _record_share_fetch(self, response: Any) -> None:
+        for partition, result in self._iter_partitions(response.responses):
+            for offsets in map(_list_share_offsets, result.acquired_records):
+                self.fetched[partition].add(offsets)
+                self._record_delivery(partition, offsets)
+
+    def _record_share_acknowledgements(self, request: Any, response: Any, error_field: str) -> None:
+        results = dict(self._iter_partitions(response.responses))
+        for partition, requested in self._iter_partitions(request.topics):
+            result = results.get(partition)
+            if result is not None and not result.error_code and not getattr(result, error_field):
+                for batch in requested.acknowledgement_batches:
+                    self.share_acknowledged[partition].update(_list_finished_offsets(batch))
+                    self.activity.reads[partition[0]] += 1
+
+    def _iter_partitions(self, topics: Any) -> Iterator[tuple[Partition, Any]]:
+        for topic in topics:
+            name = self._find_name(topic)
+            for partition in topic.partitions:
+                yield (name, partition.partition_index), partition
+
+    def _find_name(self, topic: Any) -> str:
+        """Return the name of a message's topic, or else its id as text."""
+        name: str = getattr(topic, "name", "") or getattr(topic, "topic", "")
+        topic_id: Any = getattr(topic, "topic_id", "")
+        return name or self._get_topics().get(topic_id, str(topic_id))
+
+
+def list_written_partitions(request: Any) -> set[_WirePartition]:
+    """Return the partitions of a Produce request."""
+    return {_identify(topic, partition.index) for topic in request.topic_data for partition in topic.partition_data}
+
+
+def _identify(topic: Any, index: int) -> _WirePartition:
+    return topic.name, getattr(topic, "topic_id", None), index
+
+
+def _iter_headers(data: bytes) -> Iterator[RecordBatch]:
+    """Yield the complete batches, without decoding their records. A Fetch response may end inside a batch."""
+    with suppress(BatchError):
+        yield from iter_batches(data, verify=False, legacy=True)
+
+
+def _count_records(data: bytes) -> int:
+    return sum(header.last_offset_delta + 1 for header in _iter_headers(data))
+
+
+def _list_share_offsets(batch: Any) -> range:
+    return range(batch.first_offset, batch.last_offset + 1)
+
+
+def _list_finished_offsets(batch: Any) -> list[int]:
+    offsets = _list_share_offsets(batch)
+    types = batch.acknowledge_types
+    if len(types) == 1:
+        # A single type applies to the whole batch.
+        types = [types[0]] * len(offsets)
+    return [offset for offset, kind in zip(offsets, types, strict=False) if kind in (_ACCEPT, _REJECT)]

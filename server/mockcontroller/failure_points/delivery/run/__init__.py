@@ -1,0 +1,1 @@
+"""Carries out one run, from new topics to its ledger."""

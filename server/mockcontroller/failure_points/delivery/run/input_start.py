@@ -1,0 +1,58 @@
+"""Gets the input to a consumer that starts at the latest offset, as most clients do by default.
+
+The input is usually there before the application starts. If the first run skips it, later runs find offset 0 committed
+for their groups. If that does not help, as with a random group, the input is written once they fetch.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING
+
+from kafkaupgrade.text.wording import format_names
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.ledger import Partition
+    from mockcontroller.failure_points.delivery.observe.positions import Positions
+
+
+def find_skipped_topics(positions: Positions, end_offsets: Mapping[Partition, int]) -> set[str]:
+    """Return the topics that a consumer has begun to read at their ``end_offsets``."""
+    topics = set()
+    for (topic, index), end_offset in end_offsets.items():
+        # Each group has a connection of its own. Any further connection resumes where an earlier one has ended.
+        reader_count = len(positions.groups.get(topic, ())) or 1
+        start_offsets = list(positions.start_offsets.get((topic, index), {}).values())
+        if end_offset > 0 and end_offset in start_offsets[:reader_count]:
+            topics.add(topic)
+    return topics
+
+
+class InputStart:
+    """How the runs of one application get their input."""
+
+    def __init__(self) -> None:
+        self.subscriptions: set[tuple[str, str]] = set()
+        """The groups and topics for which offset 0 is committed before each run."""
+        self.is_late = False
+        """Whether the input is written only once the application fetches."""
+
+    def adapt(self, subscriptions: set[tuple[str, str]]) -> None:
+        """Choose the next remedy, after a run with these groups and topics has skipped input."""
+        if subscriptions > self.subscriptions:
+            self.subscriptions = subscriptions
+        else:
+            self.subscriptions = set()
+            self.is_late = True
+
+    def describe(self) -> Iterator[str]:
+        """Yield the warning about the remedy, if one is needed."""
+        risk = "the application starts at the latest offset, and so can skip records in production"
+        if self.subscriptions:
+            groups = format_names("group", sorted({group for group, _ in self.subscriptions}))
+            yield (
+                f"{risk}, whenever a partition has no committed offset; no case shows that, since offset 0 was "
+                f"committed for {groups} before each run; set auto.offset.reset=earliest"
+            )
+        elif self.is_late:
+            yield f"{risk}; committed offsets do not change that, so the input was written after its first Fetch"

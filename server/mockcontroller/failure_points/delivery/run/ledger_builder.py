@@ -1,0 +1,140 @@
+"""Builds the ledger of a run from its traffic, and from what the cluster has afterwards."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING
+
+import trio
+
+from kafkaproto.constants import COORDINATOR_TOPICS
+from kafkaproto.records import BatchError, iter_batches
+from mockcontroller.failure_points.delivery.kafka.group_offsets import read_committed_offsets
+from mockcontroller.failure_points.delivery.kafka.topic_reader import EndOffsets, TopicReader
+from mockcontroller.failure_points.delivery.model.ledger import (
+    NO_OFFSET,
+    Entry,
+    FaultLog,
+    Ledger,
+    Partition,
+    Position,
+    TopicLog,
+    Write,
+    collect_acks,
+)
+from mockcontroller.failure_points.delivery.observe.traffic import SentBatch
+from mockcontroller.node.errors import ClusterStateError
+
+if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.topics import Topic
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.delivery.run.run_context import RunContext
+
+_UNACKNOWLEDGED_QUIET_S = 0.5
+"""How long the topics must not grow after acks=0, for which no response tells that a record is stored."""
+
+
+class LedgerBuilder:
+    """Builds the ledgers of one run. Raises as `DirectClient` does."""
+
+    def __init__(self, run: RunContext) -> None:
+        self._run = run
+        self._traffic = run.traffic
+        self._client = run.client
+        self._topics = TopicReader(run.client)
+        self._reader = run.workspace.reader
+        self._start_time = trio.current_time()
+        self._earlier_offsets: EndOffsets = {}
+        self._unreadable: dict[str, str] = {}
+
+    async def exclude_existing_records(self, topic_names: Collection[str]) -> None:
+        """Note where these topics end. They outlast a run, so an earlier run's records would hide a loss."""
+        self._earlier_offsets = await self._topics.list_end_offsets(self._client.find_topics(topic_names))
+
+    async def build(self, faults: FaultLog, before_rerun: Ledger | None = None) -> Ledger:
+        """Return the ledger after the attempts so far."""
+        attempts = list(self._run.attempts)
+        requests = [request for attempt in attempts for request in attempt.requests]
+        written_names = {batch.topic for batch in self._traffic.sent}
+        if 0 in collect_acks(requests):
+            await self._topics.wait_until_quiet(self._client.find_topics(written_names), _UNACKNOWLEDGED_QUIET_S)
+        logs = await self._read_logs(written_names)
+        groups = set[str]().union(*self._traffic.positions.committing_groups.values())
+        offsets = await read_committed_offsets(self._client, groups)
+        writes = [self._decode_write(batch) for batch in self._traffic.sent]
+        rename = self._reader.restore_placeholders
+        return Ledger(
+            attempts=attempts,
+            faults=faults,
+            fetched=self._collect_fetched(),
+            writes=writes,
+            groups=set(map(rename, groups)),
+            committed={rename(name): set(self._iter_committed(name, log, offsets)) for name, log in logs.items()},
+            logs={rename(name): log for name, log in logs.items()},
+            unreadable={rename(name): reason for name, reason in self._unreadable.items()},
+            lines=await self._run.read_lines(),
+            input_topics=self._run.application.input_topics,
+            outputs=self._run.outputs,
+            has_refetched=self._traffic.positions.has_refetched(self._run.input_topics),
+            missing_topics=set(map(rename, self._iter_missing_topics(requests))),
+            before_rerun=before_rerun,
+            seconds=trio.current_time() - self._start_time,
+        )
+
+    async def _read_logs(self, written_names: set[str]) -> dict[str, TopicLog]:
+        own_names = self._run.input_topics | self._run.output_topics
+        fetched_names = {name for name, _ in self._traffic.fetched}.difference(COORDINATOR_TOPICS)
+        logs = {}
+        for topic in self._client.find_topics(own_names | written_names | fetched_names):
+            since = self._earlier_offsets if topic.name in written_names else {}
+            try:
+                logs[topic.name] = await self._read_log(topic, since)
+            except BatchError as error:
+                if topic.name in self._run.output_topics:
+                    name = self._reader.restore_placeholders(topic.name)
+                    raise ClusterStateError(f"the records of {name} cannot be decoded: {error}") from None
+                self._unreadable[topic.name] = str(error)
+        return logs
+
+    async def _read_log(self, topic: Topic, since: EndOffsets) -> TopicLog:
+        partitions = (await self._topics.read_committed(topic, since)).items()
+        return TopicLog(
+            topic.topic_id,
+            entries=[self._reader.read_record(record, index) for index, log in partitions for record in log.records],
+            start_offsets={index: log.start_offset for index, log in partitions},
+            gaps={(index, offset) for index, log in partitions for offset in log.gaps},
+        )
+
+    def _decode_write(self, sent: SentBatch) -> Write:
+        entries: list[Entry] = []
+        try:
+            for batch in iter_batches(sent.data, legacy=True):
+                for record in batch:
+                    record.offset = NO_OFFSET if sent.base_offset < 0 else sent.base_offset + len(entries)
+                    entries.append(self._reader.read_record(record, sent.partition))
+        except BatchError as error:
+            self._unreadable[sent.topic] = str(error)
+        topic = self._reader.restore_placeholders(sent.topic)
+        return Write(topic, sent.topic_id, entries, sent.state, sent.nth, sent.attempt)
+
+    def _collect_fetched(self) -> dict[str, set[Position]]:
+        fetched = defaultdict(set)
+        for (name, index), batches in self._traffic.fetched.items():
+            positions = {(index, offset) for offsets in batches for offset in offsets}
+            fetched[self._reader.restore_placeholders(name)].update(positions)
+        return dict(fetched)
+
+    def _iter_committed(self, name: str, log: TopicLog, offsets: Mapping[Partition, int]) -> Iterator[Position]:
+        for entry in log.entries:
+            partition = (name, entry.partition)
+            is_acknowledged = entry.offset in self._traffic.share_acknowledged.get(partition, ())
+            if is_acknowledged or entry.offset < offsets.get(partition, 0):
+                yield entry.position
+
+    def _iter_missing_topics(self, requests: Sequence[ReceivedRequest]) -> Iterator[str]:
+        for request in requests:
+            if request.api == "Metadata":
+                for topic in getattr(request.body, "topics", None) or ():
+                    if topic.name and self._client.image.topics.find(topic.name) is None:
+                        yield topic.name

@@ -1,0 +1,94 @@
+"""Gives each run its topics and groups anew, with the input in them."""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING
+
+import trio
+
+from kafkaproto.kraft.controller_rules.options import OptionError
+from mockcontroller.failure_points.delivery.kafka.coordinators import delete_groups
+from mockcontroller.failure_points.delivery.kafka.direct_client import POLL_S, DirectClient
+from mockcontroller.failure_points.delivery.kafka.group_offsets import commit_start_offsets
+from mockcontroller.failure_points.delivery.kafka.topic_reader import TopicReader
+from mockcontroller.failure_points.delivery.kafka.topics import TopicAccess
+from mockcontroller.failure_points.delivery.run.input_start import InputStart
+from mockcontroller.failure_points.process.client_under_test import OUTPUT_TOPIC
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from mockcontroller.failure_points.delivery.model.ledger import Partition
+    from mockcontroller.failure_points.delivery.observe.positions import Positions
+    from mockcontroller.failure_points.delivery.subject.application import Application
+    from mockcontroller.failure_points.delivery.subject.workspace import Workspace
+
+_ASSIGNMENT_WAIT_S = 5.0
+"""How long after its first Fetch an application may take to fetch the other partitions."""
+
+
+class RunTopics:
+    """The topics of one application's runs. Those that exist now outlast a run, unless it has fixed names."""
+
+    def __init__(self, client: DirectClient, application: Application) -> None:
+        self._client = client
+        self._application = application
+        self._access = TopicAccess(client)
+        self._initial_names = self._access.keep_definitions()
+        self.lasting_names = set() if application.has_fixed_names else self._initial_names
+        """The topics that may have records of earlier runs."""
+        self.start = InputStart()
+
+    async def create(self, workspace: Workspace) -> None:
+        """Create the topics of a run, and write the input unless that must wait."""
+        self._client.check_brokers()
+        await self._client.cluster.leadership.wait_until_in_sync()
+        application = self._application
+        names = {*map(workspace.expand, [*application.input_records, *application.outputs.topics])}
+        if application.has_fixed_names:
+            names |= self._initial_names - self._access.list_names()
+        else:
+            names.add(workspace.expand(OUTPUT_TOPIC))
+        await self._access.create(names)
+        if not self.start.is_late:
+            await self.fill(workspace)
+        for group, topic in self.start.subscriptions:
+            # A topic between two stages may exist only once the application has created it.
+            if workspace.expand(topic) in self._access.list_names() - self.lasting_names:
+                await commit_start_offsets(self._client, workspace.expand(group), workspace.expand(topic))
+
+    async def wait_for_fetches(self, workspace: Workspace, positions: Positions) -> None:
+        """Return once the application has a position in each partition of the input that it will read."""
+        topics = [self._client.get_topic(workspace.expand(name)) for name in self._application.input_topics]
+        partitions = {(topic.name, index) for topic in topics for index in topic.partitions}
+        deadline = math.inf
+        while not partitions <= positions.fetch_offsets.keys() and trio.current_time() < deadline:
+            if not partitions.isdisjoint(positions.fetch_offsets):
+                deadline = min(deadline, trio.current_time() + _ASSIGNMENT_WAIT_S)
+            await trio.sleep(POLL_S)
+
+    async def fill(self, workspace: Workspace) -> None:
+        """Write the input."""
+        for name, records in self._application.input_records.items():
+            await self._access.fill(workspace.expand(name), records)
+
+    async def list_end_offsets(self, names: Collection[str]) -> dict[Partition, int]:
+        """Return where these topics end."""
+        offsets = await TopicReader(self._client).list_end_offsets(map(self._client.get_topic, names))
+        return {(self._client.image.topics[topic_id], index): offset for (topic_id, index), offset in offsets.items()}
+
+    async def delete(self) -> None:
+        """Delete what a run has left. The application may have created topics too, and each slows down the cluster."""
+        names = self._access.list_names() - self._initial_names
+        if not self._application.has_fixed_names:
+            await self._access.delete(names)
+            return
+        end_offsets = await self.list_end_offsets(self._access.list_names() & self._initial_names)
+        names.update(name for (name, _), offset in end_offsets.items() if offset)
+        topic_ids = [self._client.get_topic(name).topic_id for name in names]
+        await delete_groups(self._client)
+        await self._access.delete(names)
+        if any(topic_id in self._client.image.topics for topic_id in topic_ids):
+            raise OptionError("delete.topic.enable: must be true, since each run needs topics with fixed names anew")
+        await self._client.wait_for_metadata()

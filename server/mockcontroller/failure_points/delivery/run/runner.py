@@ -1,0 +1,155 @@
+"""Prepares each run of an application, carries it out, and returns its ledger."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+from itertools import count
+from typing import TYPE_CHECKING
+
+import trio
+
+from kafkaproto.event_loops import unwrap_exception_group
+from mockcontroller.failure_points.delivery.kafka.coordinators import prepare_coordinators
+from mockcontroller.failure_points.delivery.kafka.direct_client import POLL_S, DirectClient
+from mockcontroller.failure_points.delivery.observe.traffic import Traffic
+from mockcontroller.failure_points.delivery.run.input_start import find_skipped_topics
+from mockcontroller.failure_points.delivery.run.ledger_builder import LedgerBuilder
+from mockcontroller.failure_points.delivery.run.run_context import RunContext
+from mockcontroller.failure_points.delivery.run.run_topics import RunTopics
+from mockcontroller.failure_points.delivery.run.service.pace import Pace
+from mockcontroller.failure_points.delivery.run.supervisor import Supervisor
+from mockcontroller.failure_points.delivery.run.triggers import CaseFaults, Hold
+from mockcontroller.failure_points.delivery.subject.output_command import OutputCommand
+from mockcontroller.failure_points.delivery.subject.workspace import Workspace, open_workspace
+from mockcontroller.failure_points.report.case_runs import check_success
+
+if TYPE_CHECKING:
+    from mockcontroller.embedded.cluster import AsyncMockCluster
+    from mockcontroller.failure_points.cases.points import Case
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger, Partition
+    from mockcontroller.failure_points.delivery.subject.application import Application
+    from mockcontroller.failure_points.process.client_process import ClientProcess
+
+_CONNECT_TIMEOUT_S = 30.0
+"""Enough for a JVM to start. It is short, since an application that uses another cluster does real work there."""
+_CONNECT_SHARE = 1 / 3
+"""A long ``--timeout`` allows this share of it instead."""
+_ABORT_GRACE_S = 2.0
+_SUBSCRIPTION_WAIT_S = 2.0
+"""The time for the other consumers of an application to show their groups, since they will start at latest too."""
+
+
+class ApplicationRunner:
+    """Runs one application in a cluster that has started. Raises as `DirectClient` does if the cluster fails."""
+
+    _topics: RunTopics
+
+    def __init__(self, application: Application, mock: AsyncMockCluster) -> None:
+        self.outputs = application.outputs
+        """What is judged. The baseline replaces this if it is undecided."""
+        self._application = application
+        self._settings = application.settings
+        self._client = DirectClient(mock.cluster)
+        self._pace = Pace(application.settings)
+        self._supervisor = Supervisor(mock, self._pace)
+        self._output_command = None if application.output_command is None else OutputCommand(application.output_command)
+        self._open_workspace = partial(open_workspace, mock, application.settings)
+        self._run_numbers = count(1)
+        self._is_exploring = application.is_unadapted
+        """Whether no run has shown yet that the application connects, and gets its input."""
+
+    async def prepare(self) -> None:
+        """Run the setup, unless it belongs to each run. This must come first."""
+        await prepare_coordinators(self._client)
+        if not self._application.has_setup_per_run:
+            with self._open_workspace(0) as workspace:
+                await self._run_setup(workspace)
+        self._topics = RunTopics(self._client, self._application)
+
+    async def run(
+        self,
+        case: Case = (),
+        hold: Hold = Hold.UNTIL_COMMIT,
+        needs_rerun: Callable[[Ledger], bool] = lambda _: False,
+        *,
+        has_further_input: bool = False,
+    ) -> Ledger:
+        """Run the application with these faults, and then once more without them if its ledger ``needs_rerun``."""
+        ledger = None
+        while ledger is None:
+            with self._open_workspace(next(self._run_numbers)) as workspace:
+                traffic = Traffic(lambda: self._client.image.topics)
+                run = RunContext(
+                    self._application,
+                    self._client,
+                    workspace,
+                    traffic,
+                    self.outputs,
+                    self._output_command,
+                    case,
+                    has_further_input,
+                )
+                with unwrap_exception_group():
+                    ledger = await self._try_run(run, hold, needs_rerun)
+            await self._topics.delete()
+        self._is_exploring = False
+        notes = [*self._application.describe(), *self._topics.start.describe(), *self._pace.describe()]
+        return replace(ledger, notes=notes, endless_topics=set(self._pace.endless_topics))
+
+    async def _try_run(self, run: RunContext, hold: Hold, needs_rerun: Callable[[Ledger], bool]) -> Ledger | None:
+        """Return the ledger, or ``None`` if the application has skipped its input and the next try will differ."""
+        builder = LedgerBuilder(run)
+        await self._topics.create(run.workspace)
+        if self._application.has_setup_per_run:
+            await self._run_setup(run.workspace)
+        if self._output_command is not None:
+            await self._output_command.check_reset(run.workspace)
+        await builder.exclude_existing_records(self._topics.lasting_names)
+
+        run.awaits_input = self._topics.start.is_late
+        input_ends = {}
+        if self._is_exploring and not run.awaits_input:
+            input_ends = await self._topics.list_end_offsets(run.input_topics)
+        companion = partial(self._accompany, run, input_ends)
+        fault_log = await self._supervisor.supervise(run, run.case, hold, companion)
+        if find_skipped_topics(run.traffic.positions, input_ends):
+            self._topics.start.adapt(run.list_subscriptions())
+            self._pace.reset()
+            return None
+
+        ledger = await builder.build(fault_log)
+        if needs_rerun(ledger):
+            # Until then, a share group would not get the records that the ended process has acquired.
+            await trio.sleep(run.traffic.share_lock_s)
+            await self._supervisor.supervise(run, (), hold, companion)
+            ledger = await builder.build(fault_log, before_rerun=ledger)
+        return ledger
+
+    async def _accompany(
+        self, run: RunContext, input_ends: dict[Partition, int], process: ClientProcess, faults: CaseFaults
+    ) -> None:
+        """Write a late input. End a first run that does not connect or that skips its input."""
+        if run.awaits_input:
+            await self._topics.wait_for_fetches(run.workspace, run.traffic.positions)
+            with trio.CancelScope(shield=True):
+                async with faults.keep_cluster():
+                    await self._topics.fill(run.workspace)
+            run.awaits_input = False
+        elif self._is_exploring:
+            deadline = trio.current_time() + max(_CONNECT_TIMEOUT_S, _CONNECT_SHARE * self._settings.timeout)
+            while run.traffic.activity.request_count or trio.current_time() < deadline:
+                if find_skipped_topics(run.traffic.positions, input_ends):
+                    await trio.sleep(_SUBSCRIPTION_WAIT_S)
+                    break
+                await trio.sleep(POLL_S)
+            # SIGTERM reaches a service in a container too.
+            process.terminate(_ABORT_GRACE_S)
+            run.is_aborted = True
+
+    async def _run_setup(self, workspace: Workspace) -> None:
+        if self._application.setup is not None:
+            check_success(await workspace.run(self._application.setup, keeps_stdout=False), "the setup")
+            await self._supervisor.drain()
+            await self._client.wait_for_metadata()

@@ -1,0 +1,114 @@
+"""Reads from the brokers what a running service has not yet fetched or committed.
+
+A position is compared with the last committed record, and not with the end offset. A transaction marker or an aborted
+record may follow it, which a consumer need not commit.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, NamedTuple
+
+from kafkaproto.records import BatchError
+from mockcontroller.failure_points.delivery.kafka.group_offsets import read_committed_offsets
+from mockcontroller.failure_points.delivery.kafka.topic_reader import TopicReader
+
+if TYPE_CHECKING:
+    from uuid import UUID
+
+    from kafkaproto.kraft.metadata.topics import Topic
+    from mockcontroller.failure_points.delivery.kafka.direct_client import DirectClient
+    from mockcontroller.failure_points.delivery.model.ledger import Partition
+    from mockcontroller.failure_points.delivery.observe.traffic import Traffic
+
+
+class TopicBacklog(NamedTuple):
+    """How far a service has read one topic."""
+
+    record_count: int
+    is_fetched: bool
+    """Whether the running process has no record left to fetch."""
+    group_count: int
+    finished_group_count: int
+    """The number of groups whose offsets leave nothing unread."""
+    has_partial_commit: bool = False
+    """Whether a group has committed offsets that leave records unread."""
+
+    @property
+    def is_committed(self) -> bool:
+        """Whether it has a group, and the offsets of each leave nothing unread."""
+        return 0 < self.group_count == self.finished_group_count
+
+
+@dataclass
+class _Cursor:
+    """The offsets of a partition's committed records, as far as it was read."""
+
+    offsets: list[int] = field(default_factory=list)
+    next_offset: int = 0
+
+
+class BacklogReader:
+    """Reads each record once. Its calls raise as those of `DirectClient` do."""
+
+    def __init__(self, client: DirectClient, traffic: Traffic) -> None:
+        self._client = client
+        self._traffic = traffic
+        self._reader = TopicReader(client)
+        self._cursors: dict[tuple[UUID, int], _Cursor] = defaultdict(_Cursor)
+
+    async def catch_up(self, names: Collection[str]) -> bool:
+        """Read the new records of these topics. Returns False if an open transaction hides some."""
+        is_stable = True
+        for topic in self._client.find_topics(names):
+            for (_, index), end_offset in (await self._reader.list_end_offsets([topic])).items():
+                is_stable &= await self._read_partition(topic, index, end_offset)
+        return is_stable
+
+    async def measure(self, names: Collection[str]) -> dict[str, TopicBacklog]:
+        """Return the backlog of each of these topics that exists, as of the last `catch_up`."""
+        groups = {group for name in names for group in self._traffic.positions.groups.get(name, ())}
+        offsets = {group: await read_committed_offsets(self._client, [group], waits=False) for group in groups}
+        return {topic.name: self._measure_topic(topic, offsets) for topic in self._client.find_topics(names)}
+
+    def _measure_topic(self, topic: Topic, offsets_by_group: Mapping[str, Mapping[Partition, int]]) -> TopicBacklog:
+        positions = self._traffic.positions
+        records = {(topic.name, index): self._cursors[topic.topic_id, index].offsets for index in topic.partitions}
+        record_count = sum(map(len, records.values()))
+        if topic.name in positions.shared_topics:
+            # The broker keeps the position of a share group, and delivers whatever is not acknowledged.
+            acknowledged = self._traffic.share_acknowledged
+            is_finished = all(acknowledged[partition].issuperset(offsets) for partition, offsets in records.items())
+            return TopicBacklog(record_count, is_finished, group_count=1, finished_group_count=int(is_finished))
+
+        def is_at_end(next_offsets: Mapping[Partition, int]) -> bool:
+            return all(
+                next_offsets.get(partition, 0) > offsets[-1] for partition, offsets in records.items() if offsets
+            )
+
+        groups = positions.groups.get(topic.name, set())
+        finished_groups = {group for group in groups if is_at_end(offsets_by_group.get(group, {}))}
+        return TopicBacklog(
+            record_count,
+            is_fetched=is_at_end(positions.fetch_offsets),
+            group_count=len(groups),
+            finished_group_count=len(finished_groups),
+            has_partial_commit=not positions.committing_groups.get(topic.name, set()) <= finished_groups,
+        )
+
+    async def _read_partition(self, topic: Topic, index: int, end_offset: int) -> bool:
+        cursor = self._cursors[topic.topic_id, index]
+        while cursor.next_offset < end_offset:
+            try:
+                part, _ = await self._reader.read_part(topic, index, cursor.next_offset)
+            except BatchError:
+                # The ledger reports such a topic as not checked.
+                cursor.next_offset = end_offset
+                break
+            if part.next_offset == cursor.next_offset:
+                return False
+            cursor.offsets.extend(record.offset for record in part.records)
+            cursor.next_offset = part.next_offset
+        return True

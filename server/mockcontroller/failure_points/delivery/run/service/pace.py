@@ -1,0 +1,193 @@
+"""Decides when a service is done or has stalled. It needs no cluster, so it is tested without brokers.
+
+The first run waits long, and shows which groups commit and how long the service pauses. Later runs wait only as long
+as that makes necessary.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, NamedTuple
+
+from kafkaupgrade.text.wording import format_names
+from mockcontroller.failure_points.delivery.model.ledger import StopReason
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.run.service.backlog import TopicBacklog
+    from mockcontroller.failure_points.settings import Settings
+
+SHUTDOWN_TIMEOUT_S = 15.0
+"""How long after SIGTERM a service is killed."""
+RETRY_WAIT_S = 10.0
+"""Longer than the usual backoff before a retry."""
+
+_FIRST_QUIET_S = 5.0
+_DOUBTFUL_QUIET_S = 15.0
+"""For a first run that has no offsets, or fewer outputs than inputs."""
+_QUIET_S = 1.0
+_QUIET_WITHOUT_OFFSETS_S = 3.0
+_PAUSE_FACTOR = 2
+"""A pause may be this much longer than in the runs without faults, as on a busy machine."""
+_FIRST_COMMIT_WAIT_S = 65.0
+"""Longer than the default commit intervals, of which Kafka Connect has the longest."""
+
+
+class Status(NamedTuple):
+    """What is known about a running service. Its topics have placeholders."""
+
+    backlog: Mapping[str, TopicBacklog]
+    """That of the input, and of the topics between its stages."""
+    idle_s: float
+    """The time since it has last read, written or committed anything."""
+    stuck_s: float
+    """The time since it has last advanced in its input. Writes do not count, since a loop can write for ever."""
+    output_count: int
+    input_count: int = 0
+    is_ready: bool = True
+    """Whether it has connected, and its input is there."""
+    has_pending_write: bool = False
+    """Whether a write has no response yet, or a transaction is open."""
+    has_failed_write: bool = False
+    has_fatal_error: bool = False
+    """Whether it has got an error that clients do not retry."""
+
+    @property
+    def is_fetched(self) -> bool:
+        """Whether it has nothing left to fetch, and no pending write."""
+        has_unfetched = any(not backlog.is_fetched for backlog in self.backlog.values())
+        return self.is_ready and not self.has_pending_write and not has_unfetched
+
+
+class Pace:
+    """What the runs without faults have shown about one service, and the rules that depend on it."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self.reset()
+
+    def reset(self) -> None:
+        """Forget all runs, so that the next one counts as the first."""
+        self.group_counts: dict[str, int] = {}
+        """By topic, how many groups commit all its records. Their names may differ between runs."""
+        self.endless_topics: set[str] = set()
+        """The topics that it goes on writing without input. Those writes do not delay its stop."""
+        self.is_known = False
+        self._topics_without_offsets: list[str] = []
+        """The topics that have no group, or one that does not commit all their records."""
+        self._output_count = math.inf
+        self._longest_pause_s = 0.0
+        self._longest_idle_s = 0.0
+
+    def learn_end(self, status: Status) -> None:
+        """Take in the last status of a run without faults."""
+        if not self.is_known:
+            self.group_counts = {topic: backlog.finished_group_count for topic, backlog in status.backlog.items()}
+            self._topics_without_offsets = [
+                topic for topic, backlog in status.backlog.items() if not backlog.is_committed
+            ]
+        self.is_known = True
+        self._output_count = min(self._output_count, status.output_count)
+
+    def learn_times(self, *, longest_pause_s: float, longest_idle_s: float) -> None:
+        """Take in the times of a run without faults. A pause is an idle time in which the service seemed done."""
+        self._longest_pause_s = max(self._longest_pause_s, longest_pause_s)
+        self._longest_idle_s = max(self._longest_idle_s, longest_idle_s)
+
+    def is_caught_up(self, status: Status) -> bool:
+        """Whether only the quiet time separates the service from its stop."""
+        return status.is_fetched and not self._list_uncommitted(status)
+
+    def choose_stop(self, status: Status) -> StopReason | None:
+        """Return why the service must be stopped now, if it must."""
+        timeout = self._settings.timeout
+        if self.is_caught_up(status):
+            has_offsets = self._has_offsets(status)
+            if status.idle_s >= self._choose_quiet_s(status, has_offsets=has_offsets):
+                return StopReason.COMMITTED if has_offsets else StopReason.QUIET
+            # The quiet time is the runner's, and does not count against the service.
+            return StopReason.STALLED if status.stuck_s - status.idle_s > timeout else None
+
+        is_overdue = status.stuck_s > timeout
+        if not self.is_known:
+            needed_idle_s = min(_FIRST_QUIET_S, timeout / 2) if is_overdue else _FIRST_COMMIT_WAIT_S
+            if status.idle_s >= needed_idle_s and status.is_fetched and self._may_lack_offsets(status):
+                return StopReason.QUIET
+        elif status.idle_s >= (_QUIET_S if is_overdue else self._longest_idle_s + RETRY_WAIT_S):
+            if status.has_fatal_error:
+                # This stall is not wrong, so it need not last for the whole timeout.
+                return StopReason.STALLED
+            if status.is_fetched and not status.has_failed_write and status.output_count >= self._output_count:
+                # An asynchronous commit is not retried, since the commit of the next record replaces it.
+                return StopReason.UNCOMMITTED
+        return StopReason.STALLED if is_overdue else None
+
+    def describe_unfinished(self, status: Status) -> str:
+        """Return a clause on what a stalled service has not finished, with the usual remedy."""
+        if unfetched := [topic for topic, backlog in status.backlog.items() if not backlog.is_fetched]:
+            return f"it has not read {format_names('topic', unfetched)} to the end; check --input-topic and --input"
+        if uncommitted := self._list_uncommitted(status):
+            return (
+                f"its offsets leave records of {format_names('topic', uncommitted)} unread; check --input, raise "
+                "--timeout if it is slow, or set --quiet-time if it does not commit its last records"
+            )
+        if status.has_pending_write:
+            return "a write or a transaction is still open"
+        return (
+            "its output keeps changing; raise --timeout if it is slow, or else select its results with "
+            "--output-topic, --output-command or --compare-pattern"
+        )
+
+    def describe(self) -> Iterator[str]:
+        """Yield a sentence for each way in which the end of a run is less certain than usual."""
+        topics = self._topics_without_offsets
+        if self.is_known and (topics or not self.group_counts):
+            subject = format_names("topic", topics) if topics else "its input"
+            yield (
+                f"no group offsets show when the service has processed {subject}, so it was stopped by its fetch "
+                f"positions and a quiet time of {self._get_usual_quiet_s(has_offsets=False):.3g} s; if it can pause "
+                "for longer, set --quiet-time"
+            )
+        if self.endless_topics:
+            endless = format_names("topic", sorted(self.endless_topics))
+            yield f"the service goes on writing to {endless} without input, so it was stopped regardless of that"
+
+    def _count_groups(self, topic: str, backlog: TopicBacklog) -> int:
+        return self.group_counts.get(topic, backlog.group_count)
+
+    def _list_uncommitted(self, status: Status) -> list[str]:
+        return [
+            topic
+            for topic, backlog in status.backlog.items()
+            if backlog.record_count and backlog.finished_group_count < self._count_groups(topic, backlog)
+        ]
+
+    def _has_offsets(self, status: Status) -> bool:
+        if self._topics_without_offsets:
+            return False
+        return bool(status.backlog) and all(self._count_groups(*item) for item in status.backlog.items())
+
+    def _may_lack_offsets(self, status: Status) -> bool:
+        """Whether missing commits are by design. Commits that end halfway, with little output, look like a stall."""
+        has_partial_commit = any(backlog.has_partial_commit for backlog in status.backlog.values())
+        has_full_output = status.output_count >= status.input_count
+        return not has_partial_commit or has_full_output or self._settings.quiet_time is not None
+
+    def _choose_quiet_s(self, status: Status, *, has_offsets: bool) -> float:
+        if not self.is_known:
+            return self._choose_first_quiet_s(status)
+        seconds = self._get_usual_quiet_s(has_offsets=has_offsets)
+        if status.output_count >= self._output_count:
+            return seconds
+        # Output is missing, which a timer may still deliver. Without offsets, nothing else would show that.
+        if not has_offsets and not status.has_fatal_error:
+            return seconds + 2 * RETRY_WAIT_S
+        return seconds + RETRY_WAIT_S
+
+    def _choose_first_quiet_s(self, status: Status) -> float:
+        seems_complete = self._has_offsets(status) and status.output_count >= status.input_count
+        return self._settings.quiet_time or (_FIRST_QUIET_S if seems_complete else _DOUBTFUL_QUIET_S)
+
+    def _get_usual_quiet_s(self, *, has_offsets: bool) -> float:
+        shortest = _QUIET_S if has_offsets else _QUIET_WITHOUT_OFFSETS_S
+        return self._settings.quiet_time or max(shortest, _PAUSE_FACTOR * self._longest_pause_s)

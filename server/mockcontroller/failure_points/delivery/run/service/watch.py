@@ -1,0 +1,207 @@
+"""Watches one process of a service, and sends it SIGTERM once it is done or has stalled."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import trio
+
+from mockcontroller.failure_points.delivery.kafka.topics import TopicAccess
+from mockcontroller.failure_points.delivery.model.ledger import ServiceStop, StopReason, count_texts
+from mockcontroller.failure_points.delivery.run.service.backlog import BacklogReader
+from mockcontroller.failure_points.delivery.run.service.clock import ActivityClock
+from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S, SHUTDOWN_TIMEOUT_S, Pace, Status
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.run.run_context import RunContext
+    from mockcontroller.failure_points.delivery.run.triggers import CaseFaults
+    from mockcontroller.failure_points.process.client_process import ClientProcess
+
+_POLL_S = 0.05
+_STATUS_INTERVAL_S = 0.25
+_LINES_INTERVAL_S = 1.0
+_ENDLESS_S = 20.0
+"""A topic is endless if it is still written this long after all other activity has ended."""
+_ENDLESS_WRITES = 4
+"""In how many different seconds an endless topic must have been written."""
+
+# The sources of the clock are the written topics and these. No topic has a space in its name.
+_CONNECTION = "first request"
+_READS = "reads and commits"
+_LINES = "compared lines"
+_POLLS = "all fetches"
+_FAULT = "busy fault"
+_INPUT = "position in the input"
+
+
+class ServiceWatch:
+    """Measures the `Status` of a process for its `Pace`. Raises as ``DirectClient`` does."""
+
+    def __init__(self, run: RunContext, pace: Pace, process: ClientProcess, faults: CaseFaults) -> None:
+        self._run = run
+        self._pace = pace
+        self._process = process
+        self._faults = faults
+        self._activity = run.traffic.activity
+        self._backlog = BacklogReader(run.client, run.traffic)
+        self._clock = ActivityClock(trio.current_time())
+        self._endless_topics = set(map(run.workspace.expand, pace.endless_topics))
+        self._is_baseline = not run.case and not run.has_further_input
+        self._line_count = 0
+        self._lines_time = 0.0
+        self._busy_request_count = 0
+        self._history: list[tuple[float, Status]] = []
+        self._stop: ServiceStop | None = None
+
+    async def stop_when_done(self) -> None:
+        """Return once the process has got SIGTERM."""
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._keep_time)
+            while not self._process.is_terminating:
+                await trio.sleep(_STATUS_INTERVAL_S)
+                await self._check()
+            nursery.cancel_scope.cancel()
+
+    def finish(self) -> ServiceStop | None:
+        """Return how the process was stopped, if this watch has stopped it. Call this at its exit."""
+        if self._stop is None:
+            return None
+        stop_time, _ = self._history[-1]
+        return self._stop._replace(shutdown_s=trio.current_time() - stop_time)
+
+    @property
+    def _read_topics(self) -> set[str]:
+        """The input, and the topics between the stages. A stage of the first run may not have started yet."""
+        known_topics = map(self._run.workspace.expand, self._pace.group_counts)
+        return {*self._run.input_topics, *self._run.traffic.positions.consumed_topics, *known_topics}
+
+    @property
+    def _written_topics(self) -> set[str]:
+        return self._activity.writes.keys() - self._endless_topics
+
+    @property
+    def _sources(self) -> set[str]:
+        return {_CONNECTION, _READS, _LINES, _FAULT, *self._written_topics}
+
+    async def _keep_time(self) -> None:
+        while True:
+            self._update_clock()
+            await trio.sleep(_POLL_S)
+
+    def _update_clock(self) -> None:
+        now = trio.current_time()
+        activity = self._activity
+        values: dict[str, object] = {
+            _CONNECTION: activity.request_count > 0,
+            _READS: sum(activity.reads[topic] for topic in self._read_topics),
+            _INPUT: sum(self._run.traffic.positions.advances[topic] for topic in self._run.input_topics),
+            _POLLS: activity.poll_count,
+            **activity.writes,
+        }
+        if self._faults.is_busy:
+            values[_FAULT] = now
+        self._clock.update(values, now)
+        if self._clock.get_last_change(self._sources) == now:
+            self._busy_request_count = activity.request_count
+
+    async def _check(self) -> None:
+        status = await self._read_status()
+        # The output command may lock a database, so it runs only while the service seems to have nothing to do.
+        seems_done = self._pace.is_caught_up(status) or status.idle_s > RETRY_WAIT_S
+        is_due = trio.current_time() - self._lines_time >= _LINES_INTERVAL_S
+        if (seems_done and is_due) or self._pace.choose_stop(status) is not None:
+            await self._read_lines()
+            status = await self._read_status()
+        self._history.append((trio.current_time(), status))
+        if status.is_fetched and self._is_baseline:
+            self._find_endless_topics()
+        reason = self._pace.choose_stop(status)
+        if reason is not None and self._run.has_further_input:
+            await self._write_further_input()
+        elif reason is not None and not self._process.is_terminating:
+            self._stop = self._conclude(reason, status)
+            self._process.terminate(SHUTDOWN_TIMEOUT_S)
+
+    async def _write_further_input(self) -> None:
+        self._run.has_further_input = False
+        async with self._faults.keep_cluster():
+            for topic in self._run.input_topics:
+                await TopicAccess(self._run.client).repeat_first_records(topic)
+        now = trio.current_time()
+        self._clock.update({_FAULT: now}, now)
+
+    async def _read_status(self) -> Status:
+        run = self._run
+        async with self._faults.keep_cluster():
+            read_topics = self._read_topics
+            has_input = not run.awaits_input
+            # The idle time ends here, since the backlog may not show what happens while it is read.
+            start_time = trio.current_time()
+            is_stable = await self._backlog.catch_up(read_topics | self._written_topics)
+            backlog = await self._backlog.measure(read_topics)
+        self._update_clock()
+        written_counts = run.traffic.written_counts
+        written_count = sum(written_counts[topic] for topic in written_counts.keys() - self._endless_topics)
+        # After a restart, a service without input may have nothing left to connect for.
+        has_connected = self._activity.request_count > 0 or (bool(run.attempts) and not backlog)
+        return Status(
+            {run.workspace.restore(topic): topic_backlog for topic, topic_backlog in backlog.items()},
+            idle_s=start_time - self._clock.get_last_change(self._sources),
+            stuck_s=start_time - self._clock.get_last_change([_INPUT, _FAULT]),
+            output_count=self._line_count + written_count,
+            input_count=sum(backlog[topic].record_count for topic in run.input_topics & backlog.keys()),
+            is_ready=has_connected and has_input,
+            has_pending_write=self._activity.pending_count > 0 or not is_stable,
+            has_failed_write=self._activity.unacknowledged_count > 0,
+            has_fatal_error=self._faults.log.has_fatal_error,
+        )
+
+    async def _read_lines(self) -> None:
+        lines = await self._run.peek_lines(self._process)
+        self._lines_time = trio.current_time()
+        if lines is not None:
+            self._line_count = len(lines)
+            self._clock.update({_LINES: count_texts(lines)}, self._lines_time)
+
+    def _find_endless_topics(self) -> None:
+        """Stop waiting for topics that are written long after all else, provided that there is other output."""
+        horizon = trio.current_time() - min(_ENDLESS_S, self._run.application.settings.timeout / 2)
+        recent = {source for source in self._sources if self._clock.get_last_change([source]) > horizon}
+        candidates = self._written_topics - self._run.output_topics - self._read_topics
+        has_other_output = self._line_count > 0 or bool(self._written_topics - recent)
+        # A single late write is rather the flush at a commit.
+        is_repeated = all(self._clock.count_busy_seconds(topic) >= _ENDLESS_WRITES for topic in recent)
+        # A slow service commits after its last write, which shows that those writes were not endless.
+        if _READS in recent:
+            self._endless_topics = set(map(self._run.workspace.expand, self._pace.endless_topics))
+        elif recent <= candidates and has_other_output and is_repeated:
+            self._endless_topics |= recent
+
+    def _conclude(self, reason: StopReason, status: Status) -> ServiceStop:
+        """Describe the stop, and let the pace learn from a run without faults."""
+        pace = self._pace
+        if reason is StopReason.STALLED:
+            is_polling = trio.current_time() - self._clock.get_last_change([_POLLS]) < RETRY_WAIT_S
+            return ServiceStop(reason, pace.describe_unfinished(status), may_go_on=status.is_fetched and is_polling)
+        if self._is_baseline:
+            pace.learn_end(status)
+        gaps = self._clock.list_gaps(self._sources)
+        pauses = [0.0]
+        commit_wait_s = 0.0
+        for start, end in gaps:
+            statuses = [earlier for time, earlier in self._history if start < time < end and earlier.is_fetched]
+            if any(map(pace.is_caught_up, statuses)):
+                pauses.append(end - start)
+            elif statuses:
+                commit_wait_s += end - start
+        if self._is_baseline:
+            longest_idle_s = max((end - start for start, end in gaps), default=0.0)
+            pace.learn_times(longest_pause_s=max(pauses), longest_idle_s=longest_idle_s)
+            pace.endless_topics.update(map(self._run.workspace.restore, self._endless_topics))
+        return ServiceStop(
+            reason,
+            busy_request_count=self._busy_request_count,
+            quiet_s=status.idle_s,
+            startup_s=self._clock.get_last_change([_CONNECTION]) - self._clock.start_time,
+            commit_wait_s=commit_wait_s,
+        )

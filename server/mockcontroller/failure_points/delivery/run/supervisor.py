@@ -1,0 +1,161 @@
+"""Runs the processes of an application with the faults of a case, and restarts it as a supervisor would."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING
+
+import trio
+
+from kafkaproto.event_loops import unwrap_exception_group
+from mockcontroller.failure_points.cases.broker_apis import READ_APIS
+from mockcontroller.failure_points.delivery.kafka.coordinators import end_sessions, prepare_coordinators, remove_members
+from mockcontroller.failure_points.delivery.model.ledger import Attempt, FaultLog, ServiceStop, StopReason
+from mockcontroller.failure_points.delivery.run.service.watch import ServiceWatch
+from mockcontroller.failure_points.delivery.run.triggers import CaseFaults, Hold
+from mockcontroller.failure_points.process.client_process import ClientProcess, ClientResult
+from mockcontroller.failure_points.report.case_runs import BaselineFailedError
+
+if TYPE_CHECKING:
+    from mockcontroller.embedded.cluster import AsyncMockCluster
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.cases.points import Case
+    from mockcontroller.failure_points.delivery.run.run_context import RunContext
+    from mockcontroller.failure_points.delivery.run.service.pace import Pace
+
+Companion = Callable[[ClientProcess, CaseFaults], Awaitable[None]]
+"""A task that runs beside each process, and is cancelled at its end."""
+
+_WAITING_APIS = READ_APIS | {"JoinGroup", "SyncGroup"}
+"""A broker may hold these for seconds. They store no record or offset, so nothing needs to wait for them."""
+_QUIET_S = 0.05
+_DRAIN_TIMEOUT_S = 5.0
+"""Limits the wait for a request that a fault holds or delays."""
+_WATCHED_CRASHES = 3
+"""Whether an application survives depends on its command and not on the case, so the first crashes show it."""
+_SURVIVAL_WATCH_S = 2.0
+"""Longer than the first reconnect backoff of the common clients."""
+
+
+class Supervisor:
+    """Runs the attempts of all runs of one application."""
+
+    def __init__(self, mock: AsyncMockCluster, pace: Pace) -> None:
+        self._mock = mock
+        self._pace = pace
+        self._watches_left = _WATCHED_CRASHES
+        mock.received.with_completions = True
+
+    async def supervise(self, run: RunContext, case: Case, hold: Hold, companion: Companion) -> FaultLog:
+        """Run the application with the faults of ``case``, and add its attempts to the run."""
+        settings = run.application.settings
+        faults = CaseFaults(
+            self._mock.cluster,
+            case,
+            # A service has no time limit while it makes progress.
+            timeout=math.inf if settings.service else settings.timeout,
+            hold=hold,
+            traffic=run.traffic,
+            leave_groups=lambda: remove_members(run.client, self._list_requests()),
+        )
+        self._mock.received.proxy_observer = run.traffic.observe
+        async with trio.open_nursery() as nursery:
+            with faults.inject(nursery):
+                await self._restart_until_done(run, faults, companion)
+            # The removal has released the requests that the faults held.
+            await self.drain()
+            await faults.wait_for_recovery()
+            nursery.cancel_scope.cancel()
+        self._mock.received.proxy_observer = None
+        return faults.log
+
+    async def drain(self) -> None:
+        """Wait until the brokers have handled what an ended process had sent."""
+        with trio.move_on_after(_DRAIN_TIMEOUT_S):
+            request_count = -1
+            while request_count < len(requests := self._list_requests()) or any(map(_is_pending, requests)):
+                request_count = len(requests)
+                await trio.sleep(_QUIET_S)
+
+    async def _restart_until_done(self, run: RunContext, faults: CaseFaults, companion: Companion) -> None:
+        """Run the application until it succeeds, hangs or has no restart left. A crash or deployment uses up none."""
+        restarts = run.application.count_restarts(run.case)
+        while True:
+            attempt = await self._attempt(run, faults, companion)
+            run.attempts.append(attempt)
+            # An error during the hold takes the place of the crash that would have followed.
+            if attempt.has_crashed or faults.has_deployed or (faults.has_left_hold and attempt.result.exit):
+                continue
+            if attempt.result.exit in (0, None) or not restarts:
+                return
+            restarts -= 1
+
+    async def _attempt(self, run: RunContext, faults: CaseFaults, companion: Companion) -> Attempt:
+        await prepare_coordinators(run.client)
+        self._mock.clear()
+        result, stop = await self._run_process(run, faults, companion)
+        has_crashed = faults.has_crashed and result.exit is None
+        if has_crashed:
+            stop = None
+        elif stop is not None:
+            result = result._replace(exit=None if stop.reason in (StopReason.STALLED, StopReason.DEPLOYMENT) else 0)
+        if has_crashed and self._watches_left:
+            self._watches_left -= 1
+            await self._verify_death()
+        await self.drain()
+        # Otherwise an application that fails fast would use up its restarts while a broker is down.
+        await faults.wait_for_recovery()
+        run.client.check_brokers()
+        requests = self._list_requests()
+        await end_sessions(run.client, requests)
+        # An application that connects only while it is being ended has not connected in time.
+        return Attempt(result, has_crashed, [] if run.is_aborted else requests, stop)
+
+    async def _run_process(
+        self, run: RunContext, faults: CaseFaults, companion: Companion
+    ) -> tuple[ClientResult, ServiceStop | None]:
+        watch = None
+        with unwrap_exception_group():
+            async with trio.open_nursery() as nursery:
+                with faults.watch_attempt() as process:
+                    nursery.start_soon(companion, process, faults)
+                    if run.application.settings.service:
+                        watch = ServiceWatch(run, self._pace, process, faults)
+                        nursery.start_soon(watch.stop_when_done)
+                    command = run.application.command
+                    result = await run.workspace.run(command, process, keeps_stdout=run.outputs.is_printed)
+                nursery.cancel_scope.cancel()
+        if run.is_aborted:
+            return result._replace(exit=None), None
+        stop = None if watch is None else watch.finish()
+        if faults.has_deployed:
+            stop = ServiceStop(StopReason.DEPLOYMENT)
+        if stop is not None:
+            stop = stop._replace(was_killed=result.exit is None, has_late_descendants=process.has_late_descendants)
+        return result, stop
+
+    async def _verify_death(self) -> None:
+        """Raise `BaselineFailedError` if the application has survived its crash, which would hide any loss.
+
+        A dead client may have left requests in transit. But it cannot send one after a new connection's ApiVersions,
+        since it would first need the response.
+        """
+        earlier_peers = {request.peer for request in self._list_requests()}
+        await trio.sleep(_SURVIVAL_WATCH_S)
+        new_requests = [request for request in self._list_requests() if request.peer not in earlier_peers]
+        greeted_peers = {request.peer for request in new_requests if request.api == "ApiVersions"}
+        if any(request.peer in greeted_peers and request.api != "ApiVersions" for request in new_requests):
+            raise BaselineFailedError(
+                "the application still sends requests after a crash has killed the command, as it does in a container; "
+                "end it, and run it directly or leave crash out of --faults"
+            )
+
+    def _list_requests(self) -> list[ReceivedRequest]:
+        """Return the application's requests. The history also has those of the brokers to the controller."""
+        return [request for request in self._mock.received if request.node_id in self._mock.cluster.real_brokers]
+
+
+def _is_pending(request: ReceivedRequest) -> bool:
+    assert request.completion is not None
+    return request.completion.duration is None and request.api not in _WAITING_APIS

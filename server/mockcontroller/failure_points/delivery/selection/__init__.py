@@ -1,0 +1,1 @@
+"""Chooses the cases of a trial from the runs without faults."""

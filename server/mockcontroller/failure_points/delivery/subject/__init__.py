@@ -1,0 +1,1 @@
+"""The application under test: its commands, its input and its directories."""

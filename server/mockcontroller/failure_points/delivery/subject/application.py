@@ -1,0 +1,87 @@
+"""The application under test: its commands, its input and its output."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from kafkaproto.kraft.controller_rules.options import OptionError
+from mockcontroller.failure_points.cases.points import ABORTABLE_ERROR
+from mockcontroller.failure_points.delivery.model.ledger import Outputs
+from mockcontroller.failure_points.delivery.subject.input_records import load_input_records
+from mockcontroller.failure_points.process.client_under_test import (
+    INPUT_TOPIC,
+    OUTPUT_TOPIC,
+    WORK_DIR,
+    Command,
+    select_run_placeholders,
+)
+from mockcontroller.failure_points.process.commands import build_output_command, has_fixed_names, has_own_state
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.cases.points import Case
+    from mockcontroller.failure_points.settings import Settings
+
+
+class Application:
+    """What the options say about an application. A topic is a fixed name or a placeholder. Raises `OptionError`."""
+
+    def __init__(self, command: Command, setup: Command | None, settings: Settings) -> None:
+        self.command = command
+        self.setup = setup
+        self.output_command = build_output_command(settings)
+        self.settings = settings
+        self.has_fixed_names = has_fixed_names(command, settings)
+        self.is_unadapted = self.has_fixed_names or settings.service
+        """Whether it was not written for the test, so that the runner must find out where it reads and writes."""
+        self.has_setup_per_run = setup is not None and (
+            bool(setup.run_placeholders) or has_own_state(command, settings)
+        )
+        self.input_topics = list(settings.input_topic or command.run_placeholders & {INPUT_TOPIC})
+        self.input_records = {
+            topic: load_input_records(settings, index) for index, topic in enumerate(self.input_topics or [INPUT_TOPIC])
+        }
+        output_topics = list(settings.output_topic or command.run_placeholders & {OUTPUT_TOPIC})
+        is_undecided = self.is_unadapted and not output_topics
+        self.outputs = Outputs(output_topics, self.output_command is not None, is_undecided)
+        self._check_input()
+        self._check_output()
+
+    def describe(self) -> Iterator[str]:
+        """Yield a sentence if a command's text may have been meant as a placeholder."""
+        commands = filter(None, (self.command, self.setup, self.output_command))
+        words = [word.replace(f"${WORK_DIR}", "") for command in commands for word in command.words]
+        if any(WORK_DIR in select_run_placeholders(word).sub("", word) for word in words):
+            yield (
+                f"{WORK_DIR} was passed as it is to a script with a variable of that name; "
+                f"for a new directory in each run, rename the variable"
+            )
+
+    def count_restarts(self, case: Case) -> int:
+        """Return how often the application may run again after an error. Without faults, it must succeed at once."""
+        if not case:
+            return 0
+        # Exiting is a right response to these faults, so each gets a restart even with --restarts 0.
+        exit_causes = [injection for injection in case if injection.reaches_application]
+        if self.settings.named_faults is not None:
+            # An error that the user names is treated like any other error.
+            exit_causes = [injection for injection in exit_causes if injection.fault != ABORTABLE_ERROR]
+        return max(self.settings.restarts, len(exit_causes))
+
+    def _check_input(self) -> None:
+        settings = self.settings
+        for option, value in (("--input", settings.input), ("--keys", settings.keys)):
+            if value is not None and not self.input_topics:
+                raise OptionError(f"{option}: the command must contain {INPUT_TOPIC}, or --input-topic name one")
+        may_fill = self.setup is not None and (self.has_fixed_names or INPUT_TOPIC in self.setup.run_placeholders)
+        if not any(self.input_records.values()) and not may_fill:
+            raise OptionError(f"--input {settings.input}: has no records, and no --setup fills {self.input_topics[0]}")
+
+    def _check_output(self) -> None:
+        if self.outputs.topics or self.outputs.is_undecided or self.settings.has_keyed_lines:
+            return
+        requirement = f"requires {OUTPUT_TOPIC} or --output-topic"
+        if self.settings.compare != "record":
+            raise OptionError(f"--compare: {requirement}; to compare a part of a line, use --compare-pattern")
+        if self.settings.ordered:
+            raise OptionError(f"--ordered: {requirement}, since a line has no key")

@@ -1,0 +1,67 @@
+"""The records that each run finds in its input topic."""
+
+from __future__ import annotations
+
+import time
+from os import PathLike
+from typing import NamedTuple
+
+from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.text_files import TextFileError, read_text_file
+from mockcontroller.failure_points.delivery.subject.key_hash import hash_key
+from mockcontroller.failure_points.settings import NUMBERED_COUNT, Settings
+
+
+class InputRecord(NamedTuple):
+    """A record of the input. Its partition is ``slot`` modulo the number of partitions."""
+
+    key: bytes
+    value: bytes
+    timestamp: int
+    line_number: int
+    slot: int
+
+
+def load_input_records(settings: Settings, topic_index: int = 0) -> list[InputRecord]:
+    """Return a record for each line of ``--input`` that is not blank, or else numbered ones. Raises `OptionError`.
+
+    All runs share one timestamp, since an application may copy it into its output. The numbered values go on from
+    one input topic to the next, so that a merged output tells them apart. Their keys are the same, as a join needs.
+    """
+    if settings.input is None:
+        lines = [str(topic_index * NUMBERED_COUNT + number) for number in range(1, NUMBERED_COUNT + 1)]
+    else:
+        lines = _read_lines(settings.input)
+    timestamp = int(time.time() * 1000)
+    is_keyed = settings.keys is not None or settings.key_separator is not None
+    records: list[InputRecord] = []
+    for number, line in enumerate(lines, start=1):
+        if line.strip():
+            key, value = (part.encode() for part in _split_line(line, number, settings))
+            slot = hash_key(key) if is_keyed else len(records)
+            records.append(InputRecord(key, value, timestamp, number, slot))
+    return records
+
+
+def _split_line(line: str, number: int, settings: Settings) -> tuple[str, str]:
+    """Return the key and the value."""
+    if settings.keys is not None:
+        return str((number - 1) % settings.keys + 1), line
+    if settings.key_separator is None:
+        return str(number), line
+    key, separator, value = line.partition(settings.key_separator)
+    if not separator:
+        raise OptionError(
+            f"--input {settings.input}: line {number} lacks the --key-separator {settings.key_separator!r}"
+        )
+    return key, value
+
+
+def _read_lines(path: str | PathLike[str]) -> list[str]:
+    try:
+        # splitlines() would also split at the separators that a JSON string may contain.
+        return read_text_file(path, kind="a file of input records").split("\n")
+    except OSError as error:
+        raise OptionError(f"--input {path}: {error.strerror}") from None
+    except TextFileError as error:
+        raise OptionError(f"--input {path}: {error}") from None

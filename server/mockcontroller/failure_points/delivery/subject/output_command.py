@@ -1,0 +1,79 @@
+"""Runs ``--output-command``, which shows what has reached a file or a database."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from mockcontroller.failure_points.delivery.model.ledger import Entry, count_texts
+from mockcontroller.failure_points.delivery.model.output import format_examples
+from mockcontroller.failure_points.process.client_output import last_lines
+from mockcontroller.failure_points.process.client_process import ClientResult
+from mockcontroller.failure_points.report.case_runs import BaselineFailedError
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.subject.workspace import Workspace
+    from mockcontroller.failure_points.process.client_under_test import Command
+
+
+class OutputCommandError(BaselineFailedError):
+    """The output of a run cannot be told."""
+
+
+class OutputCommand:
+    """Reads the lines that each run adds. Its calls raise `OutputCommandError`.
+
+    The command may fail before a run, since the file or table does not exist yet. The same failure then means no lines.
+    """
+
+    def __init__(self, command: Command) -> None:
+        self._command = command
+        self._first_result: ClientResult | None = None
+        self._initial_lines: Counter[str] = Counter()
+
+    async def check_reset(self, workspace: Workspace) -> None:
+        """Check that the command prints what it printed before the first run, since old rows would hide a loss."""
+        result = await self._run(workspace)
+        lines = count_texts(workspace.reader.read_lines(result))
+        if self._first_result is None:
+            self._first_result = result
+            self._initial_lines = lines
+        self._check_exit(result, may_be_absent=True)
+        changes = {"has": lines - self._initial_lines, "lacks": self._initial_lines - lines}
+        if change := " and ".join(f"{verb} {format_examples(texts)}" for verb, texts in changes.items() if texts):
+            raise OutputCommandError(
+                "--output-command: before each run it must print what it printed before the first, but it now "
+                f"{change}; old rows would hide a loss, so keep the output in {{work_dir}}, or reset it with --setup"
+            )
+
+    async def read(self, workspace: Workspace, *, may_be_absent: bool) -> list[Entry]:
+        """Return the lines that are new since the start of the run, and an entry for each that is gone."""
+        result = await self._run(workspace)
+        self._check_exit(result, may_be_absent=may_be_absent)
+        return self._subtract_initial_lines(workspace.reader.read_lines(result))
+
+    async def peek(self, workspace: Workspace) -> list[Entry] | None:
+        """Return the new lines while the application runs, or ``None`` after a failure, which its lock may cause."""
+        result = await self._run(workspace)
+        return self._subtract_initial_lines(workspace.reader.read_lines(result)) if result.exit == 0 else None
+
+    async def _run(self, workspace: Workspace) -> ClientResult:
+        result = await workspace.run(self._command, keeps_stdout=True)
+        return ClientResult(result.exit, workspace.restore(result.output), workspace.restore(str(result.value)))
+
+    def _check_exit(self, result: ClientResult, *, may_be_absent: bool) -> None:
+        if result.exit is None:
+            raise OutputCommandError("--output-command: times out; it must print the records and exit")
+        if result.exit != 0 and not (may_be_absent and result == self._first_result):
+            problem = f"--output-command: exits with {result.exit}"
+            raise OutputCommandError("\n".join([problem, *last_lines(result.output)]))
+
+    def _subtract_initial_lines(self, lines: list[Entry]) -> list[Entry]:
+        remaining = self._initial_lines.copy()
+        new_lines = []
+        for line in lines:
+            if remaining[line.text]:
+                remaining[line.text] -= 1
+            else:
+                new_lines.append(line)
+        return [*new_lines, *(Entry(f"the removal of {text}") for text in remaining.elements())]

@@ -1,0 +1,74 @@
+"""The names, directories and environment that the commands of one run share."""
+
+from __future__ import annotations
+
+import os
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from mockcontroller.failure_points.delivery.model.output import OutputReader
+from mockcontroller.failure_points.process.client_process import ClientProcess, ClientResult
+from mockcontroller.failure_points.process.client_under_test import (
+    GROUP,
+    INPUT_TOPIC,
+    OUTPUT_TOPIC,
+    WORK_DIR,
+    Command,
+    select_run_placeholders,
+)
+
+if TYPE_CHECKING:
+    from mockcontroller.embedded.cluster import AsyncMockCluster
+    from mockcontroller.failure_points.settings import Settings
+
+_TEMP_DIR = "{temp_dir}"
+"""Stands for a service's temporary directory in its output. A command has TMPDIR instead."""
+
+
+@contextmanager
+def open_workspace(mock: AsyncMockCluster, settings: Settings, run_number: int) -> Iterator[Workspace]:
+    """Yield the workspace of a run. Its directories are removed afterwards, without following any link in them."""
+    with tempfile.TemporaryDirectory(prefix="every-fault-", ignore_cleanup_errors=True) as directory:
+        yield Workspace(mock, settings, run_number, Path(directory))
+
+
+class Workspace:
+    """Replaces the placeholders of a run, and runs its commands."""
+
+    def __init__(self, mock: AsyncMockCluster, settings: Settings, run_number: int, directory: Path) -> None:
+        self._mock = mock
+        self._timeout = settings.timeout
+        # The names are distinctive and of equal length, so that they can be found and replaced in any output.
+        prefix = f"every-fault-{run_number:05}"
+        generated = {INPUT_TOPIC: f"{prefix}-input", OUTPUT_TOPIC: f"{prefix}-output", GROUP: f"{prefix}-group"}
+        for placeholder, name in ((WORK_DIR, "work"), (_TEMP_DIR, "temp")):
+            (directory / name).mkdir()
+            generated[placeholder] = str(directory / name)
+        self.reader = OutputReader(settings, generated)
+        fixed = {INPUT_TOPIC: settings.input_topic, OUTPUT_TOPIC: settings.output_topic}
+        self._values = generated | {placeholder: names[0] for placeholder, names in fixed.items() if names}
+        self._environment = _build_environment(generated[_TEMP_DIR]) if settings.service else None
+
+    def expand(self, text: str) -> str:
+        """Return the text with this run's values in place of the placeholders."""
+        return select_run_placeholders(text).sub(lambda match: self._values[match[0]], text)
+
+    def restore(self, text: str) -> str:
+        """Return the text with placeholders in place of the values that differ between runs."""
+        return self.reader.restore_placeholders(text)
+
+    async def run(self, command: Command, process: ClientProcess | None = None, *, keeps_stdout: bool) -> ClientResult:
+        """Run a command, by default in a process with ``--timeout``. Raises `OptionError` if it cannot start."""
+        arguments = list(map(self.expand, command.resolve(self._mock)))
+        process = process or ClientProcess(self._timeout)
+        return await process.run(arguments, keeps_stdout=keeps_stdout, environment=self._environment)
+
+
+def _build_environment(temp_directory: str) -> dict[str, str]:
+    """Return the environment with another temporary directory, in which Kafka Streams keeps its state by default."""
+    # Java ignores TMPDIR.
+    java_options = f'{os.environ.get("JAVA_TOOL_OPTIONS", "")} "-Djava.io.tmpdir={temp_directory}"'
+    return {**os.environ, "TMPDIR": temp_directory, "JAVA_TOOL_OPTIONS": java_options.strip()}

@@ -1,0 +1,91 @@
+"""Compares what was acknowledged in a run with what is stored after it. That needs no other run."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from mockcontroller.failure_points.delivery.model.ledger import LINES, Entry, Ledger, Write, WriteState
+
+
+class RecordState(enum.Enum):
+    """What became of an acknowledged record."""
+
+    STORED = enum.auto()
+    CLEANED = enum.auto()
+    """Compaction or retention has removed its offset."""
+    DELETED = enum.auto()
+    """The application has deleted its offset or its topic."""
+    UNREADABLE = enum.auto()
+    LOST = enum.auto()
+
+
+class AcknowledgedRecord(NamedTuple):
+    """A record whose acknowledgement has reached the application."""
+
+    write: Write
+    entry: Entry
+    state: RecordState
+
+
+class Account:
+    """The state of each acknowledged record of a ledger, and the output that follows from it."""
+
+    def __init__(self, ledger: Ledger) -> None:
+        self.ledger = ledger
+        self._contents = {topic: {entry.content for entry in log.entries} for topic, log in ledger.logs.items()}
+        self._positions = {topic: {entry.position for entry in log.entries} for topic, log in ledger.logs.items()}
+        acknowledged = list(self._iter_acknowledged())
+        # A broker stores a retried batch once, and acknowledges it with the same offset each time.
+        self.records = list({(record.write.topic_id, record.entry): record for record in acknowledged}.values())
+        self.retried_count = len(acknowledged) - len(self.records)
+        self.outputs = {
+            source: ledger.lines if source == LINES else self.list_entries(source) for source in ledger.outputs.sources
+        }
+        """The records or lines that are compared between runs, by their source."""
+        self.output = [
+            entry._replace(text=ledger.outputs.label(source, entry.text))
+            for source, entries in self.outputs.items()
+            for entry in entries
+        ]
+        """All of those, with texts that tell their topics apart."""
+
+    def select(self, *states: RecordState) -> list[AcknowledgedRecord]:
+        """Return the records in these states."""
+        return [record for record in self.records if record.state in states]
+
+    def list_entries(self, topic: str) -> list[Entry]:
+        """Return a topic's records in order. Cleaned ones count too, since the broker cleans at any time."""
+        log = self.ledger.logs.get(topic)
+        if log is None:
+            return []
+        cleaned = [record.entry for record in self.select(RecordState.CLEANED) if record.write.topic == topic]
+        return sorted([*log.entries, *cleaned], key=lambda entry: entry.position)
+
+    def list_abandoned(self, topic: str) -> list[Entry]:
+        """Return the records that a process has sent to a topic without an acknowledgement, before it exited with 0."""
+        attempts = self.ledger.attempts
+        writes = [write for write in self.ledger.writes if write.topic == topic]
+        failed_writes = [write for write in writes if write.state is not WriteState.ACKNOWLEDGED]
+        return [entry for write in failed_writes if attempts[write.attempt].result.exit == 0 for entry in write.entries]
+
+    def _iter_acknowledged(self) -> Iterator[AcknowledgedRecord]:
+        for write in self.ledger.writes:
+            if write.state is WriteState.ACKNOWLEDGED:
+                for entry in write.entries:
+                    yield AcknowledgedRecord(write, entry, self._find_state(write, entry))
+
+    def _find_state(self, write: Write, entry: Entry) -> RecordState:
+        log = self.ledger.logs.get(write.topic)
+        if log is None and write.topic in self.ledger.unreadable:
+            return RecordState.UNREADABLE
+        if log is None or log.topic_id != write.topic_id:
+            return RecordState.DELETED
+        if entry.position in log.gaps:
+            return RecordState.CLEANED
+        is_before_start = 0 <= entry.offset < log.start_offsets.get(entry.partition, 0)
+        if is_before_start and entry.position not in self._positions[write.topic]:
+            return RecordState.DELETED if "DeleteRecords" in self.ledger.apis else RecordState.CLEANED
+        # Any position will do, since a restarted application may have sent the record again.
+        return RecordState.STORED if entry.content in self._contents[write.topic] else RecordState.LOST

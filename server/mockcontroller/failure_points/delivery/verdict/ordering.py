@@ -1,0 +1,72 @@
+"""The order of records within a key, for ``--ordered``.
+
+Only a record's first occurrence counts, since an application that runs again repeats earlier records after later ones.
+Records without a key have no order.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+
+from mockcontroller.failure_points.delivery.model.ledger import Entry
+from mockcontroller.failure_points.delivery.model.output import shorten
+from mockcontroller.failure_points.report.case_runs import BaselineFailedError
+
+
+def check_order_is_comparable(*topics: tuple[Sequence[Entry], Sequence[Entry]]) -> None:
+    """Raise `BaselineFailedError` unless the runs without faults define an order. Each topic has both their outputs."""
+    for first, second in topics:
+        _check_same_order(first, second)
+    if all(len(sequence) == 1 for first, _ in topics for (sequence,) in _list_sequences(first).values()):
+        raise BaselineFailedError(
+            "--ordered: no key repeats in the output with another compared value, so there is no order to judge; "
+            "--keys or --key-separator makes the keys of the input repeat"
+        )
+
+
+def _check_same_order(first: Sequence[Entry], second: Sequence[Entry]) -> None:
+    sequences_by_key = _list_sequences(first)
+    for sequences in (*sequences_by_key.values(), *_list_sequences(second).values()):
+        if len(sequences) > 1:
+            raise BaselineFailedError(
+                f"--ordered: without any fault, the key of {shorten(sequences[0][0])} is in several partitions, "
+                "between which records have no order"
+            )
+    if sequences_by_key.keys() != _list_sequences(second).keys():
+        raise BaselineFailedError("--ordered: without any fault, two runs had different keys")
+    if change := next(describe_order_changes(second, first), None):
+        raise BaselineFailedError(f"--ordered: without any fault, two runs differ in order: in the second, {change}")
+
+
+def describe_order_changes(actual: Sequence[Entry], expected: Sequence[Entry]) -> Iterator[str]:
+    """Yield a phrase for each key whose order differs, among the records that both outputs have."""
+    actual_sequences = _list_sequences(actual)
+    for key, (expected_sequence,) in _list_sequences(expected).items():
+        if change := _find_change(actual_sequences.get(key, []), expected_sequence):
+            yield change
+
+
+def _find_change(sequences: list[list[str]], expected: list[str]) -> str | None:
+    """Describe the first record that a consumer can get too early. It may read a key's partitions in any order."""
+    common = {text for sequence in sequences for text in sequence}.intersection(expected)
+    expected = [text for text in expected if text in common]
+    for sequence in sequences:
+        actual = [text for text in sequence if text in common]
+        for text, expected_text in zip(actual, expected, strict=False):
+            if text != expected_text:
+                relation = "is before" if expected_text in sequence else "is in another partition than"
+                return f"{shorten(text)} {relation} {shorten(expected_text)}"
+    return None
+
+
+def _list_sequences(entries: Iterable[Entry]) -> dict[bytes, list[list[str]]]:
+    """Return, by key, the first occurrences of its records in each partition that has any."""
+    texts_by_place = defaultdict(list)
+    for entry in entries:
+        if entry.key is not None:
+            texts_by_place[entry.key, entry.partition].append(entry.text)
+    sequences = defaultdict(list)
+    for (key, _), texts in texts_by_place.items():
+        sequences[key].append(list(dict.fromkeys(texts)))
+    return sequences

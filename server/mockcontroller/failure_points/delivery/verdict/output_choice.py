@@ -1,0 +1,63 @@
+"""Chooses the topics to judge, for an application whose output topics the user has not named."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, NamedTuple
+
+from mockcontroller.failure_points.delivery.model.ledger import Ledger, Outputs
+from mockcontroller.failure_points.delivery.model.output import OutputDifference
+from mockcontroller.failure_points.delivery.verdict.last_values import have_equal_last_values
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
+    from mockcontroller.failure_points.settings import Settings
+
+_STATE_TOPIC = re.compile(r"-(changelog|repartition)$|^(changelog|repartition)__")
+"""The internal topics of Kafka Streams and Quix Streams. Their content depends on the times of flushes and purges."""
+
+
+class OutputChoice(NamedTuple):
+    """The outputs, and the topics that would be among them if the runs agreed."""
+
+    outputs: Outputs
+    varying_topics: list[str]
+
+
+def choose_outputs(first: Account, second: Account, settings: Settings) -> OutputChoice:
+    """Choose the written topics on which two runs without faults agree.
+
+    A topic between two stages cannot stand in for the final ones. So if no final topic agrees, those are chosen
+    anyway, and the check of the baseline tells the user how they differ.
+    """
+    has_command = first.ledger.outputs.has_command
+    written = sorted({*first.ledger.other_topics, *second.ledger.other_topics} - set(first.ledger.endless_topics))
+    candidates = [topic for topic in written if _is_candidate(topic, first.ledger, settings)]
+    if not candidates and not has_command:
+        candidates = written
+    agreeing = [topic for topic in candidates if _agrees(topic, first, second, settings)]
+    final = [topic for topic in candidates if topic not in first.ledger.fetched] or candidates
+    if not has_command and set(final).isdisjoint(agreeing):
+        return OutputChoice(Outputs(final), varying_topics=[])
+    return OutputChoice(Outputs(agreeing, has_command), [topic for topic in candidates if topic not in agreeing])
+
+
+def is_state_topic(topic: str) -> bool:
+    """Whether a stream processor keeps the topic for itself."""
+    return _STATE_TOPIC.search(topic) is not None
+
+
+def _is_candidate(topic: str, ledger: Ledger, settings: Settings) -> bool:
+    """Whether agreement on a topic is more than chance, so that a fault must not change it."""
+    if topic in ledger.input_topics or is_state_topic(topic):
+        return False
+    # Before the aggregation, the last value of a key depends on how the input's partitions interleave.
+    return not (settings.compares_last and topic in ledger.fetched)
+
+
+def _agrees(topic: str, first: Account, second: Account, settings: Settings) -> bool:
+    expected = first.list_entries(topic)
+    actual = second.list_entries(topic)
+    if settings.compares_last:
+        return have_equal_last_values(expected, actual)
+    return bool(expected) and not any(OutputDifference.of(actual, expected))

@@ -1,0 +1,48 @@
+"""The report as JUnit XML, for CI servers.
+
+A *case* is one or more faults, each injected at a particular request of the client under test.
+"""
+
+import os
+from xml.etree import ElementTree
+
+from mockcontroller.failure_points.process.client_output import strip_control_codes
+from mockcontroller.failure_points.report.results import Report, describe_result
+
+
+def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None:
+    """Write the report as JUnit XML, with a test case for each case."""
+    skipped = [result for result in report.results if not result.is_counted]
+    suite = ElementTree.Element(
+        "testsuite",
+        name=name,
+        tests=str(len(report.results)),
+        failures=str(len(report.wrong)),
+        skipped=str(len(skipped)),
+        time=f"{report.seconds:.3f}",
+    )
+    for result in report.results:
+        test_case = ElementTree.SubElement(suite, "testcase", classname=name, name=result.name)
+        if not result.is_counted:
+            ElementTree.SubElement(test_case, "skipped", message=describe_result(result))
+        elif not result.right:
+            failure = ElementTree.SubElement(
+                test_case, "failure", type=result.outcome.value, message=describe_result(result)
+            )
+            lines = (*result.difference, *result.explanation, strip_control_codes(result.output))
+            failure.text = _replace_unprintable("\n".join(lines))
+    if report.error is not None:
+        # Without this, a CI server would show a run that proves nothing as passed.
+        test_case = ElementTree.SubElement(suite, "testcase", classname=name, name="run")
+        ElementTree.SubElement(test_case, "error", message=report.error)
+        suite.attrib.update(tests=str(len(report.results) + 1), errors="1")
+    if remarks := [*report.warnings, *report.coverage_lines]:
+        ElementTree.SubElement(suite, "system-out").text = _replace_unprintable("\n".join(remarks))
+    for element in suite.iter():
+        element.attrib = {key: _replace_unprintable(value) for key, value in element.attrib.items()}
+    ElementTree.ElementTree(suite).write(path, "utf-8", xml_declaration=True)
+
+
+def _replace_unprintable(text: str) -> str:
+    """Replace each unprintable character except newline and tab. This covers all that XML does not allow."""
+    return "".join(character if character.isprintable() or character in "\n\t" else "�" for character in text)

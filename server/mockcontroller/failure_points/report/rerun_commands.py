@@ -1,0 +1,69 @@
+"""The shell commands that run a single case again."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from os import PathLike
+from typing import TYPE_CHECKING
+
+from mockcontroller.failure_points.settings import REPEATED_SETTINGS
+from mockcontroller.options.table import OPTIONS, YES_OR_NO, flag
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.report.results import Report
+
+_INTERMITTENT_REPEAT = 10
+"""The ``--repeat`` value that the report suggests for reproducing an intermittent failure."""
+
+_OPTIONS_NOT_RERUN = ("--faults", "--pairs", "--repeat", "--format", "--junit-xml", "--html")
+"""The options that select cases or reports. The command line that reruns a single case omits them."""
+
+
+def format_rerun_commands(report: Report, own_arguments: Sequence[str], command: Sequence[str]) -> dict[str, str]:
+    """Return the command for each case, by its name. ``own_arguments`` are those before the two dashes."""
+    kept_arguments = _remove_options(own_arguments, _OPTIONS_NOT_RERUN)
+    commands = {}
+    for result in report.results:
+        arguments = ["mock-controller", "every-fault", "--faults", result.name]
+        if result.wrong != result.tries:
+            # An intermittent failure needs several runs to reproduce.
+            arguments += ["--repeat", str(_INTERMITTENT_REPEAT)]
+        commands[result.name] = shlex.join([*arguments, *kept_arguments, "--", *command])
+    return commands
+
+
+def format_arguments(keywords: Mapping[str, object]) -> Iterator[str]:
+    """Yield the command-line arguments that stand for the keywords of ``every_fault``."""
+    for name, value in keywords.items():
+        option = OPTIONS.get(name)
+        if value is True:
+            yield flag(name)
+        elif value is False and option is not None and option.type is YES_OR_NO:
+            yield flag(f"no_{name}")
+        elif value is None or value is False:
+            continue
+        elif isinstance(value, str | PathLike) or not isinstance(value, Iterable):
+            yield from (flag(name), str(value))
+        elif name in ("setup", "output_command"):
+            yield from (flag(name), shlex.join(map(str, value)))
+        elif name in REPEATED_SETTINGS or (option is not None and option.type.form == "repeated"):
+            for element in value:
+                yield from (flag(name), str(element))
+        else:
+            yield from (flag(name), ",".join(map(str, value)))
+
+
+def _remove_options(arguments: Sequence[str], options: Sequence[str]) -> list[str]:
+    """Return the arguments without these options, written as either ``--name value`` or ``--name=value``."""
+    remaining: list[str] = []
+    skip_value = False
+    for argument in arguments:
+        name, _, _ = argument.partition("=")
+        if skip_value:
+            skip_value = False
+        elif argument in options:
+            skip_value = True
+        elif name not in options:
+            remaining.append(argument)
+    return remaining

@@ -1,0 +1,378 @@
+"""The results of all cases, as JSON and as text.
+
+A *case* is one or more faults, each injected at a particular request. A *run* is one execution of the client under
+test.
+"""
+
+from __future__ import annotations
+
+import enum
+import io
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from kafkaupgrade.text.wording import format_count
+from mockcontroller.failure_points.cases.points import NO_FAULT, Case, Point, format_case, has_fault
+from mockcontroller.failure_points.process.client_output import last_lines
+
+if TYPE_CHECKING:
+    from rich.console import Console
+
+    from mockcontroller.embedded.json_views import RequestShape
+    from mockcontroller.failure_points.report.coverage import Coverage
+
+WIDE = 1000
+"""The width outside a terminal, so that nothing is truncated."""
+_MAX_SHOWN_ITEMS = 3
+
+OFFLINE = "offline"
+OFFLINE_MEANING = "the fault left a partition that the client uses without a replica"
+
+
+class Outcome(enum.Enum):
+    """The classification of one run."""
+
+    SAME = "same"
+    CLEAN_FAILURE = "clean-failure"
+    FALSE_FAILURE = "false-failure"
+    FALSE_SUCCESS = "false-success"
+    HALF_DONE = "half-done"
+    HUNG = "hung"
+    WRONG_OUTPUT = "wrong-output"
+    NOT_MET = "not-met"
+    LOST = "lost"
+    DUPLICATED = "duplicated"
+    UNEXPECTED = "unexpected"
+    FAILED = "failed"
+    REORDERED = "reordered"
+
+    @property
+    def shown(self) -> str:
+        """The outcome's name in reports."""
+        return "ok" if self is Outcome.SAME else self.value
+
+
+MEANINGS = {
+    Outcome.SAME: "same result as without the fault",
+    Outcome.CLEAN_FAILURE: "it failed and changed nothing",
+    Outcome.FALSE_FAILURE: "it failed although the change was made",
+    Outcome.FALSE_SUCCESS: "it succeeded although the cluster is not in the expected state",
+    Outcome.HALF_DONE: "it failed, and left the cluster half changed",
+    Outcome.HUNG: "it timed out",
+    Outcome.WRONG_OUTPUT: "it succeeded, but its output differs from that without the fault",
+    Outcome.NOT_MET: "the request was not sent",
+    Outcome.LOST: "its output lacks records",
+    Outcome.DUPLICATED: "its output has duplicates",
+    Outcome.UNEXPECTED: "its output has records that it does not have without the fault",
+    Outcome.FAILED: "it failed, and no restart was left",
+    Outcome.REORDERED: "its output has the records of a key in another order",
+}
+
+DELIVERY_OUTCOMES = (Outcome.LOST, Outcome.DUPLICATED, Outcome.UNEXPECTED, Outcome.FAILED, Outcome.REORDERED)
+"""The outcomes that occur only with real brokers."""
+SHARED_OUTCOMES = (Outcome.SAME, Outcome.HUNG, Outcome.NOT_MET)
+"""The outcomes that occur with and without real brokers."""
+
+
+class Delivery(NamedTuple):
+    """The details of a run with real brokers. The first three fields count records, also after a failure or hang."""
+
+    lost: int
+    duplicated: int
+    unexpected: int
+    restarts: int
+    """How often the application ran again, after a crash, an error or an early end."""
+    seconds: float
+    """The time of the run, including its preparation and its verdict."""
+    timeline: Sequence[str]
+    """Lines that describe the requests around the fault."""
+    cause: str
+    """The usual cause of the outcome and its remedy, or nothing for a correct run."""
+    reordered: int = 0
+    """With ``--ordered``, the number of keys whose order has changed."""
+    diverted: int = 0
+    """The number of missing records that are in another topic, and so are not lost."""
+    triggered: bool = True
+    """Whether all faults took effect. A wrong run counts even if they did not."""
+    ended_early: bool = False
+    """Whether the application left input unread, and so ran once more without faults."""
+    stalled: bool = False
+    """Whether a service stayed alive without progress, and so was restarted."""
+
+
+class Result(NamedTuple):
+    """The result of a case.
+
+    The fields about one run describe the first incorrect run, or with real brokers the worst. Without one, a run that
+    `is_counted` is preferred.
+
+    In JSON, an offline case keeps its outcome, is ``right``, and lists the partitions under ``offline``. A difference
+    names each field, but omits string values, which may be secret. With real brokers, JSON has the fields of
+    `Delivery` under ``delivery``, and the difference as its ``examples``.
+    """
+
+    case: Case
+    outcome: Outcome
+    wrong: int
+    """The number of runs in which the client behaved incorrectly."""
+    tries: int
+    """The number of runs that were wrong or in which all faults triggered, or of all runs if there is no such run."""
+    exit: int | None
+    """The client's exit code, or ``None`` if it timed out."""
+    output: str
+    requests: Sequence[RequestShape]
+    difference: Sequence[str]
+    """Lines that describe how the state or the output differs from the expected one."""
+    rerun: bool | None = None
+    """Whether a further run without faults reached the expected state, or ``None`` if none was needed."""
+    rerun_exit: int | None = None
+    offline: Sequence[str] = ()
+    """The partitions, such as ``orders-0``, that the fault left without a replica. The client is then not blamed."""
+    delivery: Delivery | None = None
+    """The details of a run with real brokers."""
+    stale_count: int = 0
+    """The number of stale responses."""
+
+    @property
+    def is_counted(self) -> bool:
+        """Whether the case says anything about the client."""
+        return self.outcome is not Outcome.NOT_MET and not self.offline
+
+    @property
+    def is_unexplained(self) -> bool:
+        """With real brokers, whether the run failed or its output differed, although not all faults triggered."""
+        if self.delivery is None or self.delivery.triggered:
+            return False
+        return self.exit != 0 or self.delivery.lost > 0 or self.delivery.unexpected > 0
+
+    @property
+    def is_tolerated(self) -> bool:
+        """With real brokers, whether the case passes although it differs from a run without faults."""
+        return self.delivery is not None and self.right and self.outcome not in (Outcome.SAME, Outcome.NOT_MET)
+
+    @property
+    def shown(self) -> str:
+        """The text of its cell."""
+        if self.offline:
+            return OFFLINE
+        if self.wrong:
+            return f"{self.outcome.shown} {self.wrong}/{self.tries}"
+        return self.outcome.shown
+
+    @property
+    def right(self) -> bool:
+        """Whether every run passed."""
+        return self.wrong == 0
+
+    @property
+    def name(self) -> str:
+        """The case in ``--faults`` syntax."""
+        return format_case(self.case)
+
+    @property
+    def explanation(self) -> list[str]:
+        """With real brokers, lines with the requests around the fault and the usual cause."""
+        if self.delivery is None:
+            return []
+        lines = ["requests around the fault:", *(f"  {line}" for line in self.delivery.timeline)]
+        if self.delivery.cause:
+            lines.append(f"usual cause: {self.delivery.cause}")
+        return lines
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the JSON form. A second fault of the same run is under ``and``."""
+        faults = [
+            {"fault": injection.fault, "api": injection.point.api, "nth": injection.point.nth}
+            for injection in self.case
+        ]
+        form: dict[str, Any] = dict(faults[0])
+        if len(faults) > 1:
+            form["and"] = faults[1:]
+        rerun = None
+        if self.rerun is not None:
+            rerun = "done" if self.rerun else "not-done"
+        form.update(
+            outcome=self.outcome.value,
+            right=self.right,
+            exit=self.exit,
+            rerun=rerun,
+            tries=self.tries,
+            wrong=self.wrong,
+        )
+        if self.offline:
+            form["offline"] = list(self.offline)
+        if self.delivery is not None:
+            form["delivery"] = {**self.delivery._asdict(), "examples": list(self.difference)}
+        return form
+
+
+class Report(NamedTuple):
+    """The results of all cases. ``points`` are the requests that the client makes without faults.
+
+    If the client changes no state and its output is not compared, ``judged`` in JSON is ``["exit-code"]``.
+    """
+
+    points: Sequence[Point]
+    results: Sequence[Result]
+    seconds: float
+    changes_state: bool = True
+    """Whether the client changes the cluster when there is no fault."""
+    compares_output: bool = False
+    has_output: bool = True
+    """Whether the client prints or returns anything that can be compared."""
+    record_count: int | None = None
+    """With real brokers, the number of records or lines of a run without faults."""
+    warnings: Sequence[str] = ()
+    """Sentences about what the cases do not show."""
+    error: str | None = None
+    """With real brokers, why the run is no proof: no fault triggered, or the cluster failed before the last case."""
+    commands: Mapping[str, str] | None = None
+    """The command that reproduces each case, by its name. There is none if the client is a function."""
+    coverage: Coverage | None = None
+    """With real brokers, the records and topics that were judged, and what was not tried."""
+    advisories: Sequence[Result] = ()
+    """The default cases of ``stale-read``. They are not among ``results``, and a failure is only a warning."""
+
+    @property
+    def judged(self) -> list[str]:
+        """The criteria that distinguish a correct run from an incorrect one."""
+        criteria = ["exit-code"]
+        if self.record_count is not None:
+            return [*criteria, "records"]
+        if self.changes_state:
+            criteria.append("state")
+        if self.compares_output and self.has_output:
+            criteria.append("output")
+        return criteria
+
+    @property
+    def wrong(self) -> list[Result]:
+        """The cases in which the client behaved incorrectly."""
+        return [result for result in self.results if not result.right]
+
+    @property
+    def notes(self) -> list[str]:
+        """Sentences about what was not judged."""
+        notes = list(self.warnings)
+        if not self.changes_state and not self.compares_output:
+            notes.append("the client changes no state, so only the exit code was judged; see --compare-output")
+        if not self.changes_state and self.compares_output and not self.has_output:
+            notes.append("the client changes no state, and prints or returns nothing, so only the exit code was judged")
+        if any(result.right and result.outcome is Outcome.DUPLICATED for result in self.results):
+            notes.append(
+                "some cases have passed with duplicated records; --exactly-once rejects duplicates, except those from "
+                "restarting a command that reads no input"
+            )
+        if any(result.offline for result in self.results):
+            notes.append(
+                f"{OFFLINE}: not counted, since {OFFLINE_MEANING}; --topic NAME:PARTITIONS:REPLICAS adds replicas"
+            )
+        return notes
+
+    @property
+    def coverage_lines(self) -> list[str]:
+        """With real brokers, lines that say what the verdict covers."""
+        return [] if self.coverage is None else self.coverage.describe()
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the JSON form."""
+        form: dict[str, Any] = {
+            "undisturbed": {"exit": 0, "requests": [point.api for point in self.points]},
+            "cases": [result.as_json() for result in self.results],
+            "wrong": len(self.wrong),
+            "judged": self.judged,
+            "warnings": list(self.warnings),
+        }
+        if self.record_count is not None:
+            form["undisturbed"]["records"] = self.record_count
+            form["error"] = self.error
+        else:
+            form["advisories"] = [result.as_json() for result in self.advisories]
+        if self.coverage is not None:
+            form["coverage"] = self.coverage._asdict()
+        return form
+
+    def __str__(self) -> str:
+        """Format the report as the command prints it, without colours."""
+        from rich.console import Console
+
+        text = io.StringIO()
+        self.print_to(Console(file=text, width=WIDE, color_system=None))
+        return text.getvalue()
+
+    def print_to(self, console: Console, commands: Mapping[str, str] | None = None) -> None:
+        """Print the table of all cases, and details of the failed ones. ``commands`` reproduce each, by its name."""
+        from rich.text import Text
+
+        from mockcontroller.failure_points.report.tables import print_tables
+
+        commands = commands or self.commands
+        print_tables(self, console)
+        for result in self.wrong:
+            console.print()
+            console.print(Text(f"{result.name}: {describe_result(result)}", "red"), soft_wrap=True)
+            for line in (*result.difference[:_MAX_SHOWN_ITEMS], *last_lines(result.output)):
+                console.print(Text(f"  {line}", "dim"), soft_wrap=True)
+            for line in result.explanation:
+                console.print(Text(f"  {line}"), soft_wrap=True)
+            if commands:
+                console.print(Text(f"  {commands[result.name]}"), soft_wrap=True)
+        for note in self.notes:
+            console.print(Text(f"\n{note}", "yellow"), soft_wrap=True)
+        console.print()
+        for line in self.coverage_lines:
+            console.print(Text(line), soft_wrap=True)
+        style = "bold red" if self.wrong or self.error else "bold green"
+        console.print(Text(self._format_totals(), style), soft_wrap=True)
+
+    def _format_totals(self) -> str:
+        totals = [f"{len(self.wrong) or 'none'} wrong"]
+        untriggered_count = sum(result.outcome is Outcome.NOT_MET for result in self.results)
+        if untriggered_count:
+            totals.append(f"{untriggered_count} not met")
+        offline_count = sum(bool(result.offline) for result in self.results)
+        if offline_count:
+            totals.append(f"{offline_count} {OFFLINE}")
+        if warning_count := sum(not result.right for result in self.advisories):
+            totals.append(format_count(warning_count, "warning"))
+        noun = "case" if len(self.results) == 1 else "cases"
+        if self.record_count is not None:
+            noun += f" with {format_count(self.record_count, 'output record')}"
+        return f"{len(self.results)} {noun} in {self.seconds:.1f} s: {', '.join(totals)}"
+
+
+def describe_result(one: Result) -> str:
+    """Describe a result in one sentence."""
+    sentence = MEANINGS[one.outcome]
+    if one.outcome is Outcome.HUNG and one.delivery is not None and one.delivery.stalled:
+        sentence = "it stayed alive without progress"
+    if one.outcome is Outcome.NOT_MET and any(injection.is_stale_read for injection in one.case):
+        sentence += ", or changed nothing"
+    if one.offline:
+        return f"{sentence}, but {OFFLINE_MEANING}: {_abbreviate(one.offline)}"
+    if has_fault(one.case, NO_FAULT):
+        sentence += " without any fault"
+    elif one.wrong and one.delivery is not None and not one.delivery.triggered:
+        sentence += ", although the fault did not take full effect"
+    if one.exit:
+        sentence += f", exit code {one.exit}"
+    if one.wrong:
+        sentence += f" (in {one.wrong} of {one.tries} tries)"
+    if one.rerun is not None:
+        sentence += f"; {_describe_rerun(one)}"
+    return sentence
+
+
+def _abbreviate(names: Sequence[str]) -> str:
+    text = ", ".join(names[:_MAX_SHOWN_ITEMS])
+    if len(names) > _MAX_SHOWN_ITEMS:
+        text += f" and {len(names) - _MAX_SHOWN_ITEMS} more"
+    return text
+
+
+def _describe_rerun(result: Result) -> str:
+    succeeds = result.rerun_exit == 0
+    if result.rerun:
+        return "a rerun succeeds" if succeeds else "a rerun fails but leaves the expected state"
+    verb = "succeeds" if succeeds else "fails"
+    return f"a rerun {verb} and does not reach the expected state"
