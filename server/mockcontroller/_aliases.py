@@ -368,9 +368,10 @@ NAMES = {
         "write_junit": "mockcontroller.failure_points.report.junit:write_junit",
     },
     "mockcontroller.failure_points.modes": {
-        "BaselineFailedError": "mockcontroller.failure_points.report.case_runs:BaselineFailedError",
+        "BaselineFailedError": "mockcontroller.failure_points.cases.errors:BaselineFailedError",
         "Progress": "mockcontroller.failure_points.report.case_runs:Progress",
-        "UndisturbedError": "mockcontroller.failure_points.report.case_runs:BaselineFailedError",
+        "Settings": "mockcontroller.failure_points.admin.settings:AdminSettings",
+        "UndisturbedError": "mockcontroller.failure_points.cases.errors:BaselineFailedError",
         "try_every_fault": "run_every_fault",
     },
     "mockcontroller.faults.injector": {"MeetingPoint": "FaultInjector", "Answerer": "Responder"},

@@ -15,7 +15,7 @@ from contextlib import ExitStack, contextmanager, nullcontext
 from typing import NamedTuple
 
 from mockcontroller import every_fault
-from mockcontroller.failure_points.report.case_runs import BaselineFailedError
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from tests.clients.relay_defects import PLAIN, TRANSACTIONAL, Mode
 
 BROKER_COUNT = 2

@@ -6,7 +6,7 @@ import sys
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from mockcontroller.failure_points.report.results import Outcome
+from mockcontroller.failure_points.cases.outcomes import Outcome
 from tests.clients.installation import DRIVERS_DIRECTORY
 
 SPEEDS = ("fast", "slow")

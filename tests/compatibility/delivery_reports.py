@@ -3,8 +3,8 @@
 import json
 from typing import Any
 
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run
-from mockcontroller.failure_points.process.client_under_test import OUTPUT_TOPIC
+from mockcontroller.failure_points.delivery.explain.run_reports import report_run
+from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
 from mockcontroller.failure_points.report.coverage import Coverage
 from mockcontroller.failure_points.report.results import Report
 from tests.compatibility.recordings import mask
@@ -21,7 +21,7 @@ def record_delivery() -> dict[str, Any]:
     reports = {}
     for guarantee, exactly_once in (("at least once", False), ("exactly once", True)):
         baseline = build_baseline(build_run("ab", attempt), exactly_once=exactly_once)
-        results = [judge_run(build_case("drop=before@Produce#1"), run, baseline).result for run in runs]
+        results = [report_run(build_case("drop=before@Produce#1"), run, baseline).result for run in runs]
         reports[guarantee] = mask(Report([], results, seconds=1.0, record_count=2).as_json(), DELIVERY_PROSE)
     return reports
 
@@ -34,7 +34,7 @@ def record_ordering() -> dict[str, Any]:
         entries = run.logs[OUTPUT_TOPIC].entries
         entries[:] = build_entries([entry.text for entry in entries], key=b"key")
     baseline = build_baseline(in_order, ordered=True)
-    results = [judge_run(build_case("drop=before@Produce#1"), run, baseline).result for run in (in_order, reordered)]
+    results = [report_run(build_case("drop=before@Produce#1"), run, baseline).result for run in (in_order, reordered)]
     coverage = Coverage(
         input=0, fetched=0, acknowledged=3, output=3, judged_topics=[OUTPUT_TOPIC], other_topics=[], not_tried=[]
     )

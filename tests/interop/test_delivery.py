@@ -10,7 +10,7 @@ import pytest
 
 import mockcontroller
 from mockcontroller import every_fault
-from mockcontroller.failure_points.report.case_runs import BaselineFailedError
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.real_kafka.process import reserve_port
 from tests.interop.delivery_commands import CLIENT_PROGRAMS, TRANSACTIONAL_RELAY, list_verdicts
 from tests.unit.command.every_fault_runs import run_every_fault

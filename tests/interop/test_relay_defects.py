@@ -6,9 +6,9 @@ import pytest
 
 from mockcontroller import every_fault
 from mockcontroller.failure_points.delivery import trial
+from mockcontroller.failure_points.delivery.model.settings import NUMBERED_COUNT
 from mockcontroller.failure_points.delivery.selection.case_selection import select_cases
 from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
-from mockcontroller.failure_points.settings import NUMBERED_COUNT
 from tests.clients.relay_defects import DEFECTS, MODES, SPEEDS
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka"), pytest.mark.timeout(600)]

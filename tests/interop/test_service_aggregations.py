@@ -3,7 +3,7 @@
 import pytest
 
 from mockcontroller import every_fault
-from mockcontroller.failure_points.report.case_runs import BaselineFailedError
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from tests.interop.delivery_commands import RETRIED_WRITE, SERVICE_OPTIONS, build_command, find_warning, list_verdicts
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]

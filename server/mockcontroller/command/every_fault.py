@@ -52,21 +52,21 @@ def main(argv: Sequence[str]) -> int:
 
     # Imported late, since --help does not need them.
     from kafkaproto.kraft.log_reading.errors import DirectoryError
+    from mockcontroller.failure_points.cases.errors import BaselineFailedError
     from mockcontroller.failure_points.every_fault import SETTINGS, add_broker_listener, mock_options
-    from mockcontroller.failure_points.modes import run_every_fault
-    from mockcontroller.failure_points.process.commands import build_client, build_output_command, build_setup
-    from mockcontroller.failure_points.report.case_runs import BaselineFailedError
+    from mockcontroller.failure_points.modes import build_settings, build_setup, list_commands, run_every_fault
+    from mockcontroller.failure_points.process.commands import build_client
     from mockcontroller.failure_points.report.redaction import Redactor
-    from mockcontroller.failure_points.settings import Settings
     from mockcontroller.node.errors import RealBrokerError
 
-    settings = Settings(**{name: option_values.pop(name) for name in SETTINGS})
+    setting_values = {name: option_values.pop(name) for name in SETTINGS}
     try:
         setup_text = option_values.pop("setup")
         given_options = mock_options(option_values)
-        client_under_test = build_client(command, settings, given_options)
-        setup = None if setup_text is None else build_setup(setup_text, client_under_test, settings, given_options)
-        clients = list(filter(None, (client_under_test, setup, build_output_command(settings))))
+        client_under_test = build_client(command, given_options, keeps_stdout=setting_values["compare_output"])
+        settings = build_settings(setting_values, given_options)
+        setup = None if setup_text is None else build_setup(setup_text, client_under_test, settings)
+        clients = list_commands(client_under_test, setup, settings)
         options = mock_options(add_broker_listener(option_values, clients))
         check(options)
         redactor = Redactor(options, _collect_arguments(clients))
@@ -185,7 +185,7 @@ def _write_reports(
     html: str | None,
 ) -> None:
     """Write the requested report files, and print the report to stdout as text or JSON."""
-    from mockcontroller.failure_points.report.rerun_commands import format_rerun_commands
+    from mockcontroller.failure_points.rerun_commands import format_rerun_commands
 
     rerun_commands = format_rerun_commands(report, own_arguments, command)
 

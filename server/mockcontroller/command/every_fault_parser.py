@@ -119,9 +119,8 @@ def _add_application_options(parser: argparse.ArgumentParser) -> None:
 
 def _add_case_options(parser: argparse.ArgumentParser) -> None:
     from mockcontroller.failure_points.cases.points import DEFAULT_DELIVERY_FAULTS, DEFAULT_FAULTS
-    from mockcontroller.failure_points.settings import Settings
+    from mockcontroller.failure_points.modes import SETTING_DEFAULTS
 
-    defaults = Settings._field_defaults
     group = parser.add_argument_group("cases, in both modes")
     group.add_argument(
         "--faults",
@@ -145,14 +144,14 @@ def _add_case_options(parser: argparse.ArgumentParser) -> None:
         "--pairs",
         metavar="N",
         type=int,
-        default=defaults["pairs"],
+        default=SETTING_DEFAULTS["pairs"],
         help="also run this many random pairs of these faults; --seed repeats the choice; default: %(default)s",
     )
     group.add_argument(
         "--repeat",
         metavar="N",
         type=int,
-        default=defaults["repeat"],
+        default=SETTING_DEFAULTS["repeat"],
         help="runs per case; a failing case runs three times anyway, since some clients pick a node at "
         "random; default: %(default)s",
     )
@@ -160,16 +159,16 @@ def _add_case_options(parser: argparse.ArgumentParser) -> None:
         "--timeout",
         metavar="SECONDS",
         type=float,
-        default=defaults["timeout"],
+        default=SETTING_DEFAULTS["timeout"],
         help="seconds after which a command counts as hung, or a service without progress; Kafka's tools time out "
         "after 60; default: %(default)g",
     )
 
 
 def _add_record_options(parser: argparse.ArgumentParser) -> None:
-    from mockcontroller.failure_points.settings import RECORD_PARTS, Settings
+    from mockcontroller.failure_points.delivery.model.settings import RECORD_PARTS
+    from mockcontroller.failure_points.modes import SETTING_DEFAULTS
 
-    defaults = Settings._field_defaults
     group = parser.add_argument_group("records of an application")
     group.add_argument(
         "--exactly-once",
@@ -202,7 +201,7 @@ def _add_record_options(parser: argparse.ArgumentParser) -> None:
     group.add_argument(
         "--compare",
         choices=RECORD_PARTS,
-        default=defaults["compare"],
+        default=SETTING_DEFAULTS["compare"],
         help="the part of each output record to compare, where record is key and value; last compares only each "
         "key's last value, as an aggregation needs; headers, timestamps and partitions are not compared; "
         "default: %(default)s",
@@ -217,15 +216,14 @@ def _add_record_options(parser: argparse.ArgumentParser) -> None:
         "--restarts",
         metavar="N",
         type=int,
-        default=defaults["restarts"],
+        default=SETTING_DEFAULTS["restarts"],
         help="how often a command that exits with an error runs again, as under a supervisor; default: %(default)s",
     )
 
 
 def _add_admin_options(parser: argparse.ArgumentParser) -> None:
-    from mockcontroller.failure_points.settings import Settings
+    from mockcontroller.failure_points.modes import SETTING_DEFAULTS
 
-    defaults = Settings._field_defaults
     group = parser.add_argument_group("admin clients, without --real-brokers")
     group.add_argument(
         "--compare-output",
@@ -236,7 +234,7 @@ def _add_admin_options(parser: argparse.ArgumentParser) -> None:
         "--jobs",
         metavar="N",
         type=int,
-        default=defaults["jobs"],
+        default=SETTING_DEFAULTS["jobs"],
         help="commands to run in parallel; use 1 if they interfere with each other; default: the number of CPUs",
     )
 

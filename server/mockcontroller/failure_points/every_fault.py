@@ -11,6 +11,7 @@ assert not report.wrong, report
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from os import PathLike
 from typing import TYPE_CHECKING, Any, Unpack
 
@@ -18,19 +19,23 @@ import trio
 
 from kafkaproto.event_loops import require_trio
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.modes import run_every_fault
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
+from mockcontroller.failure_points.delivery.model.settings import REPEATED_SETTINGS
+from mockcontroller.failure_points.modes import (
+    SETTING_DEFAULTS,
+    build_settings,
+    build_setup,
+    list_commands,
+    run_every_fault,
+)
 from mockcontroller.failure_points.process.client_under_test import ClientUnderTest, Command, Function
 from mockcontroller.failure_points.process.commands import (
     build_client,
-    build_output_command,
-    build_setup,
     has_fixed_address,
     read_words,
 )
-from mockcontroller.failure_points.report.case_runs import BaselineFailedError
 from mockcontroller.failure_points.report.redaction import Redactor
-from mockcontroller.failure_points.report.rerun_commands import format_arguments, format_rerun_commands
-from mockcontroller.failure_points.settings import REPEATED_SETTINGS, Settings
+from mockcontroller.failure_points.rerun_commands import format_arguments, format_rerun_commands
 from mockcontroller.options.scenario import with_scenario
 from mockcontroller.options.table import CLIENT_OPTIONS, OPTIONS, Option, Scope, default_of
 
@@ -67,7 +72,7 @@ if TYPE_CHECKING:
 
 TYPICAL_IDS = (3000, 3001, 3002)
 
-SETTINGS = Settings._fields
+SETTINGS = tuple(SETTING_DEFAULTS)
 """The runner's options. All others are the mock's."""
 
 _PER_CASE_OPTIONS = frozenset({"fault", "data_dir", "listen", "advertise", "broker_advertise", "node_id", "tls_dir"})
@@ -129,15 +134,16 @@ async def aevery_fault(
     for name in REPEATED_SETTINGS:
         if isinstance(runner_options.get(name), str):
             runner_options[name] = [runner_options[name]]
-    settings = Settings(**runner_options)
     setup = remaining_options.pop("setup", None)
     given_options = mock_options(remaining_options)
-    client = _build_client("function", function, lambda words: build_client(words, settings, given_options))
+    keeps_stdout = runner_options.get("compare_output", False)
+    build_command = partial(build_client, options=given_options, keeps_stdout=keeps_stdout)
+    client = _build_client("function", function, build_command)
+    settings = build_settings(runner_options, given_options)
     setup_client = None
     if setup is not None:
-        setup_client = _build_client("setup", setup, lambda words: build_setup(words, client, settings, given_options))
-    clients = (client, setup_client, build_output_command(settings))
-    commands = [command for command in clients if isinstance(command, Command)]
+        setup_client = _build_client("setup", setup, lambda words: build_setup(words, client, settings))
+    commands = list_commands(client, setup_client, settings)
     cluster_options = mock_options(add_broker_listener(remaining_options, commands))
     report = await run_every_fault(client, cluster_options, settings, setup=setup_client)
 

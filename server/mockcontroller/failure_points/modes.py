@@ -3,23 +3,83 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from kafkaproto.event_loops import unwrap_exception_group
+from kafkaproto.kraft.controller_rules.options import OptionError
+from mockcontroller.failure_points.admin.settings import AdminSettings
 from mockcontroller.failure_points.admin.trial import run_admin_trial
-from mockcontroller.failure_points.settings import Settings
+from mockcontroller.failure_points.cases.limits import check_minimums
+from mockcontroller.failure_points.cases.points import SIGTERM, check_faults, list_actions
+from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
+from mockcontroller.failure_points.delivery.subject.application import build_output_command, has_own_state
+from mockcontroller.failure_points.process.client_under_test import ClientUnderTest, Command
+from mockcontroller.failure_points.process.commands import parse_command
+from mockcontroller.options.table import flag
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.process.client_under_test import ClientUnderTest
     from mockcontroller.failure_points.report.case_runs import Progress
     from mockcontroller.failure_points.report.results import Report
+
+AnySettings = AdminSettings | DeliverySettings
+
+SETTING_DEFAULTS = AdminSettings._field_defaults | DeliverySettings._field_defaults
+"""The settings of both modes. All other options are the mock's."""
+
+
+def build_settings(values: Mapping[str, Any], options: Mapping[str, Any]) -> AnySettings:
+    """Return the settings of the mode that the mock's ``options`` select.
+
+    Raises `OptionError` if a value is invalid, or would have no effect in that mode.
+    """
+    values = {**SETTING_DEFAULTS, **values}
+    has_real_brokers = bool(options.get("real_brokers"))
+    if values["faults"] is not None:
+        check_faults(values["faults"], has_real_brokers=has_real_brokers)
+    check_minimums(values)
+    return _build_delivery_settings(values) if has_real_brokers else _build_admin_settings(values)
+
+
+def _build_admin_settings(values: Mapping[str, Any]) -> AdminSettings:
+    for name, default in DeliverySettings._field_defaults.items():
+        if name not in AdminSettings._fields and values[name] != default:
+            raise OptionError(f"{flag(name)} requires --real-brokers")
+    return AdminSettings(**{name: values[name] for name in AdminSettings._fields})
+
+
+def _build_delivery_settings(values: Mapping[str, Any]) -> DeliverySettings:
+    if values["jobs"] > 1:
+        raise OptionError("--jobs: with --real-brokers, the cases share one cluster and run one at a time")
+    if values["compare_output"]:
+        raise OptionError(
+            "--compare-output: with --real-brokers, the output is compared unless the command has {output_topic}"
+        )
+    settings = DeliverySettings(**{name: values[name] for name in DeliverySettings._fields})
+    settings.check()
+    if not settings.service and settings.named_faults is not None and SIGTERM in list_actions(settings.named_faults):
+        raise OptionError(f"--faults {SIGTERM}: requires --service")
+    return settings
+
+
+def build_setup(value: str | Sequence[str], client: ClientUnderTest, settings: AnySettings) -> Command:
+    """Return the command of ``--setup``. It needs no address if it may prepare only files or a database."""
+    may_be_local = (
+        isinstance(settings, DeliverySettings) and isinstance(client, Command) and has_own_state(client, settings)
+    )
+    return parse_command("--setup", value, needs_address=not may_be_local)
+
+
+def list_commands(client: ClientUnderTest, setup: ClientUnderTest | None, settings: AnySettings) -> list[Command]:
+    """Return all commands of a trial. Raises `OptionError` if that of ``--output-command`` is invalid."""
+    output_command = build_output_command(settings) if isinstance(settings, DeliverySettings) else None
+    return [command for command in (client, setup, output_command) if isinstance(command, Command)]
 
 
 async def run_every_fault(
     subject: ClientUnderTest,
     options: Mapping[str, Any],
-    settings: Settings,
+    settings: AnySettings,
     report: Callable[[Progress], None] = lambda _: None,
     setup: ClientUnderTest | None = None,
 ) -> Report:
@@ -31,12 +91,12 @@ async def run_every_fault(
     Raises `OptionError` if an option is invalid, and `BaselineFailedError` if the client fails without faults.
     Raises `TimeoutError` if a cluster does not settle.
     """
-    has_real_brokers = bool(options.get("real_brokers"))
-    settings.check(has_real_brokers=has_real_brokers)
+    # A caller's settings may be unchecked, or those of the other mode.
+    settings = build_settings(settings._asdict(), options)
     # Warnings about injected faults are expected, so they are dropped unless the program configures logging.
     logging.getLogger("mockcontroller").addHandler(logging.NullHandler())
     with unwrap_exception_group():
-        if has_real_brokers:
+        if isinstance(settings, DeliverySettings):
             from mockcontroller.failure_points.delivery.trial import run_delivery_trial
 
             return await run_delivery_trial(subject, options, settings, report, setup)

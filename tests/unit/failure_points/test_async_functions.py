@@ -6,8 +6,8 @@ import pytest
 
 from kafkaproto.client.asyncio import AdminClient
 from mockcontroller import every_fault
-from mockcontroller.failure_points.report.case_runs import BaselineFailedError
-from mockcontroller.failure_points.report.results import Outcome
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
+from mockcontroller.failure_points.cases.outcomes import Outcome
 from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS
 from tests.unit.failure_points.controller_clients import unregister_first as unregister_in_trio
 

@@ -11,9 +11,9 @@ import pytest
 
 from kafkaproto.constants import ConfigResourceType
 from mockcontroller import every_fault
+from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.report.junit import write_junit
 from mockcontroller.failure_points.report.page import write_page
-from mockcontroller.failure_points.report.results import Outcome
 from tests.unit.broker_role.requests import send
 from tests.unit.failure_points.broker_clients import (
     BROKER_OPTIONS,

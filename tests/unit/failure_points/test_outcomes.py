@@ -19,7 +19,8 @@ from kafkaproto.client.errors import ClientError
 from kafkaproto.messages import AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse
 from kafkaproto.messages.alter_user_scram_credentials_request import ScramCredentialUpsertion
 from mockcontroller import AsyncMockCluster, MockCluster, aevery_fault, every_fault
-from mockcontroller.failure_points.report.results import Outcome, Report
+from mockcontroller.failure_points.cases.outcomes import Outcome
+from mockcontroller.failure_points.report.results import Report
 from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS, unregister, unregister_first
 
 NO_RETRIES = ClientConfig(retries=0)

@@ -11,7 +11,7 @@ import trio.testing
 
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import AsyncMockCluster, aevery_fault
-from mockcontroller.failure_points.report.case_runs import BaselineFailedError
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS, unregister
 
 

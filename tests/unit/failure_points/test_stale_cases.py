@@ -9,9 +9,10 @@ from kafkaproto.client.blocking import AdminClient
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import every_fault
 from mockcontroller.failure_points.admin.stale_cases import build_advisory_cases, warn_of_late_reads
+from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.points import BaselineRequest, Point
 from mockcontroller.failure_points.report.junit import write_junit
-from mockcontroller.failure_points.report.results import Outcome, Result
+from mockcontroller.failure_points.report.results import Result
 
 pytest_plugins = ["pytester"]
 

@@ -11,7 +11,7 @@ from mockcontroller.failure_points.admin.output_comparison import normalize_outp
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
-    from mockcontroller.failure_points.process.client_process import ClientResult
+    from mockcontroller.failure_points.process.client_result import ClientResult
     from mockcontroller.failure_points.process.client_under_test import AnyCluster, ClientUnderTest
     from mockcontroller.node.cluster import Cluster
 

@@ -14,7 +14,8 @@ from mockcontroller.failure_points.admin.cluster_state import Comparison, State,
 from mockcontroller.failure_points.admin.offline_partitions import list_offline_partitions
 from mockcontroller.failure_points.admin.output_comparison import OutputComparison
 from mockcontroller.failure_points.cases.broker_apis import LEADER_APIS
-from mockcontroller.failure_points.report.results import Outcome, Result
+from mockcontroller.failure_points.cases.outcomes import Outcome
+from mockcontroller.failure_points.report.results import Result
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.admin.client_runs import ClientRun, ClientRunner

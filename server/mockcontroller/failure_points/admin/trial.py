@@ -25,6 +25,7 @@ from mockcontroller.failure_points.admin.client_runs import ClientRun, ClientRun
 from mockcontroller.failure_points.admin.cluster_state import wait_until_idle
 from mockcontroller.failure_points.admin.judge import Judge
 from mockcontroller.failure_points.admin.offline_partitions import list_offline_partitions, move_partitions
+from mockcontroller.failure_points.admin.settings import AdminSettings
 from mockcontroller.failure_points.admin.slots import Slots
 from mockcontroller.failure_points.admin.stale_cases import (
     build_advisory_cases,
@@ -32,6 +33,7 @@ from mockcontroller.failure_points.admin.stale_cases import (
     warn_of_advisories,
     warn_of_late_reads,
 )
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.cases.points import (
     DEFAULT_FAULTS,
     BaselineRequest,
@@ -40,16 +42,10 @@ from mockcontroller.failure_points.cases.points import (
     number_requests,
     sample_pairs,
 )
+from mockcontroller.failure_points.process.client_result import check_success
 from mockcontroller.failure_points.process.client_under_test import AsyncLibraryError, Command
-from mockcontroller.failure_points.report.case_runs import (
-    BaselineFailedError,
-    Progress,
-    check_success,
-    count_progress,
-    run_case,
-)
+from mockcontroller.failure_points.report.case_runs import Progress, count_progress, run_case
 from mockcontroller.failure_points.report.results import Report, Result
-from mockcontroller.failure_points.settings import Settings
 from mockcontroller.faults.fault import Fault
 
 if TYPE_CHECKING:
@@ -66,7 +62,7 @@ _FOLLOWER_ERRORS = frozenset({ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_
 async def run_admin_trial(
     client: ClientUnderTest,
     options: Mapping[str, Any],
-    settings: Settings,
+    settings: AdminSettings,
     report_progress: Callable[[Progress], None],
     setup: ClientUnderTest | None,
 ) -> Report:
@@ -125,7 +121,7 @@ class _Trial:
     """The baseline runs and all cases of one client."""
 
     def __init__(
-        self, client: ClientUnderTest, plan: Plan, settings: Settings, report_progress: Callable[[Progress], None]
+        self, client: ClientUnderTest, plan: Plan, settings: AdminSettings, report_progress: Callable[[Progress], None]
     ) -> None:
         self._client_under_test = client
         self._plan = plan

@@ -11,9 +11,11 @@ import trio
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.embedded.cluster import AsyncMockCluster
 from mockcontroller.embedded.start import plan_of_any
+from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.points import Case, format_case, sample_pairs
 from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline, check_run
 from mockcontroller.failure_points.delivery.explain.remarks import Remark
+from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.explain.summary import Summary
 from mockcontroller.failure_points.delivery.kafka.cluster_options import add_defaults, bind_both_loopbacks
 from mockcontroller.failure_points.delivery.model.ledger import Ledger
@@ -32,22 +34,22 @@ from mockcontroller.failure_points.delivery.subject.output_command import Output
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
 from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 from mockcontroller.failure_points.delivery.verdict.findings import compare_with_baseline
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run, may_skip_records, needs_rerun
+from mockcontroller.failure_points.delivery.verdict.judge import may_skip_records, needs_rerun
 from mockcontroller.failure_points.process.client_under_test import ClientUnderTest, Command
 from mockcontroller.failure_points.process.commands import has_fixed_address
 from mockcontroller.failure_points.report.case_runs import Progress, combine_runs, count_progress, needs_run
-from mockcontroller.failure_points.report.results import Outcome, Report, Result
+from mockcontroller.failure_points.report.results import Report, Result
 from mockcontroller.node.errors import ClusterStateError, RealBrokerError
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.settings import Settings
+    from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
     from mockcontroller.node.plan import Plan
 
 
 async def run_delivery_trial(
     client: ClientUnderTest,
     options: Mapping[str, Any],
-    settings: Settings,
+    settings: DeliverySettings,
     report_progress: Callable[[Progress], None],
     setup: ClientUnderTest | None,
 ) -> Report:
@@ -89,7 +91,7 @@ class Trial:
         """A run without faults that has got further input."""
 
     @classmethod
-    async def begin(cls, runner: ApplicationRunner, settings: Settings) -> Trial:
+    async def begin(cls, runner: ApplicationRunner, settings: DeliverySettings) -> Trial:
         """Run the application twice without faults. Raises `BaselineFailedError` if it fails."""
         first = await _run_without_faults(runner)
         second = await _run_without_faults(runner)
@@ -167,7 +169,7 @@ class Trial:
             # Changed records may result from the time of that input.
             self._report_unchecked_commit(case, ledger, "further input gave other records than without faults")
             return []
-        result, remarks = judge_run(case, ledger, reference)
+        result, remarks = report_run(case, ledger, reference)
         remark = Remark(
             "without a restart, it got a copy of each partition's first record, and committed past the loss"
         )
@@ -186,9 +188,9 @@ class Trial:
         self._summary.add_run(case, ledger, [Remark(f"{reason}, so a later commit was not checked")])
 
     def _judge(self, case: Case, ledger: Ledger) -> Result:
-        verdict = judge_run(case, ledger, self._baseline)
-        self._summary.add_run(case, ledger, verdict.remarks)
-        return verdict.result
+        result, remarks = report_run(case, ledger, self._baseline)
+        self._summary.add_run(case, ledger, remarks)
+        return result
 
 
 async def _run_without_faults(runner: ApplicationRunner) -> Ledger:

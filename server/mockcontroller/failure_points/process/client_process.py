@@ -8,11 +8,12 @@ import signal
 import subprocess
 import tempfile
 from collections.abc import Mapping, Sequence
-from typing import IO, NamedTuple
+from typing import IO
 
 import trio
 
 from kafkaproto.kraft.controller_rules.options import OptionError
+from mockcontroller.failure_points.process.client_result import ClientResult
 from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, has_descendants, kill_session, terminate_descendants
 
 OUTPUT_BYTES = 20_000
@@ -20,17 +21,6 @@ OUTPUT_BYTES = 20_000
 _DESCENDANT_POLL_S = 0.05
 _LAST_GRACE_S = 3.0
 """This long before they are killed, descendants get SIGTERM in any case. A held write is released before that."""
-
-
-class ClientResult(NamedTuple):
-    """The result of one run. ``exit`` is 0 for success, and ``None`` after a timeout.
-
-    ``value`` is what ``--compare-output`` compares: a command's standard output, or a function's return value.
-    """
-
-    exit: int | None
-    output: str = ""
-    value: object = None
 
 
 class ClientProcess:

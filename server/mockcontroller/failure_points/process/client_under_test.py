@@ -17,7 +17,9 @@ from kafkaproto.event_loops import is_asyncio_running
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
-from mockcontroller.failure_points.process.client_process import OUTPUT_BYTES, ClientProcess, ClientResult
+from mockcontroller.failure_points.process.client_process import OUTPUT_BYTES, ClientProcess
+from mockcontroller.failure_points.process.client_result import ClientResult
+from mockcontroller.failure_points.process.placeholders import select_run_placeholders
 
 if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
@@ -30,34 +32,11 @@ _PLACEHOLDER = re.compile(
     r"\{(?P<name>bootstrap_controller|bootstrap_server|client_properties|directory:(?P<voter_id>\d+))\}"
 )
 
-INPUT_TOPIC = "{input_topic}"
-OUTPUT_TOPIC = "{output_topic}"
-GROUP = "{group}"
-WORK_DIR = "{work_dir}"
-RUN_PLACEHOLDER = re.compile("|".join(map(re.escape, (INPUT_TOPIC, OUTPUT_TOPIC, GROUP))))
-_RUN_PLACEHOLDER_OR_DIRECTORY = re.compile(rf"{RUN_PLACEHOLDER.pattern}|(?<!\$){re.escape(WORK_DIR)}")
-_OWN_WORK_DIR = re.compile(
-    r"""
-    (?<! [-\w.] ) work_dir \s* [:=] (?! [^\n;]* \{work_dir\} )  # an assignment of another value
-    | \b (?: as | for ) \s work_dir \b
-    | \b def \s \w+ \( [^)]* \b work_dir \b
-    """,
-    re.VERBOSE,
-)
-
 _DISCONNECT_TIMEOUT_S = 1.0
 
 # The errors of an async function that runs in the wrong library.
 _NEEDS_ASYNCIO = re.compile("no (running|current) event loop|unrecognized yield message")
 _NEEDS_TRIO = re.compile("must be called from async context|Task got bad yield|requires trio; with asyncio")
-
-
-def select_run_placeholders(argument: str) -> re.Pattern[str]:
-    """Return the pattern of the placeholders whose values are new in each run, which needs real brokers.
-
-    An inline script may have a variable ``work_dir`` of its own. That is left alone, as is a shell's ``${work_dir}``.
-    """
-    return RUN_PLACEHOLDER if _OWN_WORK_DIR.search(argument) else _RUN_PLACEHOLDER_OR_DIRECTORY
 
 
 class AsyncLibraryError(Exception):

@@ -7,12 +7,10 @@ test. The *baseline* is the two runs without faults.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
-from mockcontroller.failure_points.report.results import Outcome, Result
-
-if TYPE_CHECKING:
-    from mockcontroller.failure_points.process.client_process import ClientResult
+from mockcontroller.failure_points.cases.outcomes import Outcome
+from mockcontroller.failure_points.report.results import Result
 
 _RUNS_OF_FAILING_CASE = 3
 """Runs of a case that fails or does not trigger. Some clients pick a node at random, and fail only sometimes."""
@@ -28,10 +26,6 @@ _WORST_FIRST = (
 )
 
 
-class BaselineFailedError(Exception):
-    """The client fails or is not deterministic without faults, so the effect of a fault cannot be judged."""
-
-
 class Progress(NamedTuple):
     """The numbers of finished, of all and of failed cases."""
 
@@ -43,13 +37,6 @@ class Progress(NamedTuple):
 def count_progress(results: Collection[Result], total: int) -> Progress:
     """Return the progress after these results."""
     return Progress(done=len(results), total=total, wrong=sum(not result.right for result in results))
-
-
-def check_success(result: ClientResult, description: str) -> None:
-    """Raise `BaselineFailedError` if a run without faults has failed."""
-    if result.exit != 0:
-        failure = "times out" if result.exit is None else f"exits with {result.exit}"
-        raise BaselineFailedError(f"{description} {failure}:\n{result.output}".rstrip(":\n"))
 
 
 async def run_case(run_once: Callable[[], Awaitable[Result]], repeat: int) -> Result:

@@ -13,16 +13,9 @@ from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from mockcontroller.failure_points.cases.outcomes import DELIVERY_OUTCOMES, MEANINGS, SHARED_OUTCOMES, Outcome
 from mockcontroller.failure_points.process.client_output import last_lines, strip_control_codes
-from mockcontroller.failure_points.report.results import (
-    DELIVERY_OUTCOMES,
-    MEANINGS,
-    OFFLINE,
-    OFFLINE_MEANING,
-    SHARED_OUTCOMES,
-    Outcome,
-    describe_result,
-)
+from mockcontroller.failure_points.report.results import OFFLINE, OFFLINE_MEANING, describe_result
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.json_views import RequestShape

@@ -6,12 +6,12 @@ test.
 
 from __future__ import annotations
 
-import enum
 import io
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaupgrade.text.wording import format_count
+from mockcontroller.failure_points.cases.outcomes import MEANINGS, Outcome
 from mockcontroller.failure_points.cases.points import NO_FAULT, Case, Point, format_case, has_fault
 from mockcontroller.failure_points.process.client_output import last_lines
 
@@ -27,51 +27,6 @@ _MAX_SHOWN_ITEMS = 3
 
 OFFLINE = "offline"
 OFFLINE_MEANING = "the fault left a partition that the client uses without a replica"
-
-
-class Outcome(enum.Enum):
-    """The classification of one run."""
-
-    SAME = "same"
-    CLEAN_FAILURE = "clean-failure"
-    FALSE_FAILURE = "false-failure"
-    FALSE_SUCCESS = "false-success"
-    HALF_DONE = "half-done"
-    HUNG = "hung"
-    WRONG_OUTPUT = "wrong-output"
-    NOT_MET = "not-met"
-    LOST = "lost"
-    DUPLICATED = "duplicated"
-    UNEXPECTED = "unexpected"
-    FAILED = "failed"
-    REORDERED = "reordered"
-
-    @property
-    def shown(self) -> str:
-        """The outcome's name in reports."""
-        return "ok" if self is Outcome.SAME else self.value
-
-
-MEANINGS = {
-    Outcome.SAME: "same result as without the fault",
-    Outcome.CLEAN_FAILURE: "it failed and changed nothing",
-    Outcome.FALSE_FAILURE: "it failed although the change was made",
-    Outcome.FALSE_SUCCESS: "it succeeded although the cluster is not in the expected state",
-    Outcome.HALF_DONE: "it failed, and left the cluster half changed",
-    Outcome.HUNG: "it timed out",
-    Outcome.WRONG_OUTPUT: "it succeeded, but its output differs from that without the fault",
-    Outcome.NOT_MET: "the request was not sent",
-    Outcome.LOST: "its output lacks records",
-    Outcome.DUPLICATED: "its output has duplicates",
-    Outcome.UNEXPECTED: "its output has records that it does not have without the fault",
-    Outcome.FAILED: "it failed, and no restart was left",
-    Outcome.REORDERED: "its output has the records of a key in another order",
-}
-
-DELIVERY_OUTCOMES = (Outcome.LOST, Outcome.DUPLICATED, Outcome.UNEXPECTED, Outcome.FAILED, Outcome.REORDERED)
-"""The outcomes that occur only with real brokers."""
-SHARED_OUTCOMES = (Outcome.SAME, Outcome.HUNG, Outcome.NOT_MET)
-"""The outcomes that occur with and without real brokers."""
 
 
 class Delivery(NamedTuple):

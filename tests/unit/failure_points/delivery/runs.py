@@ -15,9 +15,10 @@ from mockcontroller.failure_points.delivery.model.ledger import (
     Write,
     WriteState,
 )
+from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
-from mockcontroller.failure_points.process.client_under_test import INPUT_TOPIC, OUTPUT_TOPIC, ClientResult
-from mockcontroller.failure_points.settings import Settings
+from mockcontroller.failure_points.process.client_result import ClientResult
+from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
 
 TOPIC_ID = uuid.UUID(int=7)
 
@@ -80,7 +81,7 @@ def build_run(records, *attempts, inputs="", committed_count=None, topics=None, 
 
 
 def build_baseline(ledger, second=None, **settings):
-    return Baseline(ledger, second or ledger, Settings(**settings))
+    return Baseline(ledger, second or ledger, DeliverySettings(**settings))
 
 
 def build_case(name):

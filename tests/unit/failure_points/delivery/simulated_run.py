@@ -26,12 +26,12 @@ from kafkaproto.records import Record, encode_batch, iter_batches
 from kafkaproto.records.entries import encode_control_record
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
 from mockcontroller.failure_points.delivery.kafka.direct_client import DirectClient
+from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 from mockcontroller.failure_points.delivery.run.run_context import RunContext
 from mockcontroller.failure_points.delivery.subject.application import Application
 from mockcontroller.failure_points.delivery.subject.workspace import Workspace
 from mockcontroller.failure_points.process.client_under_test import Command
-from mockcontroller.failure_points.settings import Settings
 
 INPUT = "orders"
 OUTPUT = "invoices"
@@ -138,7 +138,7 @@ class SimulatedRun:
     """A run of a service from `INPUT` to `OUTPUT`, whose input is ``values``."""
 
     def __init__(self, directory, values="abc", **settings):
-        self.settings = Settings(service=True, input_topic=[INPUT], output_topic=[OUTPUT], **settings)
+        self.settings = DeliverySettings(service=True, input_topic=[INPUT], output_topic=[OUTPUT], **settings)
         self.broker = SimulatedBroker()
         self.broker.append(INPUT, build_records(values))
         self.traffic = Traffic(lambda: self.broker.topics)

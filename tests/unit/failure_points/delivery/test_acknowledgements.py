@@ -4,9 +4,9 @@ import uuid
 
 import pytest
 
+from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.model.ledger import WriteState
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run
-from mockcontroller.failure_points.process.client_under_test import OUTPUT_TOPIC
+from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
 
 from .runs import RELAY, build_attempt, build_baseline, build_case, build_log, build_run, build_write
 
@@ -14,7 +14,7 @@ CASE = build_case("drop=after@Produce#1")
 
 
 def judge_against_itself(run):
-    return judge_run(CASE, run, build_baseline(run))
+    return report_run(CASE, run, build_baseline(run))
 
 
 @pytest.mark.parametrize("exit_code", [0, 1, None])
@@ -36,7 +36,7 @@ def test_loss_is_found_in_any_topic():
 def test_record_that_the_baseline_has_too_is_lost_only_once():
     run = build_run("a", writes=[build_write("ab")])
 
-    assert judge_run(CASE, run, build_baseline(build_run("abc"))).result.delivery.lost == 2
+    assert report_run(CASE, run, build_baseline(build_run("abc"))).result.delivery.lost == 2
 
 
 @pytest.mark.parametrize(
@@ -76,7 +76,7 @@ def test_removed_record_is_lost_only_if_the_fault_makes_the_application_remove_i
 
     assert result.right
     assert "not checked" in remark.text
-    assert judge_run(CASE, run, build_baseline(build_run("abc"))).result.shown == shown
+    assert report_run(CASE, run, build_baseline(build_run("abc"))).result.shown == shown
 
 
 def test_compaction_does_not_excuse_a_record_at_another_offset():

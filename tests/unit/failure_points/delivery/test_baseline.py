@@ -2,11 +2,11 @@
 
 import pytest
 
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
 from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
 from mockcontroller.failure_points.delivery.model.ledger import WriteState
-from mockcontroller.failure_points.process.client_under_test import INPUT_TOPIC
-from mockcontroller.failure_points.report.case_runs import BaselineFailedError
+from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
 
 from .runs import build_attempt, build_baseline, build_request, build_run, build_write
 

@@ -2,8 +2,9 @@
 
 import pytest
 
+from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.model.ledger import WriteState
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run, needs_rerun
+from mockcontroller.failure_points.delivery.verdict.judge import needs_rerun
 
 from .runs import RELAY, build_attempt, build_baseline, build_case, build_run, build_write
 
@@ -48,7 +49,7 @@ def test_further_run_completes_the_output_and_adds_no_duplicate(before, after, s
     idle = build_attempt("Fetch", output="no input for 6 s\n")
     run = build_run(after, idle, RELAY, before_rerun=build_run(before, idle))
 
-    result, (remark,) = judge_run(CASE, run, BASELINE)
+    result, (remark,) = report_run(CASE, run, BASELINE)
 
     assert (result.shown, result.delivery.ended_early) == (shown, True)
     assert remark.detail == "it exited with 0, and its last output was: no input for 6 s"
@@ -60,7 +61,7 @@ def test_failure_under_an_endless_fault_does_not_hide_a_loss(after, shown):
     failure = build_run("", FAILED, inputs="abc", committed_count=1)
 
     assert needs_rerun(case, failure, BASELINE)
-    assert judge_run(case, build_run(after, FAILED, RELAY, before_rerun=failure), BASELINE).result.shown == shown
+    assert report_run(case, build_run(after, FAILED, RELAY, before_rerun=failure), BASELINE).result.shown == shown
 
 
 def test_failure_under_an_endless_fault_does_not_hide_a_commit_of_all_input():
@@ -70,7 +71,7 @@ def test_failure_under_an_endless_fault_does_not_hide_a_commit_of_all_input():
 
 
 def test_exit_at_a_rebalance_is_mentioned():
-    result, (remark,) = judge_run(build_case("rebalance@Produce#1"), build_run("abc", FAILED, RELAY), BASELINE)
+    result, (remark,) = report_run(build_case("rebalance@Produce#1"), build_run("abc", FAILED, RELAY), BASELINE)
 
     assert result.right
     assert remark.detail == "it exited with 1, and its last output was: UNKNOWN_MEMBER_ID"
@@ -89,6 +90,6 @@ def test_application_with_a_new_group_in_each_process_is_not_excused_for_a_faile
 def test_further_run_that_fails_too_leaves_the_missing_records_unchecked(exit_code):
     run = build_run("", FAILED, build_attempt("Fetch", exit_code=exit_code), before_rerun=build_run("", FAILED))
 
-    _, (remark,) = judge_run(build_case("drop=before times=always@Produce#1"), run, BASELINE)
+    _, (remark,) = report_run(build_case("drop=before times=always@Produce#1"), run, BASELINE)
 
     assert "missing records were not checked" in remark.text

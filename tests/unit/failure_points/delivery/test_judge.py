@@ -2,8 +2,8 @@
 
 import pytest
 
+from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.model.ledger import FaultLog, WriteState
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run
 
 from .runs import (
     CRASHED,
@@ -20,7 +20,7 @@ from .runs import (
 
 
 def judge(run, case="drop=after@Produce#1", *, baseline=RELAY, expected="abc", **settings):
-    return judge_run(build_case(case), run, build_baseline(build_run(expected, baseline), **settings)).result
+    return report_run(build_case(case), run, build_baseline(build_run(expected, baseline), **settings)).result
 
 
 @pytest.mark.parametrize(
@@ -114,7 +114,7 @@ def test_rejected_write_is_only_a_warning_for_a_command_without_input_unless_it_
     run = build_run("bc", attempt, writes=[build_write("a", WriteState.UNACKNOWLEDGED)])
     baseline = build_baseline(build_run("abc", attempt), faults=faults)
 
-    result, remarks = judge_run(build_case("rejected-write@Produce#1"), run, baseline)
+    result, remarks = report_run(build_case("rejected-write@Produce#1"), run, baseline)
 
     assert (result.outcome.value, result.right) == ("lost", is_right)
     assert ["--faults rejected-write" in remark.detail for remark in remarks] == [True] * is_right

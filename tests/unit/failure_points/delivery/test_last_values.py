@@ -6,14 +6,14 @@ from decimal import Decimal
 import pytest
 
 from kafkaproto.records import Record
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
 from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
+from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.model.ledger import TopicLog, WriteState
 from mockcontroller.failure_points.delivery.model.output import OutputReader
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run
-from mockcontroller.failure_points.process.client_process import ClientResult
-from mockcontroller.failure_points.report.case_runs import BaselineFailedError
-from mockcontroller.failure_points.settings import Settings
+from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
+from mockcontroller.failure_points.process.client_result import ClientResult
 
 from .runs import TOPIC_ID, build_baseline, build_case, build_entries, build_run, build_write
 
@@ -21,7 +21,7 @@ CASE = build_case("crash=before@OffsetCommit#1")
 
 
 def build_table(text, compare="last", **fields):
-    reader = OutputReader(Settings(compare=compare), {})
+    reader = OutputReader(DeliverySettings(compare=compare), {})
     pairs = [pair.encode().split(b"=") for pair in text.split()]
     records = [Record(value or None, key=key or None, offset=offset) for offset, (key, value) in enumerate(pairs)]
     return build_run(TopicLog(TOPIC_ID, [reader.read_record(record, 0) for record in records], {}, ()), **fields)
@@ -45,7 +45,7 @@ def build_table(text, compare="last", **fields):
 def test_last_numbers_are_taken_for_counts(text, has_refetched, shown):
     baseline = build_baseline(build_table("a=1 b=x a=9"), compare="last")
 
-    assert judge_run(CASE, build_table(text, has_refetched=has_refetched), baseline).result.shown == shown
+    assert report_run(CASE, build_table(text, has_refetched=has_refetched), baseline).result.shown == shown
 
 
 @pytest.mark.parametrize(
@@ -61,7 +61,7 @@ def test_last_numbers_are_taken_for_counts(text, has_refetched, shown):
     ],
 )
 def test_number_is_read_from_text_or_from_the_bytes_of_a_serializer(value, pattern, number):
-    reader = OutputReader(Settings(compare="last", compare_pattern=pattern), {})
+    reader = OutputReader(DeliverySettings(compare="last", compare_pattern=pattern), {})
 
     assert reader.read_record(Record(value, key=b"a"), 0).number == number
 
@@ -85,7 +85,7 @@ def test_rejection_suggests_the_comparison_that_would_work(first, second, compar
 def test_wrong_case_suggests_it_if_the_baseline_agreed_by_chance():
     baseline = build_baseline(build_table("a=1 a=3", "record"))
 
-    (remark,) = judge_run(CASE, build_table("a=2 a=3", "record"), baseline).remarks
+    (remark,) = report_run(CASE, build_table("a=2 a=3", "record"), baseline).remarks
 
     assert "--compare last" in remark.detail
 
@@ -93,12 +93,14 @@ def test_wrong_case_suggests_it_if_the_baseline_agreed_by_chance():
 @pytest.mark.parametrize(("count", "shown"), [(5, "ok"), (6, "duplicated"), (4, "lost 1/1")])
 def test_two_groups_give_a_line_its_key_and_value(count, shown):
     settings = {"compare": "last", "compare_pattern": "(.*),(.*)"}
-    reader = OutputReader(Settings(**settings), {})
+    reader = OutputReader(DeliverySettings(**settings), {})
     usual, actual = (reader.read_lines(ClientResult(0, value=f"a,{number}")) for number in (5, count))
     baseline = build_baseline(build_run("", prints=True, lines=usual), **settings)
     check_baseline(baseline)
 
-    assert judge_run(CASE, build_run("", prints=True, lines=actual, has_refetched=True), baseline).result.shown == shown
+    assert (
+        report_run(CASE, build_run("", prints=True, lines=actual, has_refetched=True), baseline).result.shown == shown
+    )
 
 
 @pytest.mark.parametrize(("later_key", "shown"), [(b"k", "ok"), (b"other", "lost 1/1")])
@@ -109,7 +111,7 @@ def test_abandoned_write_to_another_topic_is_lost_unless_its_key_gets_a_later_va
     run = build_table("a=1", writes=[failed, later])
     run.logs["side"] = TopicLog(TOPIC_ID, later.entries, {}, ())
 
-    assert judge_run(CASE, run, baseline).result.shown == shown
+    assert report_run(CASE, run, baseline).result.shown == shown
 
 
 @pytest.mark.parametrize(("inputs", "warns"), [("12", True), ("123", False)])

@@ -9,10 +9,10 @@ import pytest
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import every_fault
 from mockcontroller.command.every_fault import build_parser
+from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.subject.application import Application
 from mockcontroller.failure_points.process.client_under_test import Command
-from mockcontroller.failure_points.report.rerun_commands import format_arguments
-from mockcontroller.failure_points.settings import Settings
+from mockcontroller.failure_points.rerun_commands import format_arguments
 
 from .runs import build_case
 
@@ -140,7 +140,7 @@ def test_command_line_of_the_keywords_gives_the_same_options():
     ],
 )
 def test_fault_at_which_an_exit_is_right_gets_a_restart_in_any_case(name, is_named, restarts):
-    application = Application(Command(CONSUMER), None, Settings(faults=name if is_named else None, restarts=0))
+    application = Application(Command(CONSUMER), None, DeliverySettings(faults=name if is_named else None, restarts=0))
 
     assert application.count_restarts(build_case(name)) == restarts
 
@@ -160,7 +160,9 @@ def test_fault_at_which_an_exit_is_right_gets_a_restart_in_any_case(name, is_nam
     ],
 )
 def test_work_directory_makes_the_setup_run_each_time(argument, is_per_run):
-    application = Application(Command([*CONSUMER, argument]), Command(["prepare", "{bootstrap_server}"]), Settings())
+    application = Application(
+        Command([*CONSUMER, argument]), Command(["prepare", "{bootstrap_server}"]), DeliverySettings()
+    )
 
     assert application.has_setup_per_run == is_per_run
 
@@ -169,6 +171,6 @@ def test_work_directory_makes_the_setup_run_each_time(argument, is_per_run):
     ("script", "warning_count"), [("def run(work_dir): pass\nrun('{work_dir}')", 1), ("ls {work_dir} ${work_dir}", 0)]
 )
 def test_placeholder_that_is_taken_for_a_variable_gets_a_warning(script, warning_count):
-    application = Application(Command(["sh", "-c", script, "{bootstrap_server}"]), None, Settings())
+    application = Application(Command(["sh", "-c", script, "{bootstrap_server}"]), None, DeliverySettings())
 
     assert len(list(application.describe())) == warning_count

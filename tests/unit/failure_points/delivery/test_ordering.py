@@ -2,9 +2,9 @@
 
 import pytest
 
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run
-from mockcontroller.failure_points.report.case_runs import BaselineFailedError
+from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 
 from .runs import build_baseline, build_case, build_entries, build_log, build_run
 
@@ -22,7 +22,7 @@ def build_keyed_run(text):
 def judge(text, **settings):
     baseline = build_baseline(build_keyed_run("012ab+-"), **settings)
     check_baseline(baseline)
-    return judge_run(build_case("drop=before@Produce#1"), build_keyed_run(text), baseline).result
+    return report_run(build_case("drop=before@Produce#1"), build_keyed_run(text), baseline).result
 
 
 @pytest.mark.parametrize(

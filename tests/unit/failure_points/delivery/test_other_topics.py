@@ -5,9 +5,9 @@ import json
 
 import pytest
 
+from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.model.ledger import WriteState
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run
-from mockcontroller.failure_points.process.client_under_test import INPUT_TOPIC
+from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
 
 from .runs import CRASHED, RELAY, build_attempt, build_baseline, build_case, build_log, build_run, build_write
 
@@ -20,7 +20,7 @@ def judge_rejection(topics, *, usual_topics=None, attempts=(), outputs=OUTPUTS):
     """The first two records are missing."""
     rejected = build_write(outputs[:2], WriteState.UNACKNOWLEDGED)
     run = build_run(outputs[2:], *attempts, inputs=INPUTS, topics=topics, writes=[rejected])
-    return judge_run(CASE, run, build_baseline(build_run(outputs, inputs=INPUTS, topics=usual_topics)))
+    return report_run(CASE, run, build_baseline(build_run(outputs, inputs=INPUTS, topics=usual_topics)))
 
 
 @pytest.mark.parametrize(
@@ -83,7 +83,7 @@ def test_number_inside_a_text_stands_only_for_the_input_with_the_missing_key(out
 
     run = build_doubling_run("246", topics={"dead": [letter]}, writes=[build_write("8", WriteState.UNACKNOWLEDGED)])
 
-    assert judge_run(CASE, run, build_baseline(build_doubling_run("2468"))).result.right == is_right
+    assert report_run(CASE, run, build_baseline(build_doubling_run("2468"))).result.right == is_right
 
 
 def test_error_message_with_the_compared_key_is_no_dead_letter():
@@ -91,14 +91,14 @@ def test_error_message_with_the_compared_key_is_no_dead_letter():
     for entries in (run.logs["dead"].entries, run.writes[0].entries):
         entries[0] = entries[0]._replace(value=b"rejected")
 
-    assert judge_run(CASE, run, build_baseline(build_run("ab"))).result.shown == "lost 1/1"
+    assert report_run(CASE, run, build_baseline(build_run("ab"))).result.shown == "lost 1/1"
 
 
 def judge_second_output(values, *attempts, second="xy"):
     failed = build_write("y", WriteState.UNACKNOWLEDGED, topic="invoices")
     run = build_run("ab", *attempts, topics={"invoices": values}, writes=[failed])
     baseline = build_baseline(*(build_run("ab", topics={"invoices": usual}) for usual in ("xy", second)))
-    return judge_run(CASE, run, baseline)
+    return report_run(CASE, run, baseline)
 
 
 @pytest.mark.parametrize("second", ["xy", "vw"], ids=["constant", "varying"])

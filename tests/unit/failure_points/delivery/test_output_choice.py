@@ -2,11 +2,11 @@
 
 import pytest
 
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
 from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
+from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.model.ledger import Outputs, WriteState
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run
-from mockcontroller.failure_points.report.case_runs import BaselineFailedError
 
 from .runs import build_baseline, build_case, build_run, build_write
 
@@ -41,7 +41,7 @@ def test_topic_between_two_stages_does_not_stand_in_for_the_final_one():
 def test_duplicate_in_one_topic_does_not_hide_a_loss_in_another():
     baseline = build_baseline(write_topics({"audit": "ab", "invoices": "ab"}))
 
-    result, _ = judge_run(CASE, write_topics({"audit": "abb", "invoices": "a"}, baseline.outputs), baseline)
+    result, _ = report_run(CASE, write_topics({"audit": "abb", "invoices": "a"}, baseline.outputs), baseline)
 
     assert result.difference == ["1 lost: topic=invoices b", "1 duplicated: topic=audit b"]
 
@@ -53,7 +53,7 @@ def test_judged_topic_may_get_dead_letters(errors, shown):
 
     run = write_topics({"errors": errors, "invoices": "a"}, baseline.outputs, writes=[failed])
 
-    assert judge_run(CASE, run, baseline).result.shown == shown
+    assert report_run(CASE, run, baseline).result.shown == shown
 
 
 @pytest.mark.parametrize("positions", [[], [(0, 0)]])

@@ -4,17 +4,17 @@ from pathlib import Path
 
 import pytest
 
+from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.subject.output_command import OutputCommand, OutputCommandError
 from mockcontroller.failure_points.delivery.subject.workspace import open_workspace
 from mockcontroller.failure_points.process.client_under_test import Command
-from mockcontroller.failure_points.settings import Settings
 
 pytestmark = pytest.mark.trio
 
 
 @pytest.fixture
 def workspace():
-    with open_workspace(None, Settings(), run_number=1) as workspace:
+    with open_workspace(None, DeliverySettings(), run_number=1) as workspace:
         yield workspace
 
 
@@ -46,7 +46,7 @@ async def test_old_rows_are_rejected(workspace, rows, command):
 
 
 async def test_only_the_failure_from_before_the_first_run_means_no_rows(workspace, rows, command):
-    with open_workspace(None, Settings(), run_number=2) as other:
+    with open_workspace(None, DeliverySettings(), run_number=2) as other:
         await command.check_reset(other)
 
     assert await command.read(workspace, may_be_absent=True) == []

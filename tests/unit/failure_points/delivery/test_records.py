@@ -11,10 +11,10 @@ from kafkaproto.records.entries import encode_control_record
 from kafkaproto.text_files import MAX_FILE_BYTES
 from mockcontroller.failure_points.delivery.kafka.topic_reader import decode_committed
 from mockcontroller.failure_points.delivery.model.output import OutputReader
+from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.subject.input_records import load_input_records
 from mockcontroller.failure_points.delivery.subject.key_hash import hash_key
-from mockcontroller.failure_points.process.client_under_test import ClientResult
-from mockcontroller.failure_points.settings import Settings
+from mockcontroller.failure_points.process.client_result import ClientResult
 from tests.unit.docs.pages import read_manual
 
 ORDER = b'{"id": 7, "at": 1234}'
@@ -25,7 +25,7 @@ def test_input_has_a_record_for_each_line_that_is_not_blank(tmp_path, encoding):
     path = tmp_path / "orders.txt"
     path.write_bytes("first ä\r\n \r\nsecond\u2028half".encode(encoding))
 
-    records = [(record.key, record.value.decode()) for record in load_input_records(Settings(input=path))]
+    records = [(record.key, record.value.decode()) for record in load_input_records(DeliverySettings(input=path))]
 
     assert records == [(b"1", "first ä"), (b"3", "second\u2028half")]
 
@@ -35,7 +35,7 @@ def test_oversized_input_is_rejected_with_the_limit_that_the_manual_states(tmp_p
     path.write_bytes(b"x" * (MAX_FILE_BYTES + 1))
 
     with pytest.raises(OptionError) as raised:
-        load_input_records(Settings(input=path))
+        load_input_records(DeliverySettings(input=path))
 
     assert str(raised.value) == f"--input {path}: larger than 16 MiB, the limit for a file of input records"
     assert "`every-fault --input` | 16 MiB" in read_manual()["docs/reference/limits.md"]
@@ -55,7 +55,7 @@ def test_oversized_input_is_rejected_with_the_limit_that_the_manual_states(tmp_p
     ],
 )
 def test_options_select_the_compared_part_of_a_record(options, record, text):
-    assert OutputReader(Settings(**options), {"{input_topic}": "run-7"}).read_record(record, 0).text == text
+    assert OutputReader(DeliverySettings(**options), {"{input_topic}": "run-7"}).read_record(record, 0).text == text
 
 
 @pytest.mark.parametrize(
@@ -69,7 +69,9 @@ def test_options_select_the_compared_part_of_a_record(options, record, text):
 def test_each_complete_line_that_matches_is_a_record(pattern, exit_code, texts):
     result = ClientResult(exit_code, value="started\n\ngot 1\r\ngot 2")
 
-    assert [entry.text for entry in OutputReader(Settings(compare_pattern=pattern), {}).read_lines(result)] == texts
+    assert [
+        entry.text for entry in OutputReader(DeliverySettings(compare_pattern=pattern), {}).read_lines(result)
+    ] == texts
 
 
 def test_aborted_records_are_left_out_until_their_marker():
@@ -109,7 +111,7 @@ def test_offsets_that_compaction_has_removed_are_gaps():
 
 
 def test_keys_repeat_in_turn_and_choose_the_partition():
-    records = load_input_records(Settings(keys=3))
+    records = load_input_records(DeliverySettings(keys=3))
 
     assert [(record.key, record.value) for record in records[2:4]] == [(b"3", b"3"), (b"1", b"4")]
     assert len({(record.key, record.slot) for record in records}) == 3
@@ -118,7 +120,7 @@ def test_keys_repeat_in_turn_and_choose_the_partition():
 def test_line_is_split_at_its_first_separator(tmp_path):
     (tmp_path / "orders").write_text("a::b::c\n\n::d\na::\n")
 
-    records = load_input_records(Settings(input=tmp_path / "orders", key_separator="::"))
+    records = load_input_records(DeliverySettings(input=tmp_path / "orders", key_separator="::"))
 
     assert [(record.key, record.value) for record in records] == [(b"a", b"b::c"), (b"", b"d"), (b"a", b"")]
     assert records[0].slot == records[2].slot

@@ -4,7 +4,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run
+from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.report.coverage import Coverage
 from mockcontroller.failure_points.report.junit import write_junit
 from mockcontroller.failure_points.report.page import write_page
@@ -19,7 +19,7 @@ MARKUP = "<script>[red]"
 
 def build_report(*case_names, error=None):
     baseline = build_baseline(build_run(["a", MARKUP], RELAY))
-    results = [judge_run(build_case(name), build_run("a", RELAY), baseline).result for name in case_names]
+    results = [report_run(build_case(name), build_run("a", RELAY), baseline).result for name in case_names]
     commands = {result.name: f"repeat {result.name}" for result in results}
     return Report([], results, seconds=1.0, record_count=2, warnings=["a warning"], error=error, commands=commands)
 

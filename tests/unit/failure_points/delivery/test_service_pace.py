@@ -3,9 +3,9 @@
 import pytest
 
 from mockcontroller.failure_points.delivery.model.ledger import StopReason
+from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.run.service.backlog import TopicBacklog
 from mockcontroller.failure_points.delivery.run.service.pace import Pace, Status
-from mockcontroller.failure_points.settings import Settings
 
 COMMITTED = TopicBacklog(20, is_fetched=True, group_count=1, finished_group_count=1)
 FETCHED = COMMITTED._replace(finished_group_count=0)
@@ -19,7 +19,7 @@ def build_status(idle_s, orders=COMMITTED, stages=None, **fields):
 
 
 def learn_pace(orders=COMMITTED, pause_s=0.0, **settings):
-    pace = Pace(Settings(**settings))
+    pace = Pace(DeliverySettings(**settings))
     pace.learn_end(build_status(5, orders))
     pace.learn_times(longest_pause_s=pause_s, longest_idle_s=5.0)
     return pace
@@ -41,7 +41,7 @@ def learn_pace(orders=COMMITTED, pause_s=0.0, **settings):
     ],
 )
 def test_first_run_waits_long_for_commits_and_writes(status, reason):
-    assert Pace(Settings()).choose_stop(status) is reason
+    assert Pace(DeliverySettings()).choose_stop(status) is reason
 
 
 @pytest.mark.parametrize(

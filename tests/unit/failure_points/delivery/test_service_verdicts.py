@@ -2,14 +2,15 @@
 
 import pytest
 
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.cases.points import format_case
 from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline, check_run
 from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
+from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.explain.slow_settings import name_slow_settings
 from mockcontroller.failure_points.delivery.model.ledger import FaultLog, Outputs, ServiceStop, StopReason
 from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run, needs_rerun
-from mockcontroller.failure_points.report.case_runs import BaselineFailedError
+from mockcontroller.failure_points.delivery.verdict.judge import needs_rerun
 from mockcontroller.node.plan import Plan
 from tests.clients.relay_defects import DEFECTS
 
@@ -61,7 +62,7 @@ def test_stall_is_wrong_unless_the_error_was_fatal(records, last, has_fatal_erro
     faults = FaultLog(has_fatal_error=has_fatal_error)
     run = build_run(records, STALLED, last, before_rerun=build_run("a", STALLED), faults=faults)
 
-    result, remarks = judge_run(DROP, run, BASELINE)
+    result, remarks = report_run(DROP, run, BASELINE)
 
     assert (result.shown, result.delivery.stalled) == (shown, True)
     assert any("stayed alive" in remark.text for remark in remarks) == has_fatal_error
@@ -105,7 +106,7 @@ def test_service_that_exits_with_0_is_restarted_and_its_duplicates_count():
 
     assert needs_rerun(DROP, ended, BASELINE)
     assert (
-        judge_run(DROP, build_run("aabc", RELAY, DONE, before_rerun=ended), BASELINE).result.shown == "duplicated 1/1"
+        report_run(DROP, build_run("aabc", RELAY, DONE, before_rerun=ended), BASELINE).result.shown == "duplicated 1/1"
     )
 
 

@@ -6,10 +6,10 @@ import pytest
 import trio
 
 from mockcontroller.failure_points.delivery.model.ledger import FaultLog, ServiceStop, StopReason
+from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.run.triggers import Hold
 from mockcontroller.failure_points.delivery.trial import Trial
-from mockcontroller.failure_points.process.client_under_test import OUTPUT_TOPIC
-from mockcontroller.failure_points.settings import Settings
+from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
 from mockcontroller.node.plan import Plan
 
 from .runs import UNTRIGGERED, build_attempt, build_run, build_write
@@ -38,7 +38,7 @@ def run_trial(faults, *ledgers, baseline=(COMPLETE, COMPLETE), **settings):
     runner = ScriptedRunner([*baseline, *ledgers])
 
     async def run():
-        trial = await Trial.begin(runner, Settings(faults=faults, **settings))
+        trial = await Trial.begin(runner, DeliverySettings(faults=faults, **settings))
         return await trial.run(Plan.of({"real_brokers": 1, "proxy_brokers": True}), 1, lambda _: None)
 
     report = trio.run(run)

@@ -5,12 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from kafkaupgrade.text.wording import format_names
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.model.ledger import LINES, Ledger, StopReason
 from mockcontroller.failure_points.delivery.model.output import OutputDifference, format_examples
 from mockcontroller.failure_points.delivery.verdict.last_values import find_obstacle
 from mockcontroller.failure_points.delivery.verdict.ordering import check_order_is_comparable
 from mockcontroller.failure_points.process.client_output import last_lines
-from mockcontroller.failure_points.report.case_runs import BaselineFailedError, check_success
+from mockcontroller.failure_points.process.client_result import check_success
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline

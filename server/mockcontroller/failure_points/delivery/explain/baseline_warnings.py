@@ -6,9 +6,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from kafkaupgrade.text.wording import format_count, format_names
-from mockcontroller.failure_points.delivery.kafka.topic_reader import READ_COMMITTED
-from mockcontroller.failure_points.delivery.kafka.topics import ACKS_ALL
-from mockcontroller.failure_points.delivery.model.ledger import count_texts
+from mockcontroller.failure_points.delivery.model.ledger import ACKS_ALL, READ_COMMITTED, count_texts
 from mockcontroller.failure_points.delivery.selection.case_selection import AUTO_COMMIT_WAIT_S
 from mockcontroller.failure_points.delivery.verdict.last_values import find_obstacle, have_equal_last_values
 from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.points import BROKER_CRASH, MOVE, REBALANCE, REJECTED_WRITE, SIGTERM, has_fault
-from mockcontroller.failure_points.delivery.kafka.topics import ACKS_ALL
-from mockcontroller.failure_points.report.results import Outcome
+from mockcontroller.failure_points.delivery.model.ledger import ACKS_ALL
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.cases.points import Case

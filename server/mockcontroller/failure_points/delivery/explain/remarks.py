@@ -6,14 +6,17 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple
 
 from kafkaupgrade.text.wording import format_names
-from mockcontroller.failure_points.cases.points import REBALANCE, Case, has_fault
+from mockcontroller.failure_points.cases.outcomes import MEANINGS, Outcome
+from mockcontroller.failure_points.cases.points import REBALANCE, REJECTED_WRITE, Case, has_fault
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account, RecordState
 from mockcontroller.failure_points.process.client_output import last_lines
 
 if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
     from mockcontroller.failure_points.delivery.verdict.findings import Findings
-    from mockcontroller.failure_points.process.client_process import ClientResult
+    from mockcontroller.failure_points.delivery.verdict.judge import Verdict
+    from mockcontroller.failure_points.process.client_result import ClientResult
 
 
 class Remark(NamedTuple):
@@ -23,10 +26,27 @@ class Remark(NamedTuple):
     detail: str = ""
 
 
-def list_remarks(case: Case, account: Account, findings: Findings) -> Iterator[Remark]:
-    """Yield the remarks that do not depend on the outcome."""
+def list_remarks(case: Case, verdict: Verdict, settings: DeliverySettings) -> Iterator[Remark]:
+    """Yield all remarks on a run."""
+    yield from _list_service_remarks(case, verdict.account.ledger)
+    yield from _list_run_remarks(case, verdict.account, verdict.findings)
+    yield from _list_outcome_remarks(verdict, settings)
+
+
+def _list_outcome_remarks(verdict: Verdict, settings: DeliverySettings) -> Iterator[Remark]:
+    if verdict.excused_outcome is not None:
+        advice = f"a command without input may have told its caller, so only --faults {REJECTED_WRITE} makes that wrong"
+        yield Remark(f"after a write that failed for good, {MEANINGS[verdict.excused_outcome]}", advice)
+    if verdict.may_be_aggregation:
+        yield Remark("the last values of all keys are right", "for an aggregation, use --compare last")
+    if verdict.outcome is Outcome.DUPLICATED and settings.compares_last:
+        yield Remark("input was fetched again and processed twice, so a last value is higher")
+    if verdict.has_failed_rerun:
+        yield Remark("the missing records were not checked, since a further run without faults failed or hung too")
+
+
+def _list_run_remarks(case: Case, account: Account, findings: Findings) -> Iterator[Remark]:
     ledger = account.ledger
-    yield from _list_service_remarks(case, ledger)
     if ledger.before_rerun is not None and not ledger.has_stalled:
         text = "the application ended early, with input unread, and ran once more before it was judged"
         yield Remark(text, _describe_exit(ledger.before_rerun.result))

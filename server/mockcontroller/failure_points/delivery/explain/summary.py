@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from kafkaupgrade.text.wording import format_count, format_list, format_names
 from mockcontroller.failure_points.cases.broker_apis import CONSUMER_APIS
+from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.points import (
     ALL_FAULTS,
     BROKER_CRASH,
@@ -23,9 +24,9 @@ from mockcontroller.failure_points.delivery.explain.slow_settings import name_sl
 from mockcontroller.failure_points.delivery.run.triggers import get_crash_delay
 from mockcontroller.failure_points.delivery.selection.case_selection import APIS_WITH_LAST_REQUEST, CaseSelection
 from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic
-from mockcontroller.failure_points.process.client_under_test import OUTPUT_TOPIC
+from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
 from mockcontroller.failure_points.report.coverage import Coverage
-from mockcontroller.failure_points.report.results import Outcome, Report, Result
+from mockcontroller.failure_points.report.results import Report, Result
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.explain.remarks import Remark

@@ -19,14 +19,13 @@ from kafkaproto.protocol.prefixes import ControlRecordType
 from kafkaproto.records import BatchCutShortError, Record, iter_batches
 from kafkaproto.records.entries import decode_control_record
 from mockcontroller.failure_points.delivery.kafka.direct_client import TIMEOUT_S, DirectClient
+from mockcontroller.failure_points.delivery.model.ledger import READ_COMMITTED
 
 if TYPE_CHECKING:
     from uuid import UUID
 
     from kafkaproto.kraft.metadata.topics import Topic
     from kafkaproto.messages.fetch_response import PartitionData
-
-READ_COMMITTED = 1
 
 EndOffsets = dict[tuple["UUID", int], int]
 """The log end offsets, by topic id and partition. The high watermark may lack records with acks below all."""

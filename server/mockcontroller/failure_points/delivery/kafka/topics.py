@@ -24,14 +24,13 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records import Record, encode_batch
 from mockcontroller.failure_points.delivery.kafka.direct_client import DirectClient
 from mockcontroller.failure_points.delivery.kafka.topic_reader import TopicReader
+from mockcontroller.failure_points.delivery.model.ledger import ACKS_ALL
 from mockcontroller.node.errors import ClusterStateError
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.topics import Topic
     from kafkaproto.messages.produce_response import PartitionProduceResponse
     from mockcontroller.failure_points.delivery.subject.input_records import InputRecord
-
-ACKS_ALL = -1
 
 _TIMEOUT_MS = 30_000
 _CLUSTER_DEFAULT = -1

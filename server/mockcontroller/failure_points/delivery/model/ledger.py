@@ -19,8 +19,10 @@ if TYPE_CHECKING:
 
     from kafkaproto.records import Header
     from mockcontroller.exchange.received import ReceivedRequest
-    from mockcontroller.failure_points.process.client_process import ClientResult
+    from mockcontroller.failure_points.process.client_result import ClientResult
 
+ACKS_ALL = -1
+READ_COMMITTED = 1
 NO_OFFSET = -1
 LINES = ""
 """Stands for the compared lines where a topic is expected. No topic has this name."""

@@ -14,8 +14,8 @@ if TYPE_CHECKING:
     from decimal import Decimal
 
     from kafkaproto.records import Record
-    from mockcontroller.failure_points.process.client_process import ClientResult
-    from mockcontroller.failure_points.settings import Settings
+    from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
+    from mockcontroller.failure_points.process.client_result import ClientResult
 
 _MAX_EXAMPLES = 3
 _MAX_EXAMPLE_LENGTH = 120
@@ -27,7 +27,7 @@ class OutputReader:
     ``names`` has the value of each placeholder. They differ between runs, so the placeholders take their place.
     """
 
-    def __init__(self, settings: Settings, names: Mapping[str, str]) -> None:
+    def __init__(self, settings: DeliverySettings, names: Mapping[str, str]) -> None:
         self._names = names
         self._pattern = None if settings.compare_pattern is None else re.compile(settings.compare_pattern)
         self._parts = [settings.compare]

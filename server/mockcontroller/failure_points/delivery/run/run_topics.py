@@ -14,7 +14,7 @@ from mockcontroller.failure_points.delivery.kafka.group_offsets import commit_st
 from mockcontroller.failure_points.delivery.kafka.topic_reader import TopicReader
 from mockcontroller.failure_points.delivery.kafka.topics import TopicAccess
 from mockcontroller.failure_points.delivery.run.input_start import InputStart
-from mockcontroller.failure_points.process.client_under_test import OUTPUT_TOPIC
+from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
 
 if TYPE_CHECKING:
     from collections.abc import Collection

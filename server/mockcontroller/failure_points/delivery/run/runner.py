@@ -23,7 +23,7 @@ from mockcontroller.failure_points.delivery.run.supervisor import Supervisor
 from mockcontroller.failure_points.delivery.run.triggers import CaseFaults, Hold
 from mockcontroller.failure_points.delivery.subject.output_command import OutputCommand
 from mockcontroller.failure_points.delivery.subject.workspace import Workspace, open_workspace
-from mockcontroller.failure_points.report.case_runs import check_success
+from mockcontroller.failure_points.process.client_result import check_success
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.cluster import AsyncMockCluster

@@ -10,12 +10,13 @@ import trio
 
 from kafkaproto.event_loops import unwrap_exception_group
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.kafka.coordinators import end_sessions, prepare_coordinators, remove_members
 from mockcontroller.failure_points.delivery.model.ledger import Attempt, FaultLog, ServiceStop, StopReason
 from mockcontroller.failure_points.delivery.run.service.watch import ServiceWatch
 from mockcontroller.failure_points.delivery.run.triggers import CaseFaults, Hold
-from mockcontroller.failure_points.process.client_process import ClientProcess, ClientResult
-from mockcontroller.failure_points.report.case_runs import BaselineFailedError
+from mockcontroller.failure_points.process.client_process import ClientProcess
+from mockcontroller.failure_points.process.client_result import ClientResult
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.cluster import AsyncMockCluster

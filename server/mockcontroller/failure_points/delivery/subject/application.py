@@ -9,24 +9,24 @@ from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.cases.points import ABORTABLE_ERROR
 from mockcontroller.failure_points.delivery.model.ledger import Outputs
 from mockcontroller.failure_points.delivery.subject.input_records import load_input_records
-from mockcontroller.failure_points.process.client_under_test import (
+from mockcontroller.failure_points.process.client_under_test import Command
+from mockcontroller.failure_points.process.commands import parse_command
+from mockcontroller.failure_points.process.placeholders import (
     INPUT_TOPIC,
     OUTPUT_TOPIC,
     WORK_DIR,
-    Command,
     select_run_placeholders,
 )
-from mockcontroller.failure_points.process.commands import build_output_command, has_fixed_names, has_own_state
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.cases.points import Case
-    from mockcontroller.failure_points.settings import Settings
+    from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 
 
 class Application:
     """What the options say about an application. A topic is a fixed name or a placeholder. Raises `OptionError`."""
 
-    def __init__(self, command: Command, setup: Command | None, settings: Settings) -> None:
+    def __init__(self, command: Command, setup: Command | None, settings: DeliverySettings) -> None:
         self.command = command
         self.setup = setup
         self.output_command = build_output_command(settings)
@@ -85,3 +85,21 @@ class Application:
             raise OptionError(f"--compare: {requirement}; to compare a part of a line, use --compare-pattern")
         if self.settings.ordered:
             raise OptionError(f"--ordered: {requirement}, since a line has no key")
+
+
+def has_fixed_names(client: Command, settings: DeliverySettings) -> bool:
+    """Whether an application has its own address or topics, which are the same in each run."""
+    return not client.wants_broker or bool(settings.input_topic or settings.output_topic)
+
+
+def has_own_state(client: Command, settings: DeliverySettings) -> bool:
+    """Whether the options show that an application has state which a setup must prepare anew for each run."""
+    has_files = WORK_DIR in client.run_placeholders or settings.output_command is not None
+    return has_files or has_fixed_names(client, settings)
+
+
+def build_output_command(settings: DeliverySettings) -> Command | None:
+    """Return the command of ``--output-command``, if there is one."""
+    if settings.output_command is None:
+        return None
+    return parse_command("--output-command", settings.output_command, needs_address=False)

@@ -8,8 +8,8 @@ from typing import NamedTuple
 
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.text_files import TextFileError, read_text_file
+from mockcontroller.failure_points.delivery.model.settings import NUMBERED_COUNT, DeliverySettings
 from mockcontroller.failure_points.delivery.subject.key_hash import hash_key
-from mockcontroller.failure_points.settings import NUMBERED_COUNT, Settings
 
 
 class InputRecord(NamedTuple):
@@ -22,7 +22,7 @@ class InputRecord(NamedTuple):
     slot: int
 
 
-def load_input_records(settings: Settings, topic_index: int = 0) -> list[InputRecord]:
+def load_input_records(settings: DeliverySettings, topic_index: int = 0) -> list[InputRecord]:
     """Return a record for each line of ``--input`` that is not blank, or else numbered ones. Raises `OptionError`.
 
     All runs share one timestamp, since an application may copy it into its output. The numbered values go on from
@@ -43,7 +43,7 @@ def load_input_records(settings: Settings, topic_index: int = 0) -> list[InputRe
     return records
 
 
-def _split_line(line: str, number: int, settings: Settings) -> tuple[str, str]:
+def _split_line(line: str, number: int, settings: DeliverySettings) -> tuple[str, str]:
     """Return the key and the value."""
     if settings.keys is not None:
         return str((number - 1) % settings.keys + 1), line

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.model.ledger import Entry, count_texts
 from mockcontroller.failure_points.delivery.model.output import format_examples
 from mockcontroller.failure_points.process.client_output import last_lines
-from mockcontroller.failure_points.process.client_process import ClientResult
-from mockcontroller.failure_points.report.case_runs import BaselineFailedError
+from mockcontroller.failure_points.process.client_result import ClientResult
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.subject.workspace import Workspace

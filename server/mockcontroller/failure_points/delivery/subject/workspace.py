@@ -10,26 +10,27 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.delivery.model.output import OutputReader
-from mockcontroller.failure_points.process.client_process import ClientProcess, ClientResult
-from mockcontroller.failure_points.process.client_under_test import (
+from mockcontroller.failure_points.process.client_process import ClientProcess
+from mockcontroller.failure_points.process.client_result import ClientResult
+from mockcontroller.failure_points.process.client_under_test import Command
+from mockcontroller.failure_points.process.placeholders import (
     GROUP,
     INPUT_TOPIC,
     OUTPUT_TOPIC,
     WORK_DIR,
-    Command,
     select_run_placeholders,
 )
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.cluster import AsyncMockCluster
-    from mockcontroller.failure_points.settings import Settings
+    from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 
 _TEMP_DIR = "{temp_dir}"
 """Stands for a service's temporary directory in its output. A command has TMPDIR instead."""
 
 
 @contextmanager
-def open_workspace(mock: AsyncMockCluster, settings: Settings, run_number: int) -> Iterator[Workspace]:
+def open_workspace(mock: AsyncMockCluster, settings: DeliverySettings, run_number: int) -> Iterator[Workspace]:
     """Yield the workspace of a run. Its directories are removed afterwards, without following any link in them."""
     with tempfile.TemporaryDirectory(prefix="every-fault-", ignore_cleanup_errors=True) as directory:
         yield Workspace(mock, settings, run_number, Path(directory))
@@ -38,7 +39,7 @@ def open_workspace(mock: AsyncMockCluster, settings: Settings, run_number: int) 
 class Workspace:
     """Replaces the placeholders of a run, and runs its commands."""
 
-    def __init__(self, mock: AsyncMockCluster, settings: Settings, run_number: int, directory: Path) -> None:
+    def __init__(self, mock: AsyncMockCluster, settings: DeliverySettings, run_number: int, directory: Path) -> None:
         self._mock = mock
         self._timeout = settings.timeout
         # The names are distinctive and of equal length, so that they can be found and replaced in any output.

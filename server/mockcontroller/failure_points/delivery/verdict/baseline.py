@@ -18,13 +18,13 @@ from mockcontroller.failure_points.delivery.verdict.last_values import (
 from mockcontroller.failure_points.delivery.verdict.output_choice import choose_outputs
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.settings import Settings
+    from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 
 
 class Baseline:
     """The accounts of both runs, and the settings that say what another run must have in common with them."""
 
-    def __init__(self, first: Ledger, second: Ledger, settings: Settings) -> None:
+    def __init__(self, first: Ledger, second: Ledger, settings: DeliverySettings) -> None:
         self.settings = settings
         self.varying_topics: list[str] = []
         """The topics that would be judged, if the runs agreed on them."""

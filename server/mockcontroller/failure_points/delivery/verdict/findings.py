@@ -6,9 +6,8 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
-from kafkaupgrade.text.wording import format_count, format_names
 from mockcontroller.failure_points.delivery.model.ledger import Entry, Ledger, WriteState, count_texts
-from mockcontroller.failure_points.delivery.model.output import OutputDifference, format_examples
+from mockcontroller.failure_points.delivery.model.output import OutputDifference
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account, RecordState
 from mockcontroller.failure_points.delivery.verdict.dead_letters import DeadLetters
 from mockcontroller.failure_points.delivery.verdict.ordering import describe_order_changes
@@ -33,23 +32,6 @@ class Findings(NamedTuple):
     """The topics in which dead letters were looked for."""
     incomplete_topics: tuple[str, ...] = ()
     """The topics beside the output that lack records, for no known reason. Their content may depend on restarts."""
-
-    def describe(self, *, is_complete: bool) -> Iterator[str]:
-        """Yield a line for each kind of finding. An incomplete run has lost only what was acknowledged."""
-        if self.unstored:
-            yield f"{self.unstored.total():,} lost although acknowledged: {format_examples(self.unstored)}"
-        others = self.difference._replace(lost=self.difference.lost - self.unstored)
-        yield from others.describe(is_complete=is_complete)
-        if self.order_changes:
-            yield f"{format_count(len(self.order_changes), 'key')} reordered: {self.order_changes[0]}"
-        grown_topics = format_names("topic", self.grown_topics)
-        if self.diverted_count:
-            yield f"{self.diverted_count:,} written to {grown_topics} instead"
-        elif self.grown_topics and others.lost:
-            yield (
-                f"neither these records nor their inputs were recognized in {grown_topics}; if they are there, use "
-                "distinctive values with --input"
-            )
 
 
 def find_unstored(account: Account) -> Findings:

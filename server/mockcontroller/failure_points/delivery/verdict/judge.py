@@ -1,19 +1,15 @@
-"""Turns ledgers into outcomes. Its functions are pure, so they are tested without brokers."""
+"""Gives a run its outcome, and decides whether that is wrong."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.cases.broker_apis import CONSUMER_APIS
-from mockcontroller.failure_points.cases.points import NO_FAULT, REJECTED_WRITE, Case, Injection, Point, has_fault
-from mockcontroller.failure_points.delivery.explain.causes import find_usual_cause
-from mockcontroller.failure_points.delivery.explain.remarks import Remark, list_remarks
-from mockcontroller.failure_points.delivery.explain.timeline import describe_timeline, list_nearby_requests
+from mockcontroller.failure_points.cases.outcomes import Outcome
+from mockcontroller.failure_points.cases.points import Case
 from mockcontroller.failure_points.delivery.model.ledger import StopReason
-from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account, RecordState
+from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
 from mockcontroller.failure_points.delivery.verdict.findings import Findings, compare_with_baseline, find_unstored
-from mockcontroller.failure_points.report.results import MEANINGS, Delivery, Outcome, Result
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Ledger
@@ -21,10 +17,18 @@ if TYPE_CHECKING:
 
 
 class Verdict(NamedTuple):
-    """The judgement of one run."""
+    """The judgement of one run. ``account`` is that of the ledger which has decided it."""
 
-    result: Result
-    remarks: Sequence[Remark]
+    outcome: Outcome
+    is_wrong: bool
+    account: Account
+    findings: Findings
+    excused_outcome: Outcome | None = None
+    """An outcome that is not wrong only because the command may have told its caller of a failed write."""
+    may_be_aggregation: bool = False
+    """Whether it is wrong, although the last values of all keys are right."""
+    has_failed_rerun: bool = False
+    """Whether a further run was to show if records are lost, and has failed too."""
 
 
 def judge_run(case: Case, ledger: Ledger, baseline: Baseline) -> Verdict:
@@ -35,26 +39,17 @@ def judge_run(case: Case, ledger: Ledger, baseline: Baseline) -> Verdict:
     before_rerun = ledger.before_rerun
     if before_rerun is not None and before_rerun.result.exit and outcome is not Outcome.LOST:
         # The further run only had to show whether the failure hides a loss.
-        verdict = judge_run(case, before_rerun, baseline)
-        if ledger.result.exit == 0:
-            return verdict
-        gap = Remark("the missing records were not checked, since a further run without faults failed or hung too")
-        return verdict._replace(remarks=[*verdict.remarks, gap])
+        return judge_run(case, before_rerun, baseline)._replace(has_failed_rerun=ledger.result.exit != 0)
 
-    remarks = list(list_remarks(case, account, findings))
     is_wrong = _is_wrong(outcome, case, ledger, findings, exactly_once=baseline.settings.exactly_once)
+    excused_outcome = None
     if is_wrong and _may_have_told_caller(case, ledger, findings, baseline):
         is_wrong = False
-        advice = f"a command without input may have told its caller, so only --faults {REJECTED_WRITE} makes that wrong"
-        remarks.append(Remark(f"after a write that failed for good, {MEANINGS[outcome]}", advice))
+        excused_outcome = outcome
     if not is_wrong and not ledger.all_triggered:
         outcome = Outcome.NOT_MET
-    if is_wrong and case and _may_be_aggregation(account, findings, baseline):
-        remarks.append(Remark("the last values of all keys are right", "for an aggregation, use --compare last"))
-    if outcome is Outcome.DUPLICATED and baseline.settings.compares_last:
-        remarks.append(Remark("input was fetched again and processed twice, so a last value is higher"))
-    result = _build_result(case or _locate_loss(account), ledger, findings, outcome, is_wrong=is_wrong)
-    return Verdict(result, remarks)
+    may_be_aggregation = is_wrong and bool(case) and _may_be_aggregation(account, findings, baseline)
+    return Verdict(outcome, is_wrong, account, findings, excused_outcome, may_be_aggregation)
 
 
 def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
@@ -131,7 +126,8 @@ def _has_endless_fault(case: Case, ledger: Ledger) -> bool:
 
 def _may_have_told_caller(case: Case, ledger: Ledger, findings: Findings, baseline: Baseline) -> bool:
     """Whether a default case has rejected a write of a command without input, whose caller still has the record."""
-    is_default_rejection = baseline.settings.named_faults is None and has_fault(case, REJECTED_WRITE)
+    rejects_write = any(injection.is_fatal_error and injection.point.api == "Produce" for injection in case)
+    is_default_rejection = baseline.settings.named_faults is None and rejects_write
     return is_default_rejection and ledger.has_failed_write and not baseline.reads_input and not findings.unstored
 
 
@@ -143,40 +139,3 @@ def _may_be_aggregation(account: Account, findings: Findings, baseline: Baseline
     has_record_per_input = baseline.record_count >= len(baseline.first.ledger.fetched_inputs)
     resembles_relay = has_record_per_input and not findings.difference.unexpected
     return not resembles_relay and baseline.differs_only_in_earlier_values(account)
-
-
-def _locate_loss(account: Account) -> Case:
-    """Return the case under which a run without faults is reported, at its first lost write."""
-    nth = min((record.write.nth for record in account.select(RecordState.LOST)), default=1)
-    return (Injection(NO_FAULT, Point("Produce", nth), words={}),)
-
-
-def _build_result(case: Case, ledger: Ledger, findings: Findings, outcome: Outcome, *, is_wrong: bool) -> Result:
-    difference = findings.difference
-    delivery = Delivery(
-        lost=difference.lost.total(),
-        duplicated=difference.duplicated.total(),
-        unexpected=difference.unexpected.total(),
-        restarts=len(ledger.attempts) - 1,
-        seconds=round(ledger.seconds, 3),
-        timeline=describe_timeline(case, ledger),
-        cause=find_usual_cause(outcome, case, ledger.before_rerun or ledger, findings) if is_wrong else "",
-        reordered=len(findings.order_changes),
-        diverted=findings.diverted_count,
-        triggered=ledger.all_triggered,
-        ended_early=ledger.before_rerun is not None and not ledger.has_stalled,
-        stalled=ledger.has_stalled,
-    )
-    # The restart of a stalled service does not show why it has stalled.
-    described = (ledger.before_rerun or ledger) if ledger.has_stalled and outcome is Outcome.HUNG else ledger
-    return Result(
-        case,
-        outcome,
-        wrong=int(is_wrong),
-        tries=1,
-        exit=None if outcome is Outcome.HUNG else ledger.result.exit,
-        output=described.result.output,
-        requests=list_nearby_requests(case, ledger),
-        difference=[*findings.describe(is_complete=ledger.result.exit == 0), *ledger.faults.obstacles],
-        delivery=delivery,
-    )

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.model.ledger import Entry
 from mockcontroller.failure_points.delivery.model.output import shorten
-from mockcontroller.failure_points.report.case_runs import BaselineFailedError
 
 
 def check_order_is_comparable(*topics: tuple[Sequence[Entry], Sequence[Entry]]) -> None:

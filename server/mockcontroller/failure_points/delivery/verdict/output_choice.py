@@ -10,8 +10,8 @@ from mockcontroller.failure_points.delivery.model.output import OutputDifference
 from mockcontroller.failure_points.delivery.verdict.last_values import have_equal_last_values
 
 if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
     from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
-    from mockcontroller.failure_points.settings import Settings
 
 _STATE_TOPIC = re.compile(r"-(changelog|repartition)$|^(changelog|repartition)__")
 """The internal topics of Kafka Streams and Quix Streams. Their content depends on the times of flushes and purges."""
@@ -24,7 +24,7 @@ class OutputChoice(NamedTuple):
     varying_topics: list[str]
 
 
-def choose_outputs(first: Account, second: Account, settings: Settings) -> OutputChoice:
+def choose_outputs(first: Account, second: Account, settings: DeliverySettings) -> OutputChoice:
     """Choose the written topics on which two runs without faults agree.
 
     A topic between two stages cannot stand in for the final ones. So if no final topic agrees, those are chosen
@@ -47,7 +47,7 @@ def is_state_topic(topic: str) -> bool:
     return _STATE_TOPIC.search(topic) is not None
 
 
-def _is_candidate(topic: str, ledger: Ledger, settings: Settings) -> bool:
+def _is_candidate(topic: str, ledger: Ledger, settings: DeliverySettings) -> bool:
     """Whether agreement on a topic is more than chance, so that a fault must not change it."""
     if topic in ledger.input_topics or is_state_topic(topic):
         return False
@@ -55,7 +55,7 @@ def _is_candidate(topic: str, ledger: Ledger, settings: Settings) -> bool:
     return not (settings.compares_last and topic in ledger.fetched)
 
 
-def _agrees(topic: str, first: Account, second: Account, settings: Settings) -> bool:
+def _agrees(topic: str, first: Account, second: Account, settings: DeliverySettings) -> bool:
     expected = first.list_entries(topic)
     actual = second.list_entries(topic)
     if settings.compares_last:

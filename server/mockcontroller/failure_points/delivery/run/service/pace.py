@@ -14,8 +14,8 @@ from kafkaupgrade.text.wording import format_names
 from mockcontroller.failure_points.delivery.model.ledger import StopReason
 
 if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
     from mockcontroller.failure_points.delivery.run.service.backlog import TopicBacklog
-    from mockcontroller.failure_points.settings import Settings
 
 SHUTDOWN_TIMEOUT_S = 15.0
 """How long after SIGTERM a service is killed."""
@@ -62,7 +62,7 @@ class Status(NamedTuple):
 class Pace:
     """What the runs without faults have shown about one service, and the rules that depend on it."""
 
-    def __init__(self, settings: Settings) -> None:
+    def __init__(self, settings: DeliverySettings) -> None:
         self._settings = settings
         self.reset()
 

@@ -1,4 +1,4 @@
-"""The options of ``every-fault`` that are not the mock's."""
+"""The options for an application that are not the mock's."""
 
 from __future__ import annotations
 
@@ -11,7 +11,8 @@ from typing import NamedTuple
 
 from kafkaproto.constants import COORDINATOR_TOPICS
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.cases.points import ALL_FAULTS, SIGTERM, check_faults, list_actions
+from mockcontroller.failure_points.cases.limits import DEFAULT_TIMEOUT_S
+from mockcontroller.failure_points.cases.points import ALL_FAULTS
 from mockcontroller.options.configs import check_topic_name
 from mockcontroller.options.table import flag
 
@@ -21,39 +22,16 @@ RECORD_PARTS = ("record", "key", "value", LAST)
 NUMBERED_COUNT = 20
 """The size of the default input: enough for several batches, and few enough to commit after each record."""
 
-_ONLY_WITH_REAL_BROKERS = (
-    "exactly_once",
-    "input",
-    "compare",
-    "compare_pattern",
-    "restarts",
-    "ordered",
-    "keys",
-    "key_separator",
-    "service",
-    "quiet_time",
-    "input_topic",
-    "output_topic",
-    "output_command",
-)
 REPEATED_SETTINGS = ("input_topic", "output_topic")
 
 
-class Settings(NamedTuple):
-    """The options of the runner."""
+class DeliverySettings(NamedTuple):
+    """The settings with real brokers. The first four mean the same as for an admin client."""
 
     faults: str | None = None
-    """The faults to inject, in the syntax of ``--faults``. The default depends on whether there are real brokers."""
-    timeout: float = 90.0
-    """The time in seconds after which a run counts as hung."""
-    jobs: int = 0
-    """The number of runs that may be busy at once, or 0 for the client's default."""
+    timeout: float = DEFAULT_TIMEOUT_S
     repeat: int = 1
-    """The minimum number of runs of each case."""
     pairs: int = 0
-    """The number of additional, randomly chosen cases with two faults."""
-    compare_output: bool = False
-    """Whether the client's output is judged too."""
     exactly_once: bool = False
     """Whether a duplicate record is wrong."""
     input: str | PathLike[str] | None = None
@@ -96,30 +74,14 @@ class Settings(NamedTuple):
         """Whether last values are compared in lines too, whose key and value are the two groups of the pattern."""
         return self.compares_last and re.compile(self.compare_pattern or "").groups == 2
 
-    def check(self, *, has_real_brokers: bool = False) -> None:
-        """Raise `OptionError` if a setting is invalid, or would have no effect."""
-        if self.faults is not None:
-            check_faults(self.faults, has_real_brokers=has_real_brokers)
-        for name, lowest in (("timeout", 0.001), ("jobs", 0), ("repeat", 1), ("pairs", 0), ("restarts", 0)):
-            if getattr(self, name) < lowest:
-                raise OptionError(f"--{name}: must not be below {lowest:g}")
-        if has_real_brokers:
-            self._check_with_real_brokers()
-            self._check_keys()
-            self._check_service()
-            self._check_topics()
-            return
-        for name in _ONLY_WITH_REAL_BROKERS:
-            if getattr(self, name) != self._field_defaults[name]:
-                raise OptionError(f"{flag(name)} requires --real-brokers")
+    def check(self) -> None:
+        """Raise `OptionError` if a setting that only applications have is invalid, or would have no effect."""
+        self._check_comparison()
+        self._check_keys()
+        self._check_service()
+        self._check_topics()
 
-    def _check_with_real_brokers(self) -> None:
-        if self.jobs > 1:
-            raise OptionError("--jobs: with --real-brokers, the cases share one cluster and run one at a time")
-        if self.compare_output:
-            raise OptionError(
-                "--compare-output: with --real-brokers, the output is compared unless the command has {output_topic}"
-            )
+    def _check_comparison(self) -> None:
         if self.compare not in RECORD_PARTS:
             raise OptionError(f"--compare: must be {' or '.join(RECORD_PARTS)}")
         try:
@@ -146,8 +108,6 @@ class Settings(NamedTuple):
     def _check_service(self) -> None:
         if self.service and sys.platform == "win32":
             raise OptionError("--service: needs SIGTERM, which Windows lacks")
-        if not self.service and self.named_faults is not None and SIGTERM in list_actions(self.named_faults):
-            raise OptionError(f"--faults {SIGTERM}: requires --service")
         if self.quiet_time is not None:
             if not self.service:
                 raise OptionError("--quiet-time requires --service")

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from os import PathLike
 from typing import TYPE_CHECKING
 
-from mockcontroller.failure_points.settings import REPEATED_SETTINGS
+from mockcontroller.failure_points.delivery.model.settings import REPEATED_SETTINGS
 from mockcontroller.options.table import OPTIONS, YES_OR_NO, flag
 
 if TYPE_CHECKING:

@@ -1,0 +1,29 @@
+"""The options for an admin client that are not the mock's."""
+
+from typing import NamedTuple
+
+from mockcontroller.failure_points.cases.limits import DEFAULT_TIMEOUT_S, check_minimums
+from mockcontroller.failure_points.cases.points import check_faults
+
+
+class AdminSettings(NamedTuple):
+    """The settings without real brokers."""
+
+    faults: str | None = None
+    """The faults to inject, in the syntax of ``--faults``."""
+    timeout: float = DEFAULT_TIMEOUT_S
+    """The time in seconds after which a run counts as hung."""
+    jobs: int = 0
+    """The number of runs that may be busy at once, or 0 for the client's default."""
+    repeat: int = 1
+    """The minimum number of runs of each case."""
+    pairs: int = 0
+    """The number of additional, randomly chosen cases with two faults."""
+    compare_output: bool = False
+    """Whether the client's output is judged too."""
+
+    def check(self) -> None:
+        """Raise `OptionError` if a setting is invalid."""
+        if self.faults is not None:
+            check_faults(self.faults)
+        check_minimums(self._asdict())

@@ -1,0 +1,94 @@
+"""Puts the verdict on one run into words."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from kafkaupgrade.text.wording import format_count, format_names
+from mockcontroller.failure_points.cases.outcomes import Outcome
+from mockcontroller.failure_points.cases.points import NO_FAULT, Case, Injection, Point
+from mockcontroller.failure_points.delivery.explain.causes import find_usual_cause
+from mockcontroller.failure_points.delivery.explain.remarks import Remark, list_remarks
+from mockcontroller.failure_points.delivery.explain.timeline import describe_timeline, list_nearby_requests
+from mockcontroller.failure_points.delivery.model.output import format_examples
+from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account, RecordState
+from mockcontroller.failure_points.delivery.verdict.judge import Verdict, judge_run
+from mockcontroller.failure_points.report.results import Delivery, Result
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+    from mockcontroller.failure_points.delivery.verdict.findings import Findings
+
+
+class RunReport(NamedTuple):
+    """What a report says about one run."""
+
+    result: Result
+    remarks: Sequence[Remark]
+
+
+def report_run(case: Case, ledger: Ledger, baseline: Baseline) -> RunReport:
+    """Judge a run, and describe the verdict. A run without faults has an empty ``case``."""
+    verdict = judge_run(case, ledger, baseline)
+    result = _build_result(case or _locate_loss(verdict.account), verdict)
+    return RunReport(result, list(list_remarks(case, verdict, baseline.settings)))
+
+
+def _locate_loss(account: Account) -> Case:
+    """Return the case under which a run without faults is reported, at its first lost write."""
+    nth = min((record.write.nth for record in account.select(RecordState.LOST)), default=1)
+    return (Injection(NO_FAULT, Point("Produce", nth), words={}),)
+
+
+def _build_result(case: Case, verdict: Verdict) -> Result:
+    outcome = verdict.outcome
+    ledger = verdict.account.ledger
+    findings = verdict.findings
+    difference = findings.difference
+    delivery = Delivery(
+        lost=difference.lost.total(),
+        duplicated=difference.duplicated.total(),
+        unexpected=difference.unexpected.total(),
+        restarts=len(ledger.attempts) - 1,
+        seconds=round(ledger.seconds, 3),
+        timeline=describe_timeline(case, ledger),
+        cause=find_usual_cause(outcome, case, ledger.before_rerun or ledger, findings) if verdict.is_wrong else "",
+        reordered=len(findings.order_changes),
+        diverted=findings.diverted_count,
+        triggered=ledger.all_triggered,
+        ended_early=ledger.before_rerun is not None and not ledger.has_stalled,
+        stalled=ledger.has_stalled,
+    )
+    # The restart of a stalled service does not show why it has stalled.
+    described = (ledger.before_rerun or ledger) if ledger.has_stalled and outcome is Outcome.HUNG else ledger
+    return Result(
+        case,
+        outcome,
+        wrong=int(verdict.is_wrong),
+        tries=1,
+        exit=None if outcome is Outcome.HUNG else ledger.result.exit,
+        output=described.result.output,
+        requests=list_nearby_requests(case, ledger),
+        difference=[*_describe_findings(findings, is_complete=ledger.result.exit == 0), *ledger.faults.obstacles],
+        delivery=delivery,
+    )
+
+
+def _describe_findings(findings: Findings, *, is_complete: bool) -> Iterator[str]:
+    """Yield a line for each kind of finding. An incomplete run has lost only what was acknowledged."""
+    if findings.unstored:
+        yield f"{findings.unstored.total():,} lost although acknowledged: {format_examples(findings.unstored)}"
+    others = findings.difference._replace(lost=findings.difference.lost - findings.unstored)
+    yield from others.describe(is_complete=is_complete)
+    if findings.order_changes:
+        yield f"{format_count(len(findings.order_changes), 'key')} reordered: {findings.order_changes[0]}"
+    grown_topics = format_names("topic", findings.grown_topics)
+    if findings.diverted_count:
+        yield f"{findings.diverted_count:,} written to {grown_topics} instead"
+    elif findings.grown_topics and others.lost:
+        yield (
+            f"neither these records nor their inputs were recognized in {grown_topics}; if they are there, use "
+            "distinctive values with --input"
+        )
