@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from mockcontroller.failure_points.cases.points import REJECTED_WRITE
+from mockcontroller.failure_points.delivery.faults.rejected_write import RejectedWrite
 from scripts.pages import render_table
 from tests.clients.applications import APPLICATIONS, Application
 from tests.clients.tables import replace_generated_text
@@ -76,7 +76,7 @@ def _format_summary(application: Application, trial: Trial) -> Sequence[str]:
     for acks in re.findall(r"uses (acks=\d)", " ".join(trial.warnings)):
         verdict += f"; warns of {acks}"
     for outcome in _list_warned_outcomes(trial):
-        verdict += f"; warns of `{REJECTED_WRITE}` ({outcome})"
+        verdict += f"; warns of `{RejectedWrite.name}` ({outcome})"
     median_s = statistics.median(case["delivery"]["seconds"] for case in trial.cases)
     counts = f"{len(wrong_cases)} of {len(trial.cases)}"
     times = (f"{median_s:.1f} s", f"{trial.seconds / 60:.1f} min")
@@ -85,7 +85,7 @@ def _format_summary(application: Application, trial: Trial) -> Sequence[str]:
 
 def _list_warned_outcomes(trial: Trial) -> list[str]:
     """Return the outcomes that pass only because a producer may have told its caller of a rejected write."""
-    outcomes = {case["outcome"] for case in trial.cases if case["fault"] == REJECTED_WRITE and case["right"]}
+    outcomes = {case["outcome"] for case in trial.cases if case["fault"] == RejectedWrite.name and case["right"]}
     # Duplicates are the usual result of the restart after the error.
     return sorted(outcomes - {"same", "not-met", "duplicated"})
 

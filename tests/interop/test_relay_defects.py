@@ -7,38 +7,34 @@ import pytest
 from mockcontroller import every_fault
 from mockcontroller.failure_points.delivery import trial
 from mockcontroller.failure_points.delivery.model.settings import NUMBERED_COUNT
-from mockcontroller.failure_points.delivery.selection.case_selection import select_cases
+from mockcontroller.failure_points.delivery.selection.case_selection import select_command_cases
 from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
 from tests.clients.relay_defects import DEFECTS, MODES, SPEEDS
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka"), pytest.mark.timeout(600)]
 
 
-@pytest.fixture
-def list_default_cases(monkeypatch):
-    """A function that returns the cases that the last trial would have chosen from its baseline without --faults."""
+def spy_on_selection(monkeypatch, select_cases):
+    """Return a function that gives the cases that the last trial would have chosen without --faults."""
     spy = Mock(wraps=select_cases)
-    monkeypatch.setattr(trial, "select_cases", spy)
-
-    def list_cases():
-        _faults, *other_arguments = spy.call_args.args
-        return select_cases(None, *other_arguments, **spy.call_args.kwargs).cases
-
-    return list_cases
-
-
-@pytest.fixture
-def list_default_service_cases(monkeypatch):
-    """The same function for a service."""
-    spy = Mock(wraps=select_service_cases)
-    monkeypatch.setattr(trial, "select_service_cases", spy)
+    monkeypatch.setattr(trial, select_cases.__name__, spy)
 
     def list_cases():
         baseline, *other_arguments = spy.call_args.args
         baseline.settings = baseline.settings._replace(faults=None)
-        return select_service_cases(baseline, *other_arguments, **spy.call_args.kwargs).cases
+        return select_cases(baseline, *other_arguments).cases
 
     return list_cases
+
+
+@pytest.fixture
+def list_default_cases(monkeypatch):
+    return spy_on_selection(monkeypatch, select_command_cases)
+
+
+@pytest.fixture
+def list_default_service_cases(monkeypatch):
+    return spy_on_selection(monkeypatch, select_service_cases)
 
 
 @pytest.mark.parametrize("defect", DEFECTS, ids=lambda defect: defect.switch)

@@ -118,7 +118,8 @@ def _add_application_options(parser: argparse.ArgumentParser) -> None:
 
 
 def _add_case_options(parser: argparse.ArgumentParser) -> None:
-    from mockcontroller.failure_points.cases.points import DEFAULT_DELIVERY_FAULTS, DEFAULT_FAULTS
+    from mockcontroller.failure_points.cases.fault_specs import DEFAULT_FAULTS
+    from mockcontroller.failure_points.delivery.faults.syntax import format_defaults, format_names_for_help
     from mockcontroller.failure_points.modes import SETTING_DEFAULTS
 
     group = parser.add_argument_group("cases, in both modes")
@@ -127,11 +128,11 @@ def _add_case_options(parser: argparse.ArgumentParser) -> None:
         metavar="FAULT,...",
         help="faults to inject, with the parameters of --fault; FAULT@REQUEST limits one to a request, "
         "as in elect@UnregisterController#1, and + combines two; broker-errors stands for errors such as "
-        "NOT_COORDINATOR; with --real-brokers there are also move, "
-        "crash[=before|after], 'crash=before delay=SECONDS', rejected-write, rebalance and the slow broker-crash, "
-        "and with --service 'sigterm [delay=SECONDS]'; a service gets only a few default cases, unless this is 'all'; "
+        f"NOT_COORDINATOR; with --real-brokers there are also {format_names_for_help(needs_service=False)}, "
+        f"and with --service {format_names_for_help(needs_service=True)}; "
+        "a service gets only a few default cases, unless this is 'all'; "
         f"default: {DEFAULT_FAULTS}, and at brokers stale-read, which only warns unless you name it; "
-        f"or with --real-brokers {','.join(DEFAULT_DELIVERY_FAULTS)}",
+        f"or with --real-brokers {format_defaults()}",
     )
     group.add_argument(
         "--setup",

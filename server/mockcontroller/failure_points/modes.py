@@ -11,7 +11,7 @@ from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.admin.settings import AdminSettings
 from mockcontroller.failure_points.admin.trial import run_admin_trial
 from mockcontroller.failure_points.cases.limits import check_minimums
-from mockcontroller.failure_points.cases.points import SIGTERM, check_faults, list_actions
+from mockcontroller.failure_points.delivery.faults.syntax import check_admin_faults, check_delivery_faults
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.subject.application import build_output_command, has_own_state
 from mockcontroller.failure_points.process.client_under_test import ClientUnderTest, Command
@@ -34,14 +34,13 @@ def build_settings(values: Mapping[str, Any], options: Mapping[str, Any]) -> Any
     Raises `OptionError` if a value is invalid, or would have no effect in that mode.
     """
     values = {**SETTING_DEFAULTS, **values}
-    has_real_brokers = bool(options.get("real_brokers"))
-    if values["faults"] is not None:
-        check_faults(values["faults"], has_real_brokers=has_real_brokers)
     check_minimums(values)
-    return _build_delivery_settings(values) if has_real_brokers else _build_admin_settings(values)
+    return _build_delivery_settings(values) if options.get("real_brokers") else _build_admin_settings(values)
 
 
 def _build_admin_settings(values: Mapping[str, Any]) -> AdminSettings:
+    if values["faults"] is not None:
+        check_admin_faults(values["faults"])
     for name, default in DeliverySettings._field_defaults.items():
         if name not in AdminSettings._fields and values[name] != default:
             raise OptionError(f"{flag(name)} requires --real-brokers")
@@ -57,8 +56,8 @@ def _build_delivery_settings(values: Mapping[str, Any]) -> DeliverySettings:
         )
     settings = DeliverySettings(**{name: values[name] for name in DeliverySettings._fields})
     settings.check()
-    if not settings.service and settings.named_faults is not None and SIGTERM in list_actions(settings.named_faults):
-        raise OptionError(f"--faults {SIGTERM}: requires --service")
+    if settings.named_faults is not None:
+        check_delivery_faults(settings.named_faults, is_service=settings.service)
     return settings
 
 

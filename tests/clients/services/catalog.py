@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from mockcontroller.failure_points.cases.points import REJECTED_WRITE
+from mockcontroller.failure_points.delivery.faults.rejected_write import RejectedWrite
 from tests.clients.applications import CONFLUENT_KAFKA, FRANZ_GO, Library
 from tests.clients.installation import read_pinned_version
 from tests.releases import NEWEST
@@ -113,7 +113,7 @@ SERVICES: Sequence[Service] = (
     # This release leaves auto-commit on, which commits a record while its handler runs.
     Service("faststream-old-ack", _OLD_FASTSTREAM, "`AckPolicy.ACK`", ["ACK"], lossy_cases="crash=*"),
     # By design, this policy also commits a record whose handler or publisher has raised an exception.
-    Service("faststream-ack", _FASTSTREAM, "`AckPolicy.ACK`", ["ACK"], lossy_cases=f"{REJECTED_WRITE}@*",
+    Service("faststream-ack", _FASTSTREAM, "`AckPolicy.ACK`", ["ACK"], lossy_cases=f"{RejectedWrite.name}@*",
             safe_cases="crash=*"),
     Service("faststream-nack-on-error", _FASTSTREAM, "`AckPolicy.NACK_ON_ERROR`", ["NACK_ON_ERROR"]),
     Service("quix-at-least-once", _QUIX, "defaults", ["at-least-once"]),

@@ -2,8 +2,8 @@
 
 from typing import NamedTuple
 
+from mockcontroller.failure_points.cases.fault_specs import check_faults
 from mockcontroller.failure_points.cases.limits import DEFAULT_TIMEOUT_S, check_minimums
-from mockcontroller.failure_points.cases.points import check_faults
 
 
 class AdminSettings(NamedTuple):

@@ -9,8 +9,9 @@ import math
 from collections.abc import Iterable, Iterator, Sequence
 
 from kafkaproto.kraft.controller_rules.options import OptionError
+from mockcontroller.failure_points.cases.fault_specs import FaultSpec
 from mockcontroller.failure_points.cases.outcomes import MEANINGS
-from mockcontroller.failure_points.cases.points import BaselineRequest, Case, FaultSpec, Injection
+from mockcontroller.failure_points.cases.points import BaselineRequest, Case, Injection
 from mockcontroller.failure_points.report.results import Result
 from mockcontroller.options.api_names import is_forwarded
 from mockcontroller.options.faults import STALE_READ

@@ -34,14 +34,9 @@ from mockcontroller.failure_points.admin.stale_cases import (
     warn_of_late_reads,
 )
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.cases.points import (
-    DEFAULT_FAULTS,
-    BaselineRequest,
-    Case,
-    build_cases,
-    number_requests,
-    sample_pairs,
-)
+from mockcontroller.failure_points.cases.fault_specs import DEFAULT_FAULTS, build_cases
+from mockcontroller.failure_points.cases.pairs import sample_pairs
+from mockcontroller.failure_points.cases.points import BaselineRequest, Case, number_requests
 from mockcontroller.failure_points.process.client_result import check_success
 from mockcontroller.failure_points.process.client_under_test import AsyncLibraryError, Command
 from mockcontroller.failure_points.report.case_runs import Progress, count_progress, run_case

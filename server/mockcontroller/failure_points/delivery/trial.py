@@ -12,21 +12,21 @@ from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.embedded.cluster import AsyncMockCluster
 from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.failure_points.cases.outcomes import Outcome
-from mockcontroller.failure_points.cases.points import Case, format_case, sample_pairs
+from mockcontroller.failure_points.cases.pairs import sample_pairs
+from mockcontroller.failure_points.cases.points import Case, format_case
 from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline, check_run
 from mockcontroller.failure_points.delivery.explain.remarks import Remark
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.explain.summary import Summary
+from mockcontroller.failure_points.delivery.faults.syntax import check_shared_cluster
+from mockcontroller.failure_points.delivery.faults.table import list_faults
 from mockcontroller.failure_points.delivery.kafka.cluster_options import add_defaults, bind_both_loopbacks
 from mockcontroller.failure_points.delivery.model.ledger import Ledger
+from mockcontroller.failure_points.delivery.run.run_context import Hold
 from mockcontroller.failure_points.delivery.run.runner import ApplicationRunner
-from mockcontroller.failure_points.delivery.run.triggers import Hold, get_crash_delay
 from mockcontroller.failure_points.delivery.selection.case_selection import (
     CaseSelection,
-    check_fault_names,
-    list_further_writes,
-    sample_requests,
-    select_cases,
+    select_command_cases,
 )
 from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
 from mockcontroller.failure_points.delivery.subject.application import Application
@@ -63,7 +63,7 @@ async def run_delivery_trial(
     options = add_defaults(options)
     replica_count = options["default_replication_factor"]
     if settings.named_faults is not None:
-        check_fault_names(settings.named_faults, replica_count)
+        check_shared_cluster(settings.named_faults, replica_count)
     plan = await plan_of_any(options)
     if application.is_unadapted and has_fixed_address(options):
         plan = bind_both_loopbacks(plan)
@@ -107,12 +107,8 @@ class Trial:
             # An output that lacks records is no reference for the cases.
             return self._summary.build_report([without_faults], CaseSelection(cases=[], warnings=[]))
         check_baseline(self._baseline)
-        if self._settings.service:
-            selection = select_service_cases(self._baseline, plan, replica_count)
-        else:
-            samples = sample_requests([ledger.requests for ledger in ledgers])
-            samples += list_further_writes(samples, ledgers[0])
-            selection = select_cases(self._settings.named_faults, samples, plan, replica_count)
+        select_cases = select_service_cases if self._settings.service else select_command_cases
+        selection = select_cases(self._baseline, plan, replica_count)
         cases = selection.cases
         cases.extend(sample_pairs(cases, self._settings.pairs, plan.seed))
 
@@ -143,9 +139,10 @@ class Trial:
     async def _run_case_once(self, case: Case) -> Result:
         """Run and judge a case. If it passes although the hold before its crash was cut short, try another hold."""
         results = []
+        is_undecided = partial(needs_rerun, case, baseline=self._baseline)
         hold: Hold | None = Hold.UNTIL_COMMIT
         while hold is not None:
-            ledger = await self._runner.run(case, hold, partial(needs_rerun, case, baseline=self._baseline))
+            ledger = await self._runner.run(list_faults(case), hold, is_undecided)
             results.append(self._judge(case, ledger))
             if results[-1].right and may_skip_records(ledger):
                 results += await self._run_with_further_input(case, hold)
@@ -154,7 +151,7 @@ class Trial:
 
     async def _run_with_further_input(self, case: Case, hold: Hold) -> list[Result]:
         """Return a wrong result if the service loses records when input goes on, as it does in production."""
-        ledger = await self._runner.run(case, hold, _may_resume, has_further_input=True)
+        ledger = await self._runner.run(list_faults(case), hold, _may_resume, has_further_input=True)
         if not ledger.has_caught_up:
             self._report_unchecked_commit(case, ledger, "the service did not finish further input either")
             return []
@@ -208,7 +205,8 @@ def _choose_next_hold(case: Case, hold: Hold, ledger: Ledger) -> Hold | None:
     if ledger.faults.has_shortened_hold:
         # That commit did no harm, as in an application that filters. A later one still can.
         return Hold.WHOLE_DELAY
-    may_have_held = any(map(get_crash_delay, case)) and (ledger.faults.all_matched or len(case) > 1)
+    has_hold = any(fault.hold_s for fault in list_faults(case))
+    may_have_held = has_hold and (ledger.faults.all_matched or len(case) > 1)
     if hold is not Hold.NONE and not ledger.all_triggered and may_have_held:
         # The application may have given up the held request, and ended before its crash.
         return Hold.NONE

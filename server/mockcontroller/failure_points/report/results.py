@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaupgrade.text.wording import format_count
 from mockcontroller.failure_points.cases.outcomes import MEANINGS, Outcome
-from mockcontroller.failure_points.cases.points import NO_FAULT, Case, Point, format_case, has_fault
+from mockcontroller.failure_points.cases.points import NO_FAULT, Case, Point, format_case
 from mockcontroller.failure_points.process.client_output import last_lines
 
 if TYPE_CHECKING:
@@ -305,7 +305,7 @@ def describe_result(one: Result) -> str:
         sentence += ", or changed nothing"
     if one.offline:
         return f"{sentence}, but {OFFLINE_MEANING}: {_abbreviate(one.offline)}"
-    if has_fault(one.case, NO_FAULT):
+    if any(injection.fault == NO_FAULT for injection in one.case):
         sentence += " without any fault"
     elif one.wrong and one.delivery is not None and not one.delivery.triggered:
         sentence += ", although the fault did not take full effect"

@@ -7,8 +7,6 @@ from typing import TYPE_CHECKING
 from rich.table import Table
 from rich.text import Text
 
-from mockcontroller.failure_points.cases.points import SIGTERM
-
 if TYPE_CHECKING:
     from rich.console import Console
 
@@ -24,8 +22,7 @@ def print_tables(report: Report, console: Console) -> None:
     for result in report.results:
         if len(result.case) == 1:
             (injection,) = result.case
-            is_special = injection.reaches_application or injection.action == SIGTERM
-            cells = special if has_real_brokers and is_special else general
+            cells = special if injection.needs_handling else general
             cells[injection.point, injection.fault] = Text(*_format_cell(result))
     for result in report.advisories:
         (injection,) = result.case

@@ -4,7 +4,9 @@ import uuid
 
 from kafkaproto import messages
 from mockcontroller.exchange.received import Completion, ReceivedRequest
-from mockcontroller.failure_points.cases.points import BaselineRequest, Point, build_cases
+from mockcontroller.failure_points.cases.fault_specs import build_cases
+from mockcontroller.failure_points.cases.points import BaselineRequest, Point
+from mockcontroller.failure_points.delivery.faults.syntax import DeliverySpec
 from mockcontroller.failure_points.delivery.model.ledger import (
     Attempt,
     Entry,
@@ -86,7 +88,9 @@ def build_baseline(ledger, second=None, **settings):
 
 def build_case(name):
     api, _, nth = name.partition("@")[2].partition("#")
-    (case,) = build_cases(name, [BaselineRequest(Point(api, int(nth)), refusal=None, at_broker=True)])
+    (case,) = build_cases(
+        name, [BaselineRequest(Point(api, int(nth)), refusal=None, at_broker=True)], syntax=DeliverySpec
+    )
     return case
 
 

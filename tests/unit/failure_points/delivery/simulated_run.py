@@ -29,6 +29,7 @@ from mockcontroller.failure_points.delivery.kafka.direct_client import DirectCli
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 from mockcontroller.failure_points.delivery.run.run_context import RunContext
+from mockcontroller.failure_points.delivery.run.run_state import RunState
 from mockcontroller.failure_points.delivery.subject.application import Application
 from mockcontroller.failure_points.delivery.subject.workspace import Workspace
 from mockcontroller.failure_points.process.client_under_test import Command
@@ -137,14 +138,24 @@ def build_records(values):
 class SimulatedRun:
     """A run of a service from `INPUT` to `OUTPUT`, whose input is ``values``."""
 
-    def __init__(self, directory, values="abc", **settings):
+    def __init__(self, directory, values="abc", *, expects_further_input=False, **settings):
         self.settings = DeliverySettings(service=True, input_topic=[INPUT], output_topic=[OUTPUT], **settings)
         self.broker = SimulatedBroker()
         self.broker.append(INPUT, build_records(values))
         self.traffic = Traffic(lambda: self.broker.topics)
         application = Application(Command(["serve", "{bootstrap_server}"]), None, self.settings)
         workspace = Workspace(None, self.settings, 1, directory)
-        self.context = RunContext(application, self.broker, workspace, self.traffic, application.outputs, None, case=())
+        self.state = RunState(self.traffic, expects_further_input=expects_further_input)
+        self.state.record_input()
+        self.context = RunContext(
+            application=application,
+            mock=None,
+            client=self.broker,
+            workspace=workspace,
+            traffic=self.traffic,
+            state=self.state,
+            outputs=application.outputs,
+        )
 
     def begin(self, request):
         """Send a request, and return the function that lets the broker handle it."""

@@ -3,8 +3,10 @@
 import pytest
 
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.cases.points import format_case, sample_pairs
-from mockcontroller.failure_points.delivery.selection.case_selection import sample_requests, select_cases
+from mockcontroller.failure_points.cases.pairs import sample_pairs
+from mockcontroller.failure_points.cases.points import format_case
+from mockcontroller.failure_points.delivery.selection.case_selection import select_cases
+from mockcontroller.failure_points.delivery.selection.samples import sample_requests
 from mockcontroller.node.plan import Plan
 
 from .runs import build_attempt, build_request

@@ -14,7 +14,7 @@ from .simulated_run import GROUP, INPUT, OUTPUT, SimulatedRun, build_records
 def run(tmp_path):
     run = SimulatedRun(tmp_path)
     run.traffic.begin_attempt()
-    run.context.attempts.append(RELAY)
+    run.state.record_attempt(RELAY)
     return run
 
 

@@ -10,6 +10,7 @@ from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import every_fault
 from mockcontroller.command.every_fault import build_parser
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
+from mockcontroller.failure_points.delivery.run.supervisor import count_restarts
 from mockcontroller.failure_points.delivery.subject.application import Application
 from mockcontroller.failure_points.process.client_under_test import Command
 from mockcontroller.failure_points.rerun_commands import format_arguments
@@ -140,9 +141,9 @@ def test_command_line_of_the_keywords_gives_the_same_options():
     ],
 )
 def test_fault_at_which_an_exit_is_right_gets_a_restart_in_any_case(name, is_named, restarts):
-    application = Application(Command(CONSUMER), None, DeliverySettings(faults=name if is_named else None, restarts=0))
+    settings = DeliverySettings(faults=name if is_named else None, restarts=0)
 
-    assert application.count_restarts(build_case(name)) == restarts
+    assert count_restarts(settings, build_case(name)) == restarts
 
 
 @pytest.mark.parametrize(

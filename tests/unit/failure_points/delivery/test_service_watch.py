@@ -9,7 +9,6 @@ import trio
 from mockcontroller.failure_points.delivery.model.ledger import StopReason
 from mockcontroller.failure_points.delivery.run.service.pace import Pace
 from mockcontroller.failure_points.delivery.run.service.watch import ServiceWatch
-from mockcontroller.failure_points.delivery.run.triggers import CaseFaults, Hold
 
 from .simulated_run import INPUT, SimulatedRun
 
@@ -25,9 +24,8 @@ def run(tmp_path):
 @asynccontextmanager
 async def watch_service(run):
     """Yield a function that waits for some seconds, and returns how the service was stopped by then, if it was."""
-    faults = CaseFaults(None, (), timeout=math.inf, hold=Hold.NONE, traffic=run.traffic, leave_groups=None)
-    with faults.watch_attempt() as process:
-        watch = ServiceWatch(run.context, Pace(run.settings), process, faults)
+    with run.state.open_process(math.inf) as process:
+        watch = ServiceWatch(run.context, Pace(run.settings), process)
 
         async def wait(seconds):
             await trio.sleep(seconds)
@@ -101,8 +99,8 @@ async def test_service_that_leaves_its_last_record_uncommitted_is_not_done(run, 
         assert await wait(5 * QUIET_S) is None
 
 
-async def test_further_input_comes_in_place_of_the_first_stop(run, autojump_clock):
-    run.context.has_further_input = True
+async def test_further_input_comes_in_place_of_the_first_stop(tmp_path, autojump_clock):
+    run = SimulatedRun(tmp_path, expects_further_input=True, quiet_time=QUIET_S)
     async with watch_service(run) as wait:
         run.write("abc")
         run.commit(3)
@@ -112,3 +110,9 @@ async def test_further_input_comes_in_place_of_the_first_stop(run, autojump_cloc
         run.commit(4)
 
         assert (await wait(QUIET_S + 0.5)).reason is StopReason.COMMITTED
+
+
+async def test_time_in_which_a_fault_keeps_the_service_waiting_is_no_stall(run, autojump_clock):
+    async with watch_service(run) as wait:
+        with run.state.keep_waiting():
+            assert await wait(TIMEOUT_S + 5) is None

@@ -7,7 +7,7 @@ import trio
 
 from mockcontroller.failure_points.delivery.model.ledger import FaultLog, ServiceStop, StopReason
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.delivery.run.triggers import Hold
+from mockcontroller.failure_points.delivery.run.run_context import Hold
 from mockcontroller.failure_points.delivery.trial import Trial
 from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
 from mockcontroller.node.plan import Plan

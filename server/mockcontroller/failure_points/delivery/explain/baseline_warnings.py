@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from kafkaupgrade.text.wording import format_count, format_names
+from mockcontroller.failure_points.delivery.faults.crash import AUTO_COMMIT_WAIT_S
 from mockcontroller.failure_points.delivery.model.ledger import ACKS_ALL, READ_COMMITTED, count_texts
-from mockcontroller.failure_points.delivery.selection.case_selection import AUTO_COMMIT_WAIT_S
 from mockcontroller.failure_points.delivery.verdict.last_values import find_obstacle, have_equal_last_values
 from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic
 from mockcontroller.failure_points.delivery.verdict.value_search import ValueSearch

@@ -5,8 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.cases.outcomes import Outcome
-from mockcontroller.failure_points.cases.points import BROKER_CRASH, MOVE, REBALANCE, REJECTED_WRITE, SIGTERM, has_fault
-from mockcontroller.failure_points.delivery.model.ledger import ACKS_ALL
+from mockcontroller.failure_points.delivery.faults.table import list_faults, sort_faults
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.cases.points import Case
@@ -41,8 +40,9 @@ def find_usual_cause(outcome: Outcome, case: Case, ledger: Ledger, findings: Fin
 
 
 def _explain_unstored(case: Case, ledger: Ledger) -> str:
-    if has_fault(case, MOVE, BROKER_CRASH) and ledger.acks - {ACKS_ALL}:
-        return "with acks=1 the new leader can lack an acknowledged record; set acks=all"
+    for fault in sort_faults(case):
+        if cause := fault.explain_unstored(ledger):
+            return cause
     return (
         "the client gives different batches the same sequence number, so the broker takes them for retries; update "
         "the client, or send one batch at a time"
@@ -50,38 +50,32 @@ def _explain_unstored(case: Case, ledger: Ledger) -> str:
 
 
 def _explain_loss(case: Case, ledger: Ledger) -> str:
-    was_restarted = len(ledger.attempts) > 1
     if 0 in ledger.acks:
         return "with acks=0 the producer does not learn that a request failed; set acks=all"
-    if has_fault(case, REJECTED_WRITE) and not _aborted(ledger):
-        return (
-            "it goes on after a send has failed for good, or commits the offset in any case; exit with an error and "
-            "without that commit, or write the record to another topic"
-        )
-    if has_fault(case, SIGTERM) and ledger.has_output_topic:
-        return (
-            "offsets are committed while a write is pending, at shutdown or by auto-commit; commit only what is "
-            "acknowledged, also when a flush times out"
-        )
-    if was_restarted and ledger.outputs.has_command:
-        return "offsets are committed before the records are stored; flush the file or commit to the database first"
-    if was_restarted and not ledger.has_output_topic:
-        return "offsets are committed before the lines are printed and flushed; flush each line, and commit afterwards"
-    if was_restarted and "OffsetCommit" in ledger.apis:
-        return (
-            "offsets are committed before the output is acknowledged, by auto-commit or an early commit; flush the "
-            "producer and check its results, and commit afterwards"
-        )
-    if _aborted(ledger):
+    for fault in sort_faults(case):
+        if cause := fault.explain_loss(ledger):
+            return cause
+    if ledger.may_have_committed_early:
+        return _explain_early_commit(ledger)
+    if ledger.has_aborted:
         return "it goes on after an aborted transaction; seek back to the committed offsets first"
-    if has_fault(case, REBALANCE):
-        return "it discards records when it loses its partitions, but keeps their offsets; resume at the committed ones"
     if any(injection.point.api in ("Produce", "InitProducerId") for injection in case):
         return (
             "a send failed, and was neither retried nor checked; enable retries and idempotence, and exit with an "
             "error if a send fails"
         )
     return "it takes an error or an empty poll for the end of its input; end only at the input's end offsets"
+
+
+def _explain_early_commit(ledger: Ledger) -> str:
+    if ledger.outputs.has_command:
+        return "offsets are committed before the records are stored; flush the file or commit to the database first"
+    if not ledger.has_output_topic:
+        return "offsets are committed before the lines are printed and flushed; flush each line, and commit afterwards"
+    return (
+        "offsets are committed before the output is acknowledged, by auto-commit or an early commit; flush the "
+        "producer and check its results, and commit afterwards"
+    )
 
 
 def _explain_duplicates(case: Case, ledger: Ledger) -> str:
@@ -92,11 +86,7 @@ def _explain_duplicates(case: Case, ledger: Ledger) -> str:
             "a transaction is repeated although it was committed, or its offsets are committed outside it; send the "
             "offsets with the transaction, and retry the commit instead of the records"
         )
-    has_disturbed_write = any(injection.point.api == "Produce" and injection.action != REBALANCE for injection in case)
+    has_disturbed_write = any(fault.point.api == "Produce" and fault.disturbs_request for fault in list_faults(case))
     if len(ledger.attempts) == 1 and has_disturbed_write:
         return "a send is repeated although the broker has stored it; enable idempotence, and let the client retry"
     return "records are processed again, since their offsets were not committed with the output; use a transaction"
-
-
-def _aborted(ledger: Ledger) -> bool:
-    return any(request.api == "EndTxn" and not getattr(request.body, "committed", True) for request in ledger.requests)

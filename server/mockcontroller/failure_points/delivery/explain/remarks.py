@@ -7,7 +7,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from kafkaupgrade.text.wording import format_names
 from mockcontroller.failure_points.cases.outcomes import MEANINGS, Outcome
-from mockcontroller.failure_points.cases.points import REBALANCE, REJECTED_WRITE, Case, has_fault
+from mockcontroller.failure_points.cases.points import Case
+from mockcontroller.failure_points.delivery.faults.rejected_write import RejectedWrite
+from mockcontroller.failure_points.delivery.faults.table import list_faults
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account, RecordState
 from mockcontroller.failure_points.process.client_output import last_lines
@@ -35,7 +37,8 @@ def list_remarks(case: Case, verdict: Verdict, settings: DeliverySettings) -> It
 
 def _list_outcome_remarks(verdict: Verdict, settings: DeliverySettings) -> Iterator[Remark]:
     if verdict.excused_outcome is not None:
-        advice = f"a command without input may have told its caller, so only --faults {REJECTED_WRITE} makes that wrong"
+        option = f"--faults {RejectedWrite.name}"
+        advice = f"a command without input may have told its caller, so only {option} makes that wrong"
         yield Remark(f"after a write that failed for good, {MEANINGS[verdict.excused_outcome]}", advice)
     if verdict.may_be_aggregation:
         yield Remark("the last values of all keys are right", "for an aggregation, use --compare last")
@@ -51,8 +54,9 @@ def _list_run_remarks(case: Case, account: Account, findings: Findings) -> Itera
         text = "the application ended early, with input unread, and ran once more before it was judged"
         yield Remark(text, _describe_exit(ledger.before_rerun.result))
     failures = [attempt.result for attempt in ledger.attempts[:-1] if attempt.result.exit]
-    if failures and has_fault(case, REBALANCE):
-        yield Remark("a rebalance ended the application, and it was restarted", _describe_exit(failures[0]))
+    if failures:
+        texts = dict.fromkeys(fault.exit_remark for fault in list_faults(case) if fault.exit_remark)
+        yield from (Remark(text, _describe_exit(failures[0])) for text in texts)
     if findings.diverted_count:
         topics = format_names("topic", findings.grown_topics)
         yield Remark(f"missing records do not count as lost, since their values or inputs are in {topics}")

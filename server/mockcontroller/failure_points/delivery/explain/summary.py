@@ -11,18 +11,17 @@ from mockcontroller.failure_points.cases.broker_apis import CONSUMER_APIS
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.points import (
     ALL_FAULTS,
-    BROKER_CRASH,
-    MOVE,
-    REBALANCE,
-    REJECTED_WRITE,
     Case,
+    Point,
     format_case,
     number_requests,
 )
 from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
 from mockcontroller.failure_points.delivery.explain.slow_settings import name_slow_settings
-from mockcontroller.failure_points.delivery.run.triggers import get_crash_delay
-from mockcontroller.failure_points.delivery.selection.case_selection import APIS_WITH_LAST_REQUEST, CaseSelection
+from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, Extent
+from mockcontroller.failure_points.delivery.faults.table import FAULTS, list_faults
+from mockcontroller.failure_points.delivery.selection.case_selection import CaseSelection
+from mockcontroller.failure_points.delivery.selection.samples import APIS_WITH_LAST_REQUEST
 from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic
 from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
 from mockcontroller.failure_points.report.coverage import Coverage
@@ -42,8 +41,7 @@ class Summary:
     def __init__(self, baseline: Baseline) -> None:
         self._baseline = baseline
         self._other_topics: set[str] = set()
-        self._rejected_topics: set[str] = set()
-        """The topics that a rejected write has hit."""
+        self._hit_topics: dict[type[DeliveryFault], set[str]] = defaultdict(set)
         self._first_remarks: dict[str, Remark] = {}
         self._case_names: dict[str, list[str]] = defaultdict(list)
         """By the text of a remark, the cases that have it."""
@@ -51,8 +49,9 @@ class Summary:
     def add_run(self, case: Case, ledger: Ledger, remarks: Sequence[Remark]) -> None:
         """Add a run, which has an empty ``case`` if it had no fault."""
         self._other_topics.update(ledger.other_topics)
-        rejected_numbers = {injection.point.nth for injection in case if injection.fault == REJECTED_WRITE}
-        self._rejected_topics.update(write.topic for write in ledger.writes if write.nth in rejected_numbers)
+        for fault in list_faults(case):
+            writes = [write for write in ledger.writes if Point("Produce", write.nth) == fault.point]
+            self._hit_topics[type(fault)].update(write.topic for write in writes)
         for remark in remarks:
             self._first_remarks.setdefault(remark.text, remark)
             self._case_names[remark.text].append(format_case(case) or "a run without faults")
@@ -109,12 +108,15 @@ class Summary:
             yield format_list(missed_names, _MAX_NAMED_CASES)
         if selection.omitted_count:
             yield f"{format_count(selection.omitted_count, 'further case')} (--faults {ALL_FAULTS})"
+        extents = self._measure_extents(selection)
         if baseline.settings.named_faults is None:
-            yield from self._list_omitted_faults(selection)
+            for fault_class, extent in extents.items():
+                yield from fault_class.list_omissions(extent)
+            yield from self._list_unreached_requests()
         else:
             yield "the cases that --faults omits"
-        if hold_s := max(get_crash_delay(injection) for case in selection.cases for injection in case):
-            yield f"an auto-commit interval of {hold_s:g} s or more"
+        for fault_class, extent in extents.items():
+            yield from fault_class.list_limits(extent)
         if baseline.apis & CONSUMER_APIS and baseline.outputs.is_printed:
             yield "an auto-commit while a line is not yet printed"
         if baseline.outputs.has_command:
@@ -130,14 +132,16 @@ class Summary:
         yield "a second instance"
         yield "other effects outside Kafka" if baseline.outputs.has_command else "effects outside Kafka"
 
-    def _list_omitted_faults(self, selection: CaseSelection) -> Iterator[str]:
-        selected_faults = {injection.fault for case in selection.cases for injection in case}
-        faults = (MOVE, BROKER_CRASH, REBALANCE) if self._baseline.reads_input else (MOVE, BROKER_CRASH)
-        yield from (fault for fault in faults if fault not in selected_faults)
+    def _measure_extents(self, selection: CaseSelection) -> dict[type[DeliveryFault], Extent]:
+        faults = [fault for case in selection.cases for fault in list_faults(case)]
+        extents = {}
+        for fault_class in FAULTS:
+            own_faults = [fault for fault in faults if type(fault) is fault_class]
+            extents[fault_class] = Extent(self._baseline, own_faults, self._hit_topics[fault_class])
+        return extents
+
+    def _list_unreached_requests(self) -> Iterator[str]:
         first, second = (Counter(request.api for request in ledger.requests) for ledger in self._baseline.ledgers)
         for api in APIS_WITH_LAST_REQUEST:
             if first[api] != second[api]:
                 yield f"{api} after #{min(first[api], second[api])}, which only some runs send"
-        written_topics = {write.topic for write in self._baseline.first.ledger.writes}
-        if topics := sorted(written_topics.intersection(self._baseline.outputs.topics) - self._rejected_topics):
-            yield f"{REJECTED_WRITE} for {format_names('topic', topics)}"

@@ -283,6 +283,18 @@ class Ledger:
         return any(len(self.committed.get(topic, ())) < len(self.logs[topic].entries) for topic in topics)
 
     @property
+    def has_aborted(self) -> bool:
+        """Whether it has aborted a transaction."""
+        endings = [request.body for request in self.requests if request.api == "EndTxn"]
+        return any(not getattr(ending, "committed", True) for ending in endings)
+
+    @property
+    def may_have_committed_early(self) -> bool:
+        """Whether it was restarted, and no transaction ties its offsets to all of its output."""
+        has_other_output = self.outputs.has_command or not self.has_output_topic
+        return len(self.attempts) > 1 and (has_other_output or "OffsetCommit" in self.apis)
+
+    @property
     def has_failed_write(self) -> bool:
         """Whether a write got no acknowledgement, in a process that no crash has killed."""
         return any(

@@ -54,7 +54,7 @@ class LedgerBuilder:
 
     async def build(self, faults: FaultLog, before_rerun: Ledger | None = None) -> Ledger:
         """Return the ledger after the attempts so far."""
-        attempts = list(self._run.attempts)
+        attempts = self._run.state.attempts
         requests = [request for attempt in attempts for request in attempt.requests]
         written_names = {batch.topic for batch in self._traffic.sent}
         if 0 in collect_acks(requests):

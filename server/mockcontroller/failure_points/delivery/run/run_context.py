@@ -2,39 +2,48 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+import enum
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from mockcontroller.failure_points.delivery.kafka.topics import TopicAccess
+
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.cases.points import Case
+    from mockcontroller.embedded.cluster import AsyncMockCluster
+    from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.failure_points.delivery.kafka.direct_client import DirectClient
-    from mockcontroller.failure_points.delivery.model.ledger import Attempt, Entry, Outputs
+    from mockcontroller.failure_points.delivery.model.ledger import Entry, Outputs
     from mockcontroller.failure_points.delivery.observe.traffic import Traffic
+    from mockcontroller.failure_points.delivery.run.run_state import RunState
     from mockcontroller.failure_points.delivery.subject.application import Application
     from mockcontroller.failure_points.delivery.subject.output_command import OutputCommand
     from mockcontroller.failure_points.delivery.subject.workspace import Workspace
     from mockcontroller.failure_points.process.client_process import ClientProcess
 
 
-@dataclass
+class Hold(enum.Enum):
+    """How long a crash with a delay holds its request."""
+
+    UNTIL_COMMIT = enum.auto()
+    """Until a commit seems to cover the held write, or at most for the delay."""
+    WHOLE_DELAY = enum.auto()
+    NONE = enum.auto()
+
+
+@dataclass(frozen=True, kw_only=True)
 class RunContext:
     """A run in progress. Unlike a ledger, its traffic and its properties have the real names of topics and groups."""
 
     application: Application
+    mock: AsyncMockCluster
     client: DirectClient
     workspace: Workspace
     traffic: Traffic
+    state: RunState
     outputs: Outputs
-    output_command: OutputCommand | None
-    case: Case
-    has_further_input: bool = False
-    """Whether a service gets further input when it would first be stopped."""
-    attempts: list[Attempt] = field(default_factory=list)
-    """Those that have ended."""
-    awaits_input: bool = False
-    """Whether the input is yet to be written."""
-    is_aborted: bool = False
-    """Whether the runner has ended the application, since the run cannot succeed."""
+    output_command: OutputCommand | None = None
+    has_faults: bool = False
+    hold: Hold = Hold.UNTIL_COMMIT
 
     @property
     def input_topics(self) -> set[str]:
@@ -54,13 +63,21 @@ class RunContext:
             (restore(group), restore(topic)) for topic in positions.consumed_topics for group in positions.groups[topic]
         }
 
+    async def write_input(self) -> None:
+        """Write the input to its topics. Raises as `DirectClient` does."""
+        async with self.state.keep_cluster():
+            for name, records in self.application.input_records.items():
+                await TopicAccess(self.client).fill(self.workspace.expand(name), records)
+        self.state.record_input()
+
     async def read_lines(self) -> list[Entry]:
         """Return the compared lines, after the application has ended. Raises ``OutputCommandError``."""
         if self.output_command is None:
-            return [line for attempt in self.attempts for line in self.workspace.reader.read_lines(attempt.result)]
+            results = [attempt.result for attempt in self.state.attempts]
+            return [line for result in results for line in self.workspace.reader.read_lines(result)]
         # An application that has failed or lost all its records may not have created its file.
-        last = self.attempts[-1]
-        may_be_absent = bool(self.case) or last.result.exit != 0 or not last.requests
+        last = self.state.attempts[-1]
+        may_be_absent = self.has_faults or last.result.exit != 0 or not last.requests
         return await self.output_command.read(self.workspace, may_be_absent=may_be_absent)
 
     async def peek_lines(self, process: ClientProcess) -> list[Entry] | None:
@@ -71,3 +88,8 @@ class RunContext:
             # A topic will be judged, so it prints only its log.
             return []
         return [*await self.read_lines(), *self.workspace.reader.read_lines(process.peek())]
+
+
+def list_application_requests(mock: AsyncMockCluster) -> list[ReceivedRequest]:
+    """Return the requests of the newest process. The history also has those of the brokers to the controller."""
+    return [request for request in mock.received if request.node_id in mock.cluster.real_brokers]

@@ -1,4 +1,4 @@
-"""Gives each run its topics and groups anew, with the input in them."""
+"""Gives each run its topics and groups anew."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ class RunTopics:
         self.start = InputStart()
 
     async def create(self, workspace: Workspace) -> None:
-        """Create the topics of a run, and write the input unless that must wait."""
+        """Create the topics of a run, and commit the offsets that `InputStart` asks for."""
         self._client.check_brokers()
         await self._client.cluster.leadership.wait_until_in_sync()
         application = self._application
@@ -51,8 +51,6 @@ class RunTopics:
         else:
             names.add(workspace.expand(OUTPUT_TOPIC))
         await self._access.create(names)
-        if not self.start.is_late:
-            await self.fill(workspace)
         for group, topic in self.start.subscriptions:
             # A topic between two stages may exist only once the application has created it.
             if workspace.expand(topic) in self._access.list_names() - self.lasting_names:
@@ -67,11 +65,6 @@ class RunTopics:
             if not partitions.isdisjoint(positions.fetch_offsets):
                 deadline = min(deadline, trio.current_time() + _ASSIGNMENT_WAIT_S)
             await trio.sleep(POLL_S)
-
-    async def fill(self, workspace: Workspace) -> None:
-        """Write the input."""
-        for name, records in self._application.input_records.items():
-            await self._access.fill(workspace.expand(name), records)
 
     async def list_end_offsets(self, names: Collection[str]) -> dict[Partition, int]:
         """Return where these topics end."""

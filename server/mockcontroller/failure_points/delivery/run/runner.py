@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import count
@@ -16,27 +16,26 @@ from mockcontroller.failure_points.delivery.kafka.direct_client import POLL_S, D
 from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 from mockcontroller.failure_points.delivery.run.input_start import find_skipped_topics
 from mockcontroller.failure_points.delivery.run.ledger_builder import LedgerBuilder
-from mockcontroller.failure_points.delivery.run.run_context import RunContext
+from mockcontroller.failure_points.delivery.run.run_context import Hold, RunContext
+from mockcontroller.failure_points.delivery.run.run_state import RunState
 from mockcontroller.failure_points.delivery.run.run_topics import RunTopics
 from mockcontroller.failure_points.delivery.run.service.pace import Pace
 from mockcontroller.failure_points.delivery.run.supervisor import Supervisor
-from mockcontroller.failure_points.delivery.run.triggers import CaseFaults, Hold
 from mockcontroller.failure_points.delivery.subject.output_command import OutputCommand
 from mockcontroller.failure_points.delivery.subject.workspace import Workspace, open_workspace
 from mockcontroller.failure_points.process.client_result import check_success
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.cluster import AsyncMockCluster
-    from mockcontroller.failure_points.cases.points import Case
     from mockcontroller.failure_points.delivery.model.ledger import Ledger, Partition
+    from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
+    from mockcontroller.failure_points.delivery.run.disturbance import Disturbance
     from mockcontroller.failure_points.delivery.subject.application import Application
-    from mockcontroller.failure_points.process.client_process import ClientProcess
 
 _CONNECT_TIMEOUT_S = 30.0
 """Enough for a JVM to start. It is short, since an application that uses another cluster does real work there."""
 _CONNECT_SHARE = 1 / 3
 """A long ``--timeout`` allows this share of it instead."""
-_ABORT_GRACE_S = 2.0
 _SUBSCRIPTION_WAIT_S = 2.0
 """The time for the other consumers of an application to show their groups, since they will start at latest too."""
 
@@ -51,6 +50,7 @@ class ApplicationRunner:
         """What is judged. The baseline replaces this if it is undecided."""
         self._application = application
         self._settings = application.settings
+        self._mock = mock
         self._client = DirectClient(mock.cluster)
         self._pace = Pace(application.settings)
         self._supervisor = Supervisor(mock, self._pace)
@@ -70,7 +70,7 @@ class ApplicationRunner:
 
     async def run(
         self,
-        case: Case = (),
+        faults: Sequence[Disturbance] = (),
         hold: Hold = Hold.UNTIL_COMMIT,
         needs_rerun: Callable[[Ledger], bool] = lambda _: False,
         *,
@@ -82,38 +82,44 @@ class ApplicationRunner:
             with self._open_workspace(next(self._run_numbers)) as workspace:
                 traffic = Traffic(lambda: self._client.image.topics)
                 run = RunContext(
-                    self._application,
-                    self._client,
-                    workspace,
-                    traffic,
-                    self.outputs,
-                    self._output_command,
-                    case,
-                    has_further_input,
+                    application=self._application,
+                    mock=self._mock,
+                    client=self._client,
+                    workspace=workspace,
+                    traffic=traffic,
+                    state=RunState(traffic, expects_further_input=has_further_input),
+                    outputs=self.outputs,
+                    output_command=self._output_command,
+                    has_faults=bool(faults),
+                    hold=hold,
                 )
                 with unwrap_exception_group():
-                    ledger = await self._try_run(run, hold, needs_rerun)
+                    ledger = await self._try_run(run, faults, needs_rerun)
             await self._topics.delete()
         self._is_exploring = False
         notes = [*self._application.describe(), *self._topics.start.describe(), *self._pace.describe()]
         return replace(ledger, notes=notes, endless_topics=set(self._pace.endless_topics))
 
-    async def _try_run(self, run: RunContext, hold: Hold, needs_rerun: Callable[[Ledger], bool]) -> Ledger | None:
+    async def _try_run(
+        self, run: RunContext, faults: Sequence[Disturbance], needs_rerun: Callable[[Ledger], bool]
+    ) -> Ledger | None:
         """Return the ledger, or ``None`` if the application has skipped its input and the next try will differ."""
         builder = LedgerBuilder(run)
+        is_input_withheld = any(fault.withholds_input for fault in faults)
         await self._topics.create(run.workspace)
+        if not is_input_withheld and not self._topics.start.is_late:
+            await run.write_input()
         if self._application.has_setup_per_run:
             await self._run_setup(run.workspace)
         if self._output_command is not None:
             await self._output_command.check_reset(run.workspace)
         await builder.exclude_existing_records(self._topics.lasting_names)
 
-        run.awaits_input = self._topics.start.is_late
         input_ends = {}
-        if self._is_exploring and not run.awaits_input:
+        if self._is_exploring and run.state.has_input:
             input_ends = await self._topics.list_end_offsets(run.input_topics)
-        companion = partial(self._accompany, run, input_ends)
-        fault_log = await self._supervisor.supervise(run, run.case, hold, companion)
+        companion = partial(self._accompany, run, input_ends, writes_input=not is_input_withheld)
+        fault_log = await self._supervisor.supervise(run, faults, companion)
         if find_skipped_topics(run.traffic.positions, input_ends):
             self._topics.start.adapt(run.list_subscriptions())
             self._pace.reset()
@@ -123,20 +129,19 @@ class ApplicationRunner:
         if needs_rerun(ledger):
             # Until then, a share group would not get the records that the ended process has acquired.
             await trio.sleep(run.traffic.share_lock_s)
-            await self._supervisor.supervise(run, (), hold, companion)
+            # Any input that a fault has not written is due now.
+            await self._supervisor.supervise(run, (), partial(companion, writes_input=True))
             ledger = await builder.build(fault_log, before_rerun=ledger)
         return ledger
 
     async def _accompany(
-        self, run: RunContext, input_ends: dict[Partition, int], process: ClientProcess, faults: CaseFaults
+        self, run: RunContext, input_ends: dict[Partition, int], process: ApplicationProcess, *, writes_input: bool
     ) -> None:
         """Write a late input. End a first run that does not connect or that skips its input."""
-        if run.awaits_input:
+        if writes_input and not run.state.has_input:
             await self._topics.wait_for_fetches(run.workspace, run.traffic.positions)
             with trio.CancelScope(shield=True):
-                async with faults.keep_cluster():
-                    await self._topics.fill(run.workspace)
-            run.awaits_input = False
+                await run.write_input()
         elif self._is_exploring:
             deadline = trio.current_time() + max(_CONNECT_TIMEOUT_S, _CONNECT_SHARE * self._settings.timeout)
             while run.traffic.activity.request_count or trio.current_time() < deadline:
@@ -144,9 +149,7 @@ class ApplicationRunner:
                     await trio.sleep(_SUBSCRIPTION_WAIT_S)
                     break
                 await trio.sleep(POLL_S)
-            # SIGTERM reaches a service in a container too.
-            process.terminate(_ABORT_GRACE_S)
-            run.is_aborted = True
+            process.abort()
 
     async def _run_setup(self, workspace: Workspace) -> None:
         if self._application.setup is not None:

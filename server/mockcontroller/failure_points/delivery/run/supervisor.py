@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
 from typing import TYPE_CHECKING
 
 import trio
@@ -11,21 +12,21 @@ import trio
 from kafkaproto.event_loops import unwrap_exception_group
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.delivery.kafka.coordinators import end_sessions, prepare_coordinators, remove_members
+from mockcontroller.failure_points.delivery.kafka.coordinators import end_sessions, prepare_coordinators
 from mockcontroller.failure_points.delivery.model.ledger import Attempt, FaultLog, ServiceStop, StopReason
+from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
+from mockcontroller.failure_points.delivery.run.run_context import RunContext, list_application_requests
 from mockcontroller.failure_points.delivery.run.service.watch import ServiceWatch
-from mockcontroller.failure_points.delivery.run.triggers import CaseFaults, Hold
-from mockcontroller.failure_points.process.client_process import ClientProcess
 from mockcontroller.failure_points.process.client_result import ClientResult
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.cluster import AsyncMockCluster
     from mockcontroller.exchange.received import ReceivedRequest
-    from mockcontroller.failure_points.cases.points import Case
-    from mockcontroller.failure_points.delivery.run.run_context import RunContext
+    from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
+    from mockcontroller.failure_points.delivery.run.disturbance import Disturbance
     from mockcontroller.failure_points.delivery.run.service.pace import Pace
 
-Companion = Callable[[ClientProcess, CaseFaults], Awaitable[None]]
+Companion = Callable[[ApplicationProcess], Awaitable[None]]
 """A task that runs beside each process, and is cancelled at its end."""
 
 _WAITING_APIS = READ_APIS | {"JoinGroup", "SyncGroup"}
@@ -44,32 +45,25 @@ class Supervisor:
 
     def __init__(self, mock: AsyncMockCluster, pace: Pace) -> None:
         self._mock = mock
+        self._list_requests = partial(list_application_requests, mock)
         self._pace = pace
         self._watches_left = _WATCHED_CRASHES
         mock.received.with_completions = True
 
-    async def supervise(self, run: RunContext, case: Case, hold: Hold, companion: Companion) -> FaultLog:
-        """Run the application with the faults of ``case``, and add its attempts to the run."""
-        settings = run.application.settings
-        faults = CaseFaults(
-            self._mock.cluster,
-            case,
-            # A service has no time limit while it makes progress.
-            timeout=math.inf if settings.service else settings.timeout,
-            hold=hold,
-            traffic=run.traffic,
-            leave_groups=lambda: remove_members(run.client, self._list_requests()),
-        )
+    async def supervise(self, run: RunContext, faults: Sequence[Disturbance], companion: Companion) -> FaultLog:
+        """Run the application with these faults, and add its attempts to the run."""
         self._mock.received.proxy_observer = run.traffic.observe
         async with trio.open_nursery() as nursery:
-            with faults.inject(nursery):
+            with run.state.track_faults():
+                for fault in faults:
+                    run.state.add_trigger(fault.arm(run, nursery), is_fatal_error=fault.is_fatal_error)
                 await self._restart_until_done(run, faults, companion)
             # The removal has released the requests that the faults held.
             await self.drain()
-            await faults.wait_for_recovery()
+            await run.state.wait_for_recovery()
             nursery.cancel_scope.cancel()
         self._mock.received.proxy_observer = None
-        return faults.log
+        return run.state.fault_log
 
     async def drain(self) -> None:
         """Wait until the brokers have handled what an ended process had sent."""
@@ -79,24 +73,29 @@ class Supervisor:
                 request_count = len(requests)
                 await trio.sleep(_QUIET_S)
 
-    async def _restart_until_done(self, run: RunContext, faults: CaseFaults, companion: Companion) -> None:
+    async def _restart_until_done(self, run: RunContext, faults: Sequence[Disturbance], companion: Companion) -> None:
         """Run the application until it succeeds, hangs or has no restart left. A crash or deployment uses up none."""
-        restarts = run.application.count_restarts(run.case)
+        settings = run.application.settings
+        restarts = count_restarts(settings, faults)
+        # A service has no time limit while it makes progress. The time of a hold is not the application's.
+        limit_s = math.inf if settings.service else settings.timeout + sum(fault.hold_s for fault in faults)
         while True:
-            attempt = await self._attempt(run, faults, companion)
-            run.attempts.append(attempt)
+            process, attempt = await self._attempt(run, limit_s, companion)
+            run.state.record_attempt(attempt)
             # An error during the hold takes the place of the crash that would have followed.
-            if attempt.has_crashed or faults.has_deployed or (faults.has_left_hold and attempt.result.exit):
+            if attempt.has_crashed or process.was_deployed or (process.has_evaded_crash and attempt.result.exit):
                 continue
             if attempt.result.exit in (0, None) or not restarts:
                 return
             restarts -= 1
 
-    async def _attempt(self, run: RunContext, faults: CaseFaults, companion: Companion) -> Attempt:
+    async def _attempt(
+        self, run: RunContext, limit_s: float, companion: Companion
+    ) -> tuple[ApplicationProcess, Attempt]:
         await prepare_coordinators(run.client)
         self._mock.clear()
-        result, stop = await self._run_process(run, faults, companion)
-        has_crashed = faults.has_crashed and result.exit is None
+        process, result, stop = await self._run_process(run, limit_s, companion)
+        has_crashed = process.has_crashed and result.exit is None
         if has_crashed:
             stop = None
         elif stop is not None:
@@ -106,35 +105,35 @@ class Supervisor:
             await self._verify_death()
         await self.drain()
         # Otherwise an application that fails fast would use up its restarts while a broker is down.
-        await faults.wait_for_recovery()
+        await run.state.wait_for_recovery()
         run.client.check_brokers()
         requests = self._list_requests()
         await end_sessions(run.client, requests)
         # An application that connects only while it is being ended has not connected in time.
-        return Attempt(result, has_crashed, [] if run.is_aborted else requests, stop)
+        return process, Attempt(result, has_crashed, [] if process.was_aborted else requests, stop)
 
     async def _run_process(
-        self, run: RunContext, faults: CaseFaults, companion: Companion
-    ) -> tuple[ClientResult, ServiceStop | None]:
+        self, run: RunContext, limit_s: float, companion: Companion
+    ) -> tuple[ApplicationProcess, ClientResult, ServiceStop | None]:
         watch = None
         with unwrap_exception_group():
             async with trio.open_nursery() as nursery:
-                with faults.watch_attempt() as process:
-                    nursery.start_soon(companion, process, faults)
+                with run.state.open_process(limit_s) as process:
+                    nursery.start_soon(companion, process)
                     if run.application.settings.service:
-                        watch = ServiceWatch(run, self._pace, process, faults)
+                        watch = ServiceWatch(run, self._pace, process)
                         nursery.start_soon(watch.stop_when_done)
                     command = run.application.command
                     result = await run.workspace.run(command, process, keeps_stdout=run.outputs.is_printed)
                 nursery.cancel_scope.cancel()
-        if run.is_aborted:
-            return result._replace(exit=None), None
+        if process.was_aborted:
+            return process, result._replace(exit=None), None
         stop = None if watch is None else watch.finish()
-        if faults.has_deployed:
+        if process.was_deployed:
             stop = ServiceStop(StopReason.DEPLOYMENT)
         if stop is not None:
             stop = stop._replace(was_killed=result.exit is None, has_late_descendants=process.has_late_descendants)
-        return result, stop
+        return process, result, stop
 
     async def _verify_death(self) -> None:
         """Raise `BaselineFailedError` if the application has survived its crash, which would hide any loss.
@@ -152,9 +151,13 @@ class Supervisor:
                 "end it, and run it directly or leave crash out of --faults"
             )
 
-    def _list_requests(self) -> list[ReceivedRequest]:
-        """Return the application's requests. The history also has those of the brokers to the controller."""
-        return [request for request in self._mock.received if request.node_id in self._mock.cluster.real_brokers]
+
+def count_restarts(settings: DeliverySettings, faults: Sequence[Disturbance]) -> int:
+    """Return how often the application may run again after an error. Without faults, it must succeed at once."""
+    if not faults:
+        return 0
+    is_named = settings.named_faults is not None
+    return max(settings.restarts, sum(fault.earns_restart(is_named=is_named) for fault in faults))
 
 
 def _is_pending(request: ReceivedRequest) -> bool:

@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.cases.points import ABORTABLE_ERROR
 from mockcontroller.failure_points.delivery.model.ledger import Outputs
 from mockcontroller.failure_points.delivery.subject.input_records import load_input_records
 from mockcontroller.failure_points.process.client_under_test import Command
@@ -19,7 +18,6 @@ from mockcontroller.failure_points.process.placeholders import (
 )
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.cases.points import Case
     from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 
 
@@ -56,17 +54,6 @@ class Application:
                 f"{WORK_DIR} was passed as it is to a script with a variable of that name; "
                 f"for a new directory in each run, rename the variable"
             )
-
-    def count_restarts(self, case: Case) -> int:
-        """Return how often the application may run again after an error. Without faults, it must succeed at once."""
-        if not case:
-            return 0
-        # Exiting is a right response to these faults, so each gets a restart even with --restarts 0.
-        exit_causes = [injection for injection in case if injection.reaches_application]
-        if self.settings.named_faults is not None:
-            # An error that the user names is treated like any other error.
-            exit_causes = [injection for injection in exit_causes if injection.fault != ABORTABLE_ERROR]
-        return max(self.settings.restarts, len(exit_causes))
 
     def _check_input(self) -> None:
         settings = self.settings

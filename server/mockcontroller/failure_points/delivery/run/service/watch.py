@@ -14,7 +14,6 @@ from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
-    from mockcontroller.failure_points.delivery.run.triggers import CaseFaults
     from mockcontroller.failure_points.process.client_process import ClientProcess
 
 _POLL_S = 0.05
@@ -37,16 +36,16 @@ _INPUT = "position in the input"
 class ServiceWatch:
     """Measures the `Status` of a process for its `Pace`. Raises as ``DirectClient`` does."""
 
-    def __init__(self, run: RunContext, pace: Pace, process: ClientProcess, faults: CaseFaults) -> None:
+    def __init__(self, run: RunContext, pace: Pace, process: ClientProcess) -> None:
         self._run = run
         self._pace = pace
         self._process = process
-        self._faults = faults
+        self._state = run.state
         self._activity = run.traffic.activity
         self._backlog = BacklogReader(run.client, run.traffic)
         self._clock = ActivityClock(trio.current_time())
         self._endless_topics = set(map(run.workspace.expand, pace.endless_topics))
-        self._is_baseline = not run.case and not run.has_further_input
+        self._is_baseline = not run.has_faults and not run.state.expects_further_input
         self._line_count = 0
         self._lines_time = 0.0
         self._busy_request_count = 0
@@ -98,7 +97,7 @@ class ServiceWatch:
             _POLLS: activity.poll_count,
             **activity.writes,
         }
-        if self._faults.is_busy:
+        if self._state.is_busy:
             values[_FAULT] = now
         self._clock.update(values, now)
         if self._clock.get_last_change(self._sources) == now:
@@ -116,15 +115,15 @@ class ServiceWatch:
         if status.is_fetched and self._is_baseline:
             self._find_endless_topics()
         reason = self._pace.choose_stop(status)
-        if reason is not None and self._run.has_further_input:
+        if reason is not None and self._state.expects_further_input:
             await self._write_further_input()
         elif reason is not None and not self._process.is_terminating:
             self._stop = self._conclude(reason, status)
             self._process.terminate(SHUTDOWN_TIMEOUT_S)
 
     async def _write_further_input(self) -> None:
-        self._run.has_further_input = False
-        async with self._faults.keep_cluster():
+        self._state.record_further_input()
+        async with self._state.keep_cluster():
             for topic in self._run.input_topics:
                 await TopicAccess(self._run.client).repeat_first_records(topic)
         now = trio.current_time()
@@ -132,9 +131,9 @@ class ServiceWatch:
 
     async def _read_status(self) -> Status:
         run = self._run
-        async with self._faults.keep_cluster():
+        async with self._state.keep_cluster():
             read_topics = self._read_topics
-            has_input = not run.awaits_input
+            has_input = self._state.has_input
             # The idle time ends here, since the backlog may not show what happens while it is read.
             start_time = trio.current_time()
             is_stable = await self._backlog.catch_up(read_topics | self._written_topics)
@@ -143,7 +142,7 @@ class ServiceWatch:
         written_counts = run.traffic.written_counts
         written_count = sum(written_counts[topic] for topic in written_counts.keys() - self._endless_topics)
         # After a restart, a service without input may have nothing left to connect for.
-        has_connected = self._activity.request_count > 0 or (bool(run.attempts) and not backlog)
+        has_connected = self._activity.request_count > 0 or (bool(self._state.attempts) and not backlog)
         return Status(
             {run.workspace.restore(topic): topic_backlog for topic, topic_backlog in backlog.items()},
             idle_s=start_time - self._clock.get_last_change(self._sources),
@@ -153,7 +152,7 @@ class ServiceWatch:
             is_ready=has_connected and has_input,
             has_pending_write=self._activity.pending_count > 0 or not is_stable,
             has_failed_write=self._activity.unacknowledged_count > 0,
-            has_fatal_error=self._faults.log.has_fatal_error,
+            has_fatal_error=self._state.fault_log.has_fatal_error,
         )
 
     async def _read_lines(self) -> None:

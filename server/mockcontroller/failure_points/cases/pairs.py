@@ -1,0 +1,35 @@
+"""The cases of ``--pairs``, which have two faults each."""
+
+import random
+from collections.abc import Sequence
+
+from mockcontroller.failure_points.cases.fault_specs import BROKER_FAULTS, UNROUTED_FAULT, select_point
+from mockcontroller.failure_points.cases.points import Case, Injection, Point, format_case
+
+
+def sample_pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[Case]:
+    """Return random pairs of these faults. The second may hit the retry of the first one's request."""
+    injections = [case[0] for case in singles if len(case) == 1]
+    pairs_by_name: dict[str, Case] = {}
+    for first in injections:
+        retry_injections = [_move_to_retry(first, other) for other in injections if _fits_retry(first, other)]
+        for second in injections + retry_injections:
+            if first.point != second.point:
+                pair = (first, second)
+                pairs_by_name[format_case(pair)] = pair
+    pairs = list(pairs_by_name.values())
+    return random.Random(seed).sample(pairs, min(count, len(pairs)))
+
+
+def _fits_retry(first: Injection, other: Injection) -> bool:
+    """Whether ``other`` can hit the retry of ``first``. An error fits only the APIs that return it."""
+    is_unrouted_error = (other.fault, other.point.api) == (UNROUTED_FAULT, "InitProducerId")
+    if other.is_follower_error or is_unrouted_error or other.reaches_application or other.is_stale_read:
+        return other.point.api == first.point.api
+    return other.fault not in BROKER_FAULTS.values() or other.fault == BROKER_FAULTS.get(first.point.api)
+
+
+def _move_to_retry(first: Injection, other: Injection) -> Injection:
+    """Return the fault of ``other`` at the retry of the request of ``first``."""
+    retry = Point(first.point.api, first.point.nth + 1)
+    return other._replace(point=retry, words={**other.words, **select_point(retry)})

@@ -1,0 +1,115 @@
+"""The crash of the application."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from typing import TYPE_CHECKING, Self
+
+import trio
+
+from mockcontroller.failure_points.cases.broker_apis import (
+    CONSUMER_APIS,
+)
+from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, Extent, Place, Rank
+from mockcontroller.failure_points.delivery.faults.mock_triggers import (
+    HeldRequest,
+    WatchedRequest,
+    add_to_mock,
+    hold_retries,
+)
+from mockcontroller.failure_points.delivery.kafka.direct_client import POLL_S
+from mockcontroller.failure_points.delivery.run.run_context import Hold, RunContext
+from mockcontroller.faults.fault import Fault
+
+if TYPE_CHECKING:
+    pass
+
+AUTO_COMMIT_WAIT_S = 6.0
+"""A little longer than the default of auto.commit.interval.ms."""
+
+_BEFORE = "crash=before"
+_AFTER = "crash=after"
+_DROPS = {_BEFORE: "before", _AFTER: "after"}
+"""For each crash, the ``drop`` that decides whether the broker gets the request."""
+
+
+class Crash(DeliveryFault):
+    """The application is killed, before the broker gets the request or once it has handled it."""
+
+    name = "crash"
+    variants = (_BEFORE, _AFTER)
+    delayed_form = _BEFORE
+    usage = "crash[=before|after], 'crash=before delay=SECONDS'"
+    is_default = True
+    is_named_if_omitted = False
+    ranks = (
+        # An early commit, an auto-commit, and a flush that is given up.
+        Rank(10, "Produce", Place.FIRST, _BEFORE),
+        Rank(20, "Produce", Place.LAST, _BEFORE),
+        Rank(110, "Produce", Place.FURTHER_TOPICS, _BEFORE),
+        # A transaction whose outcome is unknown.
+        Rank(120, "EndTxn", Place.MIDDLE, _BEFORE),
+        Rank(130, "EndTxn", Place.FIRST, _AFTER),
+        # Output or state that is not stored together with the offsets.
+        Rank(150, "OffsetCommit", Place.FIRST, _AFTER),
+        Rank(160, "OffsetCommit", Place.MIDDLE, _BEFORE),
+        Rank(170, "ShareAcknowledge", Place.FIRST, _AFTER),
+        Rank(190, "Produce", Place.MIDDLE, _AFTER),
+        # A service that writes no topic has room for these.
+        Rank(230, "OffsetCommit", Place.MIDDLE, _AFTER),
+        Rank(240, "OffsetCommit", Place.LAST, _AFTER),
+        Rank(290, "Fetch", Place.MIDDLE, _BEFORE),
+        Rank(320, "ShareFetch", Place.MIDDLE, _AFTER),
+        Rank(350, "ShareAcknowledge", Place.MIDDLE, _BEFORE),
+    )
+
+    def adapt(self, apis: Collection[str]) -> Self:
+        """Delay a crash before a Produce request until an auto-commit has had the time to overtake its records.
+
+        In a long-running application that happens all the time, but a short input would rarely show the loss. The
+        order of the baseline's requests does not reveal an auto-commit, since it depends on the application's speed.
+        """
+        if self.fault != _BEFORE or self.point.api != "Produce" or CONSUMER_APIS.isdisjoint(apis):
+            return self
+        # Even this application may have auto-commit on, and have ended before the first. One hold shows that.
+        commits_in_transactions = "TxnOffsetCommit" in apis and "OffsetCommit" not in apis
+        if commits_in_transactions and self.point.nth > 1:
+            return self
+        return self._replace(words={**self.words, "delay": AUTO_COMMIT_WAIT_S})
+
+    @property
+    def hold_s(self) -> float:
+        return float(self.words.get("delay", 0))
+
+    def arm(self, run: RunContext, nursery: trio.Nursery) -> Fault:
+        run.state.expect_crash()
+        words = {**self.words, "delay": 0, "drop": _DROPS[self.action]}
+        if self.hold_s and run.hold is not Hold.NONE:
+            held = HeldRequest(words)
+            nursery.start_soon(self._crash_after_hold, run, held)
+            return add_to_mock(run, held)
+        watched = WatchedRequest(words)
+        watched.on_response = lambda: run.state.find_sender(watched.request).crash()
+        return add_to_mock(run, watched)
+
+    async def _crash_after_hold(self, run: RunContext, held: HeldRequest) -> None:
+        """Kill the process that waits for a held request. The request is discarded, even if the process exits first."""
+        await held.triggered.wait()
+        process = run.state.find_sender(held.request)
+        process.allow_for_hold(self.hold_s)
+        ends_at_commit = run.hold is Hold.UNTIL_COMMIT and held.request.api == "Produce"
+        with hold_retries(run, held.request):
+            with trio.move_on_after(self.hold_s):
+                while not process.ended.is_set():
+                    if ends_at_commit and run.traffic.has_early_commit:
+                        run.state.record_shortened_hold()
+                        break
+                    await trio.sleep(POLL_S)
+            process.crash_after_hold()
+            await process.ended.wait()
+        held.release()
+
+    @classmethod
+    def list_limits(cls, extent: Extent) -> Iterator[str]:
+        if hold_s := max((fault.hold_s for fault in extent.faults), default=0):
+            yield f"an auto-commit interval of {hold_s:g} s or more"

@@ -1,0 +1,209 @@
+"""The base class of the faults for applications. It has all that the rest of ``delivery`` may ask of a fault."""
+
+from __future__ import annotations
+
+import enum
+import re
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING, ClassVar, NamedTuple, Self
+
+from kafkaproto.kraft.controller_rules.options import OptionError
+from mockcontroller.failure_points.cases.broker_apis import DELIVERY_APIS
+from mockcontroller.failure_points.cases.fault_specs import select_point
+from mockcontroller.failure_points.cases.points import BaselineRequest, Injection
+from mockcontroller.options.fault_values import parse_seconds
+
+if TYPE_CHECKING:
+    import trio
+
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger
+    from mockcontroller.failure_points.delivery.run.run_context import RunContext
+    from mockcontroller.failure_points.delivery.run.run_state import Trigger
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+    from mockcontroller.node.plan import Plan
+
+_WITH_DELAY = re.compile(r"(?P<action>\S+)\s+delay=(?P<seconds>\S*)")
+
+
+class Place(enum.Enum):
+    """Which request of an API gets a fault."""
+
+    FIRST = 0
+    MIDDLE = 1
+    LAST = 2
+    FURTHER_TOPICS = None
+    """The first write to each further judged topic."""
+
+
+class Rank(NamedTuple):
+    """A default case of a service. Of those that apply to it, the ones with the lowest ``order`` are run.
+
+    ``fault`` is the variant, if the class has several.
+    """
+
+    order: int
+    api: str
+    place: Place
+    fault: str | None = None
+
+
+class Extent(NamedTuple):
+    """What a trial has done with the faults of one class."""
+
+    baseline: Baseline
+    faults: Sequence[DeliveryFault]
+    """Those of the selected cases."""
+    hit_topics: Collection[str]
+    """The topics of the Produce requests that they were injected at."""
+
+
+class DeliveryFault(Injection):
+    """The class describes a fault, and an instance is that fault at one point.
+
+    A subclass needs `name` and `arm`. An instance serves several runs, so it keeps no state.
+    """
+
+    # Its name
+
+    name: ClassVar[str]
+    """Its name in ``--faults``."""
+    variants: ClassVar[Sequence[str]] = ()
+    """The faults that its name stands for, if there are several. Each can be named too."""
+    delayed_form: ClassVar[str | None] = None
+    """The name or variant that takes ``delay=SECONDS``. An instance has that in ``words``."""
+    usage: ClassVar[str | None] = None
+    """How the help of ``--faults`` lists it, if not by its name."""
+
+    @classmethod
+    def recognizes(cls, fault: str) -> bool:
+        """Whether an entry of ``--faults``, without its request, means this class."""
+        return cls._remove_delay(fault) in (cls.name, *cls.variants)
+
+    @classmethod
+    def read_delay(cls, fault: str) -> float | None:
+        """Return the delay of such an entry, if it has one. Raises `OptionError`."""
+        match = cls._match_delay(fault)
+        try:
+            return None if match is None else parse_seconds(match["seconds"])
+        except ValueError as error:
+            raise OptionError(f"--faults {fault}: delay: {error}") from None
+
+    @classmethod
+    def _match_delay(cls, fault: str) -> re.Match[str] | None:
+        match = _WITH_DELAY.fullmatch(fault)
+        return match if match is not None and match["action"] == cls.delayed_form else None
+
+    @classmethod
+    def _remove_delay(cls, fault: str) -> str:
+        match = cls._match_delay(fault)
+        return fault if match is None else match["action"]
+
+    @property
+    def action(self) -> str:
+        """The fault without its delay."""
+        return self._remove_delay(self.fault)
+
+    # Where it applies
+
+    default_apis: ClassVar[Collection[str]] = DELIVERY_APIS
+    """The APIs at which it is injected, unless ``--faults`` names one."""
+    only_apis: ClassVar[Sequence[str]] = ()
+    """The names that may follow its ``@``, if not each API of Kafka. They include those of `list_own_points`."""
+    needs_service: ClassVar[bool] = False
+    without_replicas: ClassVar[str | None] = None
+    """If it needs a second replica, a clause on what a trial without one has not done."""
+
+    @classmethod
+    def list_own_points(cls, baseline: Baseline) -> Iterable[BaselineRequest]:
+        """Return its points that are no requests to Kafka, such as the calls on another connection."""
+        return ()
+
+    @classmethod
+    def inject_at(cls, fault: str, request: BaselineRequest) -> Iterator[Self]:
+        """Yield the instances that an entry of ``--faults`` stands for at a request, or none if it does not apply."""
+        words = select_point(request.point)
+        if (delay := cls.read_delay(fault)) is not None:
+            words["delay"] = delay
+        for variant in cls.variants if cls.variants and fault == cls.name else [fault]:
+            yield cls(variant, request.point, words)
+
+    def check(self, plan: Plan) -> None:
+        """Raise `OptionError` if this cluster cannot have it."""
+
+    def adapt(self, apis: Collection[str]) -> Self:
+        """Return it with the parameters that suit an application which uses these APIs."""
+        return self
+
+    # Its rank among the defaults
+
+    is_default: ClassVar[bool] = False
+    """Whether a command gets it without ``--faults``, and a service with ``--faults all``."""
+    ranks: ClassVar[Sequence[Rank]] = ()
+    """Those of these cases that a service gets without ``--faults``, if there is room."""
+
+    @classmethod
+    def list_default_entries(cls) -> Sequence[str]:
+        """Return its entries in the default of ``--faults``."""
+        return [cls.name] if cls.is_default else []
+
+    @classmethod
+    def suits(cls, apis: Collection[str]) -> bool:
+        """Whether those entries can have an effect on an application that uses these APIs."""
+        return True
+
+    @classmethod
+    def list_service_entries(cls, apis: Collection[str]) -> Sequence[str]:
+        """Return its further default entries for a service that uses these APIs."""
+        return []
+
+    # How it is carried out
+
+    withholds_input: ClassVar[bool] = False
+    """Whether the run starts without input, which the fault then writes with ``run.write_input()``."""
+
+    @property
+    def hold_s(self) -> float:
+        """The seconds for which it holds a request under the run's ``Hold``. They do not count against the timeout."""
+        return 0.0
+
+    def earns_restart(self, *, is_named: bool) -> bool:
+        """Whether exiting is a right response, so that the application gets a restart even with ``--restarts 0``."""
+        return self.reaches_application
+
+    def arm(self, run: RunContext, nursery: trio.Nursery) -> Trigger:
+        """Prepare it before the run's first process starts. The tasks in ``nursery`` are cancelled after the last.
+
+        If it triggers and has no effect, it must call ``run.state.add_obstacle``.
+        """
+        raise NotImplementedError
+
+    # Its usual cause
+
+    disturbs_request: ClassVar[bool] = True
+    """Whether a client may send its request again because of it."""
+    exit_remark: ClassVar[str | None] = None
+    """The warning for an application that exits with an error in its case, and is restarted."""
+
+    def explain_loss(self, ledger: Ledger) -> str | None:
+        """Return the usual cause of missing records and its remedy, or leave that to the general causes."""
+        return None
+
+    def explain_unstored(self, ledger: Ledger) -> str | None:
+        """Return the same for records that are missing although they were acknowledged."""
+        return None
+
+    # Its text under "not tried"
+
+    is_named_if_omitted: ClassVar[bool] = True
+    """False if its absence needs no mention, since the count of further cases or another line covers it."""
+
+    @classmethod
+    def list_omissions(cls, extent: Extent) -> Iterator[str]:
+        """Yield what the default cases have left out."""
+        if cls.is_named_if_omitted and not extent.faults:
+            yield cls.name
+
+    @classmethod
+    def list_limits(cls, extent: Extent) -> Iterable[str]:
+        """Return what its cases cannot show, also if ``--faults`` has named them."""
+        return ()

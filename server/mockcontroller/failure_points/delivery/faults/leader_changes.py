@@ -1,0 +1,84 @@
+"""The faults after which a request's broker no longer leads."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Self
+
+from kafkaproto.constants import COORDINATOR_TOPICS, OFFSETS_TOPIC, TRANSACTIONS_TOPIC
+from mockcontroller.failure_points.cases.broker_apis import (
+    GROUP_APIS,
+    ROUTED_APIS,
+    TRANSACTION_APIS,
+)
+from mockcontroller.failure_points.delivery.faults.cluster_change import ClusterChange
+from mockcontroller.failure_points.delivery.faults.delivery_fault import Place, Rank
+from mockcontroller.failure_points.delivery.faults.mock_triggers import HeldRequest
+from mockcontroller.failure_points.delivery.model.ledger import ACKS_ALL
+from mockcontroller.failure_points.delivery.run.run_context import RunContext
+from mockcontroller.node.errors import ClusterStateError
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.cases.points import BaselineRequest
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger
+
+
+class _LeaderChange(ClusterChange):
+    def explain_unstored(self, ledger: Ledger) -> str | None:
+        if ledger.acks <= {ACKS_ALL}:
+            return None
+        return "with acks=1 the new leader can lack an acknowledged record; set acks=all"
+
+
+class Move(_LeaderChange):
+    """Before a request is handled, its broker ceases to be the leader or coordinator."""
+
+    name = "move"
+    without_replicas = "no leader or coordinator was moved"
+    is_default = True
+    ranks = (Rank(180, "Produce", Place.MIDDLE), Rank(280, "OffsetCommit", Place.FIRST))
+
+    @classmethod
+    def inject_at(cls, fault: str, request: BaselineRequest) -> Iterator[Self]:
+        if request.point.api in ROUTED_APIS and request.is_routed:
+            yield from super().inject_at(fault, request)
+
+    async def change(self, run: RunContext, held: HeldRequest) -> None:
+        """Move all partitions that the request's broker leads, among those that requests of this API can be for."""
+        request = held.request
+        led_partitions = [
+            (topic.name, index)
+            for topic in run.client.image.topics.all()
+            for index, partition in topic.partitions.items()
+            if partition.leader == request.node_id and _serves(topic.name, request.api)
+        ]
+        if not led_partitions:
+            run.state.add_obstacle(f"broker {request.node_id} leads nothing that {request.api} is for")
+        for topic_name, index in led_partitions:
+            try:
+                await run.client.cluster.leadership.move_leader(topic_name, index)
+            except ClusterStateError as error:
+                run.state.add_obstacle(str(error))
+
+
+class BrokerCrash(_LeaderChange):
+    """Before a request is handled, its broker is killed. It then starts again, which is too slow for a default."""
+
+    name = "broker-crash"
+    usage = "the slow broker-crash"
+
+    async def change(self, run: RunContext, held: HeldRequest) -> None:
+        cluster = run.client.cluster
+        await cluster.kill(held.request.node_id)
+        held.release()
+        await cluster.start(held.request.node_id)
+        await cluster.leadership.wait_until_in_sync()
+
+
+def _serves(topic: str, api: str) -> bool:
+    """Whether a client sends requests of that API to the leader of one of the topic's partitions."""
+    if api in GROUP_APIS:
+        return topic == OFFSETS_TOPIC
+    if api in TRANSACTION_APIS:
+        return topic == TRANSACTIONS_TOPIC
+    return topic not in COORDINATOR_TOPICS

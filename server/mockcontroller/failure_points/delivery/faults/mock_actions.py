@@ -1,0 +1,87 @@
+"""The faults that are actions of the mock, as in ``--fault``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Self
+
+import trio
+
+from mockcontroller.failure_points.cases.fault_specs import BROKER_ERRORS, BROKER_FAULTS, inject_action
+from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, Place, Rank
+from mockcontroller.failure_points.delivery.faults.mock_triggers import add_to_mock
+from mockcontroller.failure_points.delivery.run.run_context import RunContext
+from mockcontroller.faults.fault import Fault
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.cases.points import BaselineRequest
+    from mockcontroller.node.plan import Plan
+
+
+class MockAction(DeliveryFault):
+    """Any action of the mock. Its subclasses are those among the defaults."""
+
+    name = ""
+    is_named_if_omitted = False
+
+    @classmethod
+    def inject_at(cls, fault: str, request: BaselineRequest) -> Iterator[Self]:
+        return (cls(*injection) for injection in inject_action(fault, request))
+
+    def check(self, plan: Plan) -> None:
+        plan.check_fault(self.words)
+
+    def arm(self, run: RunContext, nursery: trio.Nursery) -> Fault:
+        return add_to_mock(run, Fault(self.words))
+
+
+class LostRequest(MockAction):
+    """The connection closes before the broker gets the request. That finds a missing retry, and one out of order."""
+
+    name = "drop=before"
+    is_default = True
+    ranks = (Rank(50, "Produce", Place.FIRST), Rank(270, "OffsetCommit", Place.MIDDLE))
+
+
+class LostResponse(MockAction):
+    """The connection closes once the broker has handled the request, so that a retry repeats its effect."""
+
+    name = "drop=after"
+    is_default = True
+    ranks = (
+        Rank(60, "Produce", Place.FIRST),
+        Rank(140, "EndTxn", Place.FIRST),
+        Rank(210, "Fetch", Place.FIRST),
+        Rank(330, "ShareFetch", Place.FIRST),
+    )
+
+
+class BrokerErrors(MockAction):
+    """The response has the retriable error that a broker returns while a leader or coordinator moves."""
+
+    name = BROKER_ERRORS
+    is_default = True
+    ranks = (
+        Rank(200, "OffsetCommit", Place.FIRST, BROKER_FAULTS["OffsetCommit"]),
+        Rank(220, "Produce", Place.MIDDLE, BROKER_FAULTS["Produce"]),
+        Rank(310, "Fetch", Place.FIRST, BROKER_FAULTS["Fetch"]),
+    )
+
+
+class AbortableError(MockAction):
+    """At TxnOffsetCommit, this makes a producer abort, as a rebalance does. That finds an abort without a rewind."""
+
+    name = "error=ILLEGAL_GENERATION"
+    ranks = (Rank(90, "TxnOffsetCommit", Place.FIRST),)
+
+    @classmethod
+    def list_default_entries(cls) -> Sequence[str]:
+        return [f"{cls.name}@TxnOffsetCommit"]
+
+    @property
+    def reaches_application(self) -> bool:
+        return self.point.api == "TxnOffsetCommit"
+
+    def earns_restart(self, *, is_named: bool) -> bool:
+        # An error that the user names is treated like any other error.
+        return self.reaches_application and not is_named

@@ -1,0 +1,67 @@
+"""The mock's faults by which those for applications reach a request to Kafka."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import trio
+
+from mockcontroller.failure_points.delivery.observe.traffic import list_written_partitions
+from mockcontroller.failure_points.delivery.run.run_context import RunContext
+from mockcontroller.faults.fault import Fault
+
+if TYPE_CHECKING:
+    from mockcontroller.exchange.received import ReceivedRequest
+
+_FaultT = TypeVar("_FaultT", bound=Fault)
+
+
+class WatchedRequest(Fault):
+    """Tells which request it has hit. Once ``triggered`` is set, ``request`` is that one."""
+
+    request: ReceivedRequest
+
+    def __init__(self, words: Mapping[str, Any]) -> None:
+        super().__init__(words)
+        self.triggered = trio.Event()
+
+    def matches(self, request: ReceivedRequest) -> bool:
+        if not self.hits:
+            self.request = request
+        return super().matches(request)
+
+    def hit(self) -> None:
+        super().hit()
+        self.triggered.set()
+
+
+class HeldRequest(WatchedRequest):
+    """Also holds that request until `release`."""
+
+    def __init__(self, words: Mapping[str, Any]) -> None:
+        super().__init__({**words, "hold": True})
+
+
+def add_to_mock(run: RunContext, fault: _FaultT) -> _FaultT:
+    """Let the proxies apply a fault, and return it."""
+    run.client.cluster.faults.add(fault)
+    return fault
+
+
+@contextmanager
+def hold_retries(run: RunContext, held: ReceivedRequest) -> Iterator[Fault]:
+    """Hold further writes to a held write's partitions, or a client with a short timeout would get past it."""
+    partitions = list_written_partitions(held.body) if held.api == "Produce" else set()
+
+    def is_retry(request: ReceivedRequest) -> bool:
+        return bool(partitions & list_written_partitions(request.body))
+
+    retries = Fault({"api": "Produce", "where": is_retry, "times": None, "hold": True, "drop": "before"})
+    add_to_mock(run, retries)
+    try:
+        with run.state.keep_waiting():
+            yield retries
+    finally:
+        retries.remove()

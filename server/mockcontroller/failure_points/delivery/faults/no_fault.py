@@ -1,0 +1,27 @@
+"""The case under which a loss without faults is repeated."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import trio
+
+from mockcontroller.failure_points.cases.points import NO_FAULT
+from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault
+from mockcontroller.failure_points.delivery.faults.mock_triggers import add_to_mock
+from mockcontroller.failure_points.delivery.run.run_context import RunContext
+from mockcontroller.faults.fault import Fault
+
+if TYPE_CHECKING:
+    pass
+
+
+class NoFault(DeliveryFault):
+    """Nothing is injected. The case counts once the application has sent its request."""
+
+    name = NO_FAULT
+    default_apis = ("Produce",)
+    is_named_if_omitted = False
+
+    def arm(self, run: RunContext, nursery: trio.Nursery) -> Fault:
+        return add_to_mock(run, Fault(self.words))

@@ -1,0 +1,59 @@
+"""The rebalance in which the application loses its partitions."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from mockcontroller.failure_points.cases.broker_apis import (
+    JOIN_APIS,
+)
+from mockcontroller.failure_points.delivery.faults.cluster_change import ClusterChange
+from mockcontroller.failure_points.delivery.faults.delivery_fault import Extent, Place, Rank
+from mockcontroller.failure_points.delivery.faults.mock_triggers import HeldRequest
+from mockcontroller.failure_points.delivery.kafka.coordinators import remove_members
+from mockcontroller.failure_points.delivery.run.run_context import RunContext, list_application_requests
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger
+
+
+class Rebalance(ClusterChange):
+    """Before a request is handled, the application is removed from its group.
+
+    That finds a commit at the loss of a partition, and one outside the transaction.
+    """
+
+    name = "rebalance"
+    default_apis = ("Produce",)
+    is_default = True
+    ranks = (Rank(80, "Produce", Place.FIRST), Rank(260, "OffsetCommit", Place.FIRST))
+    disturbs_request = False
+    exit_remark = "a rebalance ended the application, and it was restarted"
+
+    @classmethod
+    def suits(cls, apis: Collection[str]) -> bool:
+        return not JOIN_APIS.isdisjoint(apis)
+
+    @classmethod
+    def list_service_entries(cls, apis: Collection[str]) -> Sequence[str]:
+        only_commits = "OffsetCommit" in apis and "Produce" not in apis
+        return [f"{cls.name}@OffsetCommit"] if only_commits and cls.suits(apis) else []
+
+    @property
+    def reaches_application(self) -> bool:
+        return True
+
+    async def change(self, run: RunContext, held: HeldRequest) -> None:
+        if not await remove_members(run.client, list_application_requests(run.mock)):
+            run.state.add_obstacle("the application is in no group at that request")
+
+    def explain_loss(self, ledger: Ledger) -> str | None:
+        if ledger.may_have_committed_early or ledger.has_aborted:
+            return None
+        return "it discards records when it loses its partitions, but keeps their offsets; resume at the committed ones"
+
+    @classmethod
+    def list_omissions(cls, extent: Extent) -> Iterator[str]:
+        if extent.baseline.reads_input:
+            yield from super().list_omissions(extent)

@@ -1,0 +1,81 @@
+"""The deployment that stops a service."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import TYPE_CHECKING
+
+import trio
+
+from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, Place, Rank
+from mockcontroller.failure_points.delivery.faults.mock_triggers import HeldRequest, add_to_mock, hold_retries
+from mockcontroller.failure_points.delivery.run.run_context import RunContext
+from mockcontroller.faults.fault import Fault
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger
+
+_DEFAULT_HOLD_S = 10.0
+"""Longer than the time for which services commonly flush before they give up."""
+
+
+class Sigterm(DeliveryFault):
+    """While a request is held, a service gets SIGTERM, and then starts again. That finds a commit at shutdown."""
+
+    name = delayed_form = "sigterm"
+    usage = "'sigterm [delay=SECONDS]'"
+    default_apis = ("Produce",)
+    needs_service = True
+    is_named_if_omitted = False
+    ranks = (
+        Rank(70, "Produce", Place.FIRST),
+        Rank(250, "OffsetCommit", Place.FIRST),
+        Rank(300, "Fetch", Place.MIDDLE),
+        Rank(340, "ShareFetch", Place.MIDDLE),
+    )
+
+    @classmethod
+    def read_delay(cls, fault: str) -> float:
+        delay = super().read_delay(fault)
+        return _DEFAULT_HOLD_S if delay is None else delay
+
+    @classmethod
+    def list_service_entries(cls, apis: Collection[str]) -> Sequence[str]:
+        if "Produce" in apis:
+            return [cls.name]
+        if "OffsetCommit" in apis:
+            return [f"{cls.name}@OffsetCommit"]
+        return [f"{cls.name}@Fetch", f"{cls.name}@ShareFetch"]
+
+    @property
+    def needs_handling(self) -> bool:
+        return True
+
+    def arm(self, run: RunContext, nursery: trio.Nursery) -> Fault:
+        held = HeldRequest({**self.words, "delay": 0, "drop": "before"})
+        nursery.start_soon(self._deploy, run, held)
+        return add_to_mock(run, held)
+
+    async def _deploy(self, run: RunContext, held: HeldRequest) -> None:
+        """Stop the process that waits for a held request. Forwarding that after its exit would hide a loss."""
+        await held.triggered.wait()
+        process = run.state.find_sender(held.request)
+        if process.ended.is_set():
+            run.state.add_obstacle("the service had exited before it could get SIGTERM")
+        seconds = self.words["delay"]
+        process.deploy(seconds)
+        with hold_retries(run, held.request) as retries:
+            with trio.move_on_after(seconds):
+                await process.ended.wait()
+            if not process.ended.is_set():
+                for holder in (held, retries):
+                    holder.parameters = {**holder.parameters, "drop": None}
+            held.release()
+
+    def explain_loss(self, ledger: Ledger) -> str | None:
+        if not ledger.has_output_topic:
+            return None
+        return (
+            "offsets are committed while a write is pending, at shutdown or by auto-commit; commit only what is "
+            "acknowledged, also when a flush times out"
+        )

@@ -1,0 +1,106 @@
+"""The syntax of ``--faults`` with the faults of the table, and the checks of what they need."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator
+from typing import TYPE_CHECKING, Self
+
+from kafkaproto.kraft.controller_rules.options import OptionError
+from mockcontroller.failure_points.cases.fault_specs import FaultSpec, check_action, has_word
+from mockcontroller.failure_points.delivery.faults.mock_actions import MockAction
+from mockcontroller.failure_points.delivery.faults.table import FAULTS, find_class, list_own_classes
+from mockcontroller.options.fault_syntax import split_parameters
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.cases.points import BaselineRequest, Injection
+    from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault
+
+
+class DeliverySpec(FaultSpec):
+    """An entry of ``--faults`` for an application."""
+
+    @classmethod
+    def parse(cls, text: str) -> Self:
+        """Also reject a request to which the fault never applies."""
+        spec = super().parse(text)
+        only_apis = find_class(spec.fault).only_apis
+        if only_apis and spec.api not in (None, *only_apis):
+            raise OptionError(f"--faults {text}: {spec.fault} applies only to {', '.join(only_apis)}")
+        return spec
+
+    @classmethod
+    def _check_fault(cls, fault: str, text: str) -> None:
+        fault_class = find_class(fault)
+        if not issubclass(fault_class, MockAction):
+            fault_class.read_delay(fault)
+            return
+        own_classes = list_own_classes()
+        for own_class in own_classes:
+            if has_word(fault, own_class.name):
+                raise OptionError(f"--faults {text}: {_describe_forms(own_class)}")
+        own_names = [name for own_class in own_classes for name in (own_class.name, *own_class.variants)]
+        check_action(fault, text, own_names)
+
+    @classmethod
+    def _list_apis(cls, fault: str) -> Collection[str]:
+        return {*super()._list_apis(fault), *find_class(fault).only_apis}
+
+    def _inject_at(self, request: BaselineRequest) -> Iterable[Injection]:
+        fault_class = find_class(self.fault)
+        if self.api is None and request.point.api not in fault_class.default_apis:
+            return ()
+        return fault_class.inject_at(self.fault, request)
+
+
+def _describe_forms(fault_class: type[DeliveryFault]) -> str:
+    """Return what to write in place of a fault with an invalid parameter."""
+    *other_forms, last_form = (fault_class.name, *fault_class.variants)
+    forms = f"{', '.join(other_forms)} or {last_form}" if other_forms else last_form
+    if fault_class.delayed_form is not None:
+        return f"expected {forms}{',' if other_forms else ''} or {fault_class.delayed_form} delay=SECONDS"
+    return f"expected {forms}" if other_forms else f"{forms} takes no parameters"
+
+
+def _iter_entries(text: str) -> Iterator[tuple[str, type[DeliveryFault]]]:
+    """Yield each fault of ``--faults`` with its class. Raises `OptionError` if any entry is invalid."""
+    for specs in DeliverySpec.parse_all(text):
+        yield from ((spec.fault, find_class(spec.fault)) for spec in specs)
+
+
+def check_admin_faults(text: str) -> None:
+    """Raise `OptionError` if ``--faults`` is invalid, or has a fault for applications."""
+    for fault, fault_class in _iter_entries(text):
+        if not issubclass(fault_class, MockAction):
+            raise OptionError(f"--faults {fault}: requires --real-brokers")
+
+
+def check_delivery_faults(text: str, *, is_service: bool) -> None:
+    """Raise `OptionError` if ``--faults`` is invalid for such an application."""
+    for fault, fault_class in _iter_entries(text):
+        if "stale_read" in split_parameters(fault):
+            raise OptionError(f"--faults {fault}: applies only to mock brokers, so omit --real-brokers")
+        if fault_class.needs_service and not is_service:
+            raise OptionError(f"--faults {fault_class.name}: requires --service")
+
+
+def check_shared_cluster(text: str, replica_count: int) -> None:
+    """Raise `OptionError` if ``--faults`` has a fault that a shared cluster with that many replicas cannot have."""
+    for fault, fault_class in _iter_entries(text):
+        if fault_class.without_replicas is not None and replica_count < 2:
+            raise OptionError(f"--faults {fault}: needs a second replica, and so --real-brokers 2 or more")
+        if "kill" in split_parameters(fault):
+            raise OptionError(
+                f"--faults {fault}: the controller would be missing in all later cases; crash kills the application, "
+                "and broker-crash a broker"
+            )
+
+
+def format_names_for_help(*, needs_service: bool) -> str:
+    """List the faults that need real brokers, and either a service or none."""
+    classes = [fault_class for fault_class in list_own_classes() if fault_class.needs_service == needs_service]
+    return ", ".join(fault_class.usage or fault_class.name for fault_class in classes)
+
+
+def format_defaults() -> str:
+    """Return the default of ``--faults`` with real brokers."""
+    return ",".join(entry for fault_class in FAULTS for entry in fault_class.list_default_entries())

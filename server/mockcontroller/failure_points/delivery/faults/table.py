@@ -1,0 +1,60 @@
+"""The table of the faults for applications."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from mockcontroller.failure_points.delivery.faults.crash import Crash
+from mockcontroller.failure_points.delivery.faults.leader_changes import BrokerCrash, Move
+from mockcontroller.failure_points.delivery.faults.mock_actions import (
+    AbortableError,
+    BrokerErrors,
+    LostRequest,
+    LostResponse,
+    MockAction,
+)
+from mockcontroller.failure_points.delivery.faults.no_fault import NoFault
+from mockcontroller.failure_points.delivery.faults.rebalance import Rebalance
+from mockcontroller.failure_points.delivery.faults.rejected_write import RejectedWrite
+from mockcontroller.failure_points.delivery.faults.sigterm import Sigterm
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.cases.points import Case
+    from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault
+
+FAULTS: Sequence[type[DeliveryFault]] = [
+    LostRequest,
+    LostResponse,
+    BrokerErrors,
+    Move,
+    BrokerCrash,
+    Crash,
+    RejectedWrite,
+    Sigterm,
+    Rebalance,
+    AbortableError,
+    NoFault,
+]
+"""The default cases at one request run in this order. In a pair, the usual cause of the earlier fault is given."""
+
+
+def find_class(fault: str) -> type[DeliveryFault]:
+    """Return the class for an entry of ``--faults`` without its request. Any other entry is left to the mock."""
+    return next((fault_class for fault_class in FAULTS if fault_class.recognizes(fault)), MockAction)
+
+
+def list_own_classes() -> list[type[DeliveryFault]]:
+    """Return the faults that need real brokers, since the mock has no such actions."""
+    return [fault_class for fault_class in FAULTS if not issubclass(fault_class, MockAction)]
+
+
+def list_faults(case: Case) -> list[DeliveryFault]:
+    """Return the injections of a case as instances of their classes."""
+    return [find_class(injection.fault)(*injection) for injection in case]
+
+
+def sort_faults(case: Case) -> list[DeliveryFault]:
+    """Return those that the table has, in its order."""
+    faults = list_faults(case)
+    return [fault for fault_class in FAULTS for fault in faults if type(fault) is fault_class]

@@ -1,0 +1,176 @@
+"""The one owner of what changes during a run. Its tasks change that only through the methods here."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Iterator, Sequence
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, contextmanager
+from typing import TYPE_CHECKING, Protocol
+
+import trio
+
+from mockcontroller.failure_points.delivery.model.ledger import Attempt, FaultLog
+from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
+
+if TYPE_CHECKING:
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.delivery.observe.traffic import Traffic
+
+
+class Trigger(Protocol):
+    """An armed fault, such as one of the mock. It need not wait for a request to Kafka."""
+
+    hits: int
+    """How often it has triggered."""
+    failure: str | None
+    """Why it has had no effect, if it knows that."""
+
+    def remove(self) -> None:
+        """Disarm it, and release what it holds."""
+
+
+class RunState:
+    """The input, the processes and the faults of one run.
+
+    With ``expects_further_input``, a service gets further input when it would first be stopped.
+    """
+
+    def __init__(self, traffic: Traffic, *, expects_further_input: bool = False) -> None:
+        self._traffic = traffic
+        self._has_input = False
+        self._expects_further_input = expects_further_input
+        self._processes: list[ApplicationProcess] = []
+        self._attempts: list[Attempt] = []
+        self._cluster_lock = trio.Lock()
+        self._busy_count = 0
+        self._triggers: list[Trigger] = []
+        self._fatal_triggers: list[Trigger] = []
+        self._notes = FaultLog()
+        """What the faults have reported. Their triggers show the rest."""
+
+    # The input
+
+    @property
+    def has_input(self) -> bool:
+        """Whether the input has been written."""
+        return self._has_input
+
+    @property
+    def expects_further_input(self) -> bool:
+        """Whether the further input is yet to be written."""
+        return self._expects_further_input
+
+    def record_input(self) -> None:
+        """Note that the input is in its topics."""
+        self._has_input = True
+
+    def record_further_input(self) -> None:
+        """Note that the further input is being written, which happens only once."""
+        self._expects_further_input = False
+
+    # The processes
+
+    @property
+    def attempts(self) -> Sequence[Attempt]:
+        """Those that have ended."""
+        return tuple(self._attempts)
+
+    @contextmanager
+    def open_process(self, timeout: float) -> Iterator[ApplicationProcess]:
+        """Yield a process to run during the block, which a fault or the timeout ends."""
+        process = ApplicationProcess(timeout)
+        self._processes.append(process)
+        self._traffic.begin_attempt()
+        try:
+            yield process
+        finally:
+            self._traffic.end_attempt()
+            process.ended.set()
+
+    def record_attempt(self, attempt: Attempt) -> None:
+        """Add a process that has ended."""
+        self._attempts.append(attempt)
+
+    def find_sender(self, request: ReceivedRequest) -> ApplicationProcess:
+        """Return the process of a request that has just arrived. It is the newest, while only one runs at a time."""
+        return self._processes[-1]
+
+    def _list_running(self) -> list[ApplicationProcess]:
+        return [process for process in self._processes if not process.ended.is_set()]
+
+    # The cluster
+
+    @property
+    def is_busy(self) -> bool:
+        """Whether a fault keeps the application waiting, so that its silence means nothing."""
+        return self._busy_count > 0
+
+    @contextmanager
+    def keep_waiting(self) -> Iterator[None]:
+        """Return a context in which `is_busy` holds."""
+        self._busy_count += 1
+        try:
+            yield
+        finally:
+            self._busy_count -= 1
+
+    @asynccontextmanager
+    async def change_cluster(self) -> AsyncIterator[None]:
+        """Return a context in which a fault has the cluster for itself. That time is not the application's."""
+        async with self._cluster_lock:
+            for process in self._list_running():
+                process.suspend_timeout()
+            with self.keep_waiting():
+                yield
+            for process in self._list_running():
+                process.restart_timeout()
+
+    def keep_cluster(self) -> AbstractAsyncContextManager[None]:
+        """Return a context in which no fault moves a leader or kills a broker."""
+        return self._cluster_lock
+
+    async def wait_for_recovery(self) -> None:
+        """Wait until a move has ended, and a crashed broker is back."""
+        async with self._cluster_lock:
+            pass
+
+    # The faults
+
+    @property
+    def fault_log(self) -> FaultLog:
+        """What has become of the faults since the last `track_faults`."""
+        failures = [trigger.failure for trigger in self._triggers if trigger.failure]
+        return self._notes._replace(
+            all_matched=all(trigger.hits for trigger in self._triggers),
+            obstacles=[*self._notes.obstacles, *failures],
+            has_fatal_error=any(trigger.hits for trigger in self._fatal_triggers),
+        )
+
+    @contextmanager
+    def track_faults(self) -> Iterator[None]:
+        """Begin a new log, and remove the triggers that were added during the block at its end."""
+        self._triggers = []
+        self._fatal_triggers = []
+        self._notes = FaultLog()
+        try:
+            yield
+        finally:
+            for trigger in self._triggers:
+                trigger.remove()
+
+    def add_trigger(self, trigger: Trigger, *, is_fatal_error: bool) -> None:
+        """Add that of an armed fault. The case counts only if each has had a hit."""
+        self._triggers.append(trigger)
+        if is_fatal_error:
+            self._fatal_triggers.append(trigger)
+
+    def add_obstacle(self, reason: str) -> None:
+        """Note why a fault has had no effect. Without that, its case would count as passed."""
+        self._notes = self._notes._replace(obstacles=[*self._notes.obstacles, reason])
+
+    def expect_crash(self) -> None:
+        """Let the case count only if one more process is killed. It may exit before its crash."""
+        self._notes = self._notes._replace(crash_count=self._notes.crash_count + 1)
+
+    def record_shortened_hold(self) -> None:
+        """Note that a commit has ended the hold before a crash."""
+        self._notes = self._notes._replace(has_shortened_hold=True)

@@ -1,0 +1,58 @@
+"""Chooses the requests of an application at which faults are injected.
+
+An application may send thousands of requests, and their number varies between runs. So a fault goes to the first
+request of an API, which a client often treats specially, and to a later one, when records are under way.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from mockcontroller.failure_points.cases.points import BaselineRequest, Point, number_requests
+from mockcontroller.failure_points.delivery.faults.table import FAULTS
+
+if TYPE_CHECKING:
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+
+APIS_WITH_LAST_REQUEST = ("Produce", "OffsetCommit", "EndTxn")
+"""Their last request gets the faults too, since an application has separate code to flush, commit and close."""
+
+
+def sample_requests(baseline: Sequence[Sequence[ReceivedRequest]]) -> list[BaselineRequest]:
+    """Return the first and the middle request of each API, and the last of some, in the order of the first run.
+
+    They are counted in the run with fewer requests of the API, so that a run with a fault will likely reach them.
+    """
+    counts = [Counter(request.api for request in requests) for requests in baseline]
+    requests = baseline[0]
+    samples = []
+    for point, request in zip(number_requests(requests), requests, strict=True):
+        last = min(count[point.api] for count in counts)
+        middle = last // 2 + 1
+        if point.nth in (1, middle) or (point.nth == last and point.api in APIS_WITH_LAST_REQUEST):
+            is_routed = point.api != "InitProducerId" or bool(getattr(request.body, "transactional_id", None))
+            samples.append(BaselineRequest(point, refusal=None, at_broker=True, is_routed=is_routed))
+    return samples
+
+
+def list_further_writes(samples: Sequence[BaselineRequest], ledger: Ledger) -> list[BaselineRequest]:
+    """Return the first write to each judged topic that the first and the last sample miss. It has its own code."""
+    numbers = [sample.point.nth for sample in samples if sample.point.api == "Produce"]
+    ends = {*numbers[:1], *numbers[-1:]}
+    topics = set(ledger.outputs.topics).difference(write.topic for write in ledger.writes if write.nth in ends)
+    first_numbers = {write.topic: write.nth for write in reversed(ledger.writes) if write.topic in topics}
+    return list(map(describe_write, sorted(set(first_numbers.values()))))
+
+
+def describe_write(nth: int) -> BaselineRequest:
+    """Return the sample for a Produce request."""
+    return BaselineRequest(Point("Produce", nth), refusal=None, at_broker=True)
+
+
+def list_other_points(baseline: Baseline) -> list[BaselineRequest]:
+    """Return the points of the faults that need no request to Kafka."""
+    return [point for fault_class in FAULTS for point in fault_class.list_own_points(baseline)]
