@@ -1,0 +1,10 @@
+"""``python -m scripts.long_forms [NAME=... | AREA=...] [PARAMETER=... ...]``, as ``make long`` runs it."""
+
+import sys
+
+from scripts.drift import ROOT
+from scripts.long_forms.command_line import main
+from scripts.long_forms.table import FORMS
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:], FORMS, ROOT))

@@ -1,0 +1,52 @@
+"""Identifies the code that a long form runs on, so that a result never counts for other code."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import subprocess
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+
+@dataclass(frozen=True)
+class Checkout:
+    """The project's directory."""
+
+    root: Path
+    generated_pages: Sequence[str]
+    """The pages that long forms rewrite. They are no part of the code, or a run would outdate its own result."""
+
+    def describe_commit(self) -> str:
+        commit = self._run_git("rev-parse", "--short=8", "HEAD")
+        if commit is None:
+            return "an unknown commit"
+        has_changes = self._run_git("status", "--porcelain", "--untracked-files=all", *self._pathspecs)
+        return commit.strip() + (" with changes" if has_changes else "")
+
+    def hash_code(self) -> str | None:
+        """Return a hash of all files that git does not ignore, or None if git cannot list them."""
+        listing = self._run_git("ls-files", "-z", "--cached", "--others", "--exclude-standard", *self._pathspecs)
+        if listing is None:
+            return None
+        digest = hashlib.sha256()
+        for name in sorted(set(listing.split("\0"))):
+            path = self.root / name
+            if path.is_file():
+                digest.update(os.fsencode(name) + b"\0" + hashlib.sha256(path.read_bytes()).digest())
+        return digest.hexdigest()
+
+    @property
+    def _pathspecs(self) -> list[str]:
+        return ["--", ".", *(f":(exclude){page}" for page in self.generated_pages)]
+
+    def _run_git(self, *arguments: str) -> str | None:
+        # Otherwise git would describe a repository that merely contains an unpacked sdist.
+        if not (self.root / ".git").exists():
+            return None
+        command = ["git", "--no-optional-locks", *arguments]
+        try:
+            return os.fsdecode(subprocess.check_output(command, cwd=self.root, stderr=subprocess.DEVNULL))
+        except (OSError, subprocess.CalledProcessError):
+            return None

@@ -1,0 +1,79 @@
+"""What long forms need of a machine. The runner checks it first, so that a lack is not reported as a failure."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+
+import kafkaproto
+from kafkaproto.kraft.binaries.errors import KafkaUnavailable
+from kafkaproto.kraft.binaries.java import find_java
+from kafkaproto.native import is_unwanted
+
+
+@dataclass(frozen=True)
+class Need:
+    """Something that a machine must have."""
+
+    name: str
+    find_problem: Callable[[], str | None]
+    """Returns why this machine does not meet the need, or None if it does."""
+
+
+def require_program(program: str) -> Need:
+    return Need(program, partial(_check_programs, program))
+
+
+def _check_programs(*alternatives: str) -> str | None:
+    if any(map(shutil.which, alternatives)):
+        return None
+    return f"no {' or '.join(alternatives)} on the PATH"
+
+
+def _check_jdk() -> str | None:
+    try:
+        java = find_java()
+    except KafkaUnavailable as error:
+        return str(error)
+    # Tests compile their own Java programs, which a JRE cannot.
+    has_compiler = java.resolve().with_name("javac").exists() or shutil.which("javac")
+    return None if has_compiler else f"{java} has no javac; a JDK is needed"
+
+
+def _check_root() -> str | None:
+    return None if os.geteuid() == 0 else "the user is not root"
+
+
+def _check_cgroup2() -> str | None:
+    mounts = Path("/proc/mounts")
+    is_mounted = mounts.exists() and b" cgroup2 " in mounts.read_bytes()
+    return None if is_mounted else "no cgroup2 file system is mounted"
+
+
+def _check_proc() -> str | None:
+    return None if Path("/proc/self/fd").exists() else "there is no /proc, as Linux has it"
+
+
+def _check_native_codec() -> str | None:
+    """Its tests are skipped where it was not built, even in CI. A user who turns it off means that."""
+    if kafkaproto.backend != "pure" or is_unwanted():
+        return None
+    return "the codec in C was not built; make setup says why"
+
+
+JDK = Need("a JDK", _check_jdk)
+ROOT_USER = Need("root", _check_root)
+CGROUP2 = Need("cgroup2", _check_cgroup2)
+LINUX = Need("Linux", _check_proc)
+NATIVE_CODEC = Need("the codec in C", _check_native_codec)
+DEBIAN = Need("Debian", partial(_check_programs, "apt-get"))
+GO = require_program("go")
+NEW_NODE = Need("node or micromamba", partial(_check_programs, "node", "micromamba"))
+"""The test checks the version of Node.js itself, and installs a newer one with micromamba."""
+NODE = (require_program("node"), require_program("npm"))
+KAFKA = (JDK, require_program("mvn"))
+"""What downloads and runs real Kafka."""
