@@ -8,14 +8,8 @@ MIN     := 3.11
 LISTEN  ?= 127.0.0.1:9093
 SERVE   ?= --listen $(LISTEN) --register 9990=4.0
 TESTS   ?=
-ROUNDS  ?= 20
-KILLS   ?= 100
-COUNT   ?= 10000
-NEWEST   = $(shell $(BIN)/python -c 'from kafkaproto.schema.directories import BUNDLED_RELEASE; print(BUNDLED_RELEASE)')
-RELEASES ?= $(NEWEST) 4.2.1 4.0.2
 BENCH   ?=
 FIGURES ?= build/bench.json
-NODES   ?=
 PEERS   := $(VENV)/bench-peers
 ZIG     := $(VENV)/zig
 SPHINX  := $(VENV)/sphinx
@@ -34,10 +28,6 @@ DEBIAN_TESTS := tests/unit/test_regular_expressions.py tests/unit/security tests
 	tests/unit/tools/test_every_program.py
 # The files keep their order. Sorted by their number of tests, those with a few long ones would come last.
 SHARED  := --numprocesses auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder
-# Long forms draw a seed unless one is given, and have no per-test timeout. make prints the seed with the command.
-KAFKAPROTO_SEED ?= $(strip $(shell od -An -N4 -tu4 /dev/urandom))
-LONG     = KAFKAPROTO_SEED=$(KAFKAPROTO_SEED) KAFKAPROTO_ROUNDS=$(ROUNDS) PYTEST_TIMEOUT=0
-UPGRADE_PROPERTIES := plan-test replan-test gate-test resume-test batch-test account-test
 NATIVE  := kafkaproto/native/_native.abi3.so
 
 # Empty where no interpreter is new enough. Each is run, since a name on the path need not work.
@@ -52,12 +42,9 @@ unexport PYTHONDONTWRITEBYTECODE
 
 # The groups of `make help`. Each target's text is the comment after its ##.
 DAILY_WORK := setup serve check test lint fmt generate docs clean help
-LONG_TESTS := test-apply test-core test-debian test-nightly test-extended sanitize lowest-test fuzz differential histories plan-test \
-	replan-test gate-test resume-test batch-test account-test upgrade-test hosts-test kubernetes-test tools-test live-test nodes-test \
-	follow-test clients-test suites-test failure-points delivery-test relay-test client-defects-test services-test wireshark-test \
-	capture-test handshake-test kill-test power-test disk-test bench
+LONG_TESTS := test-apply test-core test-debian test-nightly test-extended sanitize bench long
 RELEASING  := wheel dist workflows pictures schemas lock
-.PHONY: force kerberos $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
+.PHONY: force kerberos lowest-test upgrade-properties $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
 
 # $(call list_targets,TITLE,TARGETS)
 list_targets = echo "$(1):"; for target in $(2); do \
@@ -145,7 +132,7 @@ test-debian: setup ## run the tests of text parsers, SASL, TLS errors and argpar
 	KAFKAPROTO_PURE=1 $(MAKE) --no-print-directory test VENV=$(VENV)/for$(subst /,-,$(DEBIAN_PYTHON)) PYTHON=$(DEBIAN_PYTHON) \
 		$(if $(TESTS),,TESTS='$(SHARED) -m "not extended" $(DEBIAN_TESTS)')
 
-test-nightly: workflows sanitize test-extended $(UPGRADE_PROPERTIES) ## the second tier: workflows, sanitize, test-extended, and the properties of upgrades on a new seed
+test-nightly: workflows sanitize test-extended upgrade-properties ## the second tier: workflows, sanitize, test-extended, and the properties of upgrades on a new seed
 
 test-extended: kerberos ## run all tests that make test omits: real nodes, other languages, docs, and the codec without its C extension
 	$(BIN)/pytest $(SHARED) -m extended
@@ -169,9 +156,6 @@ generate: setup ## regenerate the message classes from schemas/, types and pages
 	$(BIN)/python -m scripts.generate_mock
 	$(BIN)/python -m scripts.generate_schemas
 
-fuzz: setup ## random and damaged input for the codec, many times as much as in the tests (ROUNDS=20, KAFKAPROTO_SEED=n)
-	$(LONG) $(BIN)/pytest -q -rA tests/property
-
 bench: setup ## run the benchmarks, into build/bench.json (BENCH="options" as --only codec, FIGURES=docs/bench.json to keep them)
 	@set -eu; [ -d $(PEERS) ] || { \
 		echo "make: installing the codecs to compare with into $(PEERS)"; \
@@ -183,102 +167,28 @@ bench: setup ## run the benchmarks, into build/bench.json (BENCH="options" as --
 sanitize: setup ## the tests of the codec under AddressSanitizer and UndefinedBehaviorSanitizer (TESTS="paths or options")
 	$(BIN)/python -m scripts.native.sanitize -q $(or $(TESTS),$(SHARED) $(CODEC:tests/unit/codec=tests/unit/native))
 
-differential: setup ## the same random input to real Kafka and to us, far more than in the tests (ROUNDS=20, KAFKAPROTO_SEED=n)
-	$(LONG) $(BIN)/pytest -q -s tests/differential
-
-upgrade-test: setup ## upgrade real clusters by the plan of kafka-upgrade (CASES="names, patterns, --resume or --jobs 2")
-	set -f; $(BIN)/python -m tests.upgrade $(CASES)
-
-hosts-test: setup ## follow the systemd and Ansible guides on hosts with real systemd and sshd (needs Debian and root; CASES="names")
-	$(BIN)/python -m tests.hosts $(CASES)
-
-kubernetes-test: setup ## follow the guide for StatefulSets on real Kubernetes (CASES="names"; needs root and micromamba)
-	$(BIN)/python -m tests.kubernetes $(CASES)
-
-plan-test: setup ## execute upgrade plans on random mock clusters (CLUSTERS=2000, FIRST=0, KAFKAPROTO_SEED=n)
-	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),2000) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -s \
-		tests/property/upgrades/test_planner.py tests/property/upgrades/test_restart_order.py
-
-replan-test: setup ## plan again after each step, with each kind of access (CLUSTERS=200, FIRST=0, KAFKAPROTO_SEED=n)
-	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),200) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -s \
-		tests/property/upgrades/test_convergence.py
-
-gate-test: setup ## apply plans to mock clusters that are damaged, or in which a node fails (CLUSTERS=200, FIRST=0, KAFKAPROTO_SEED=n)
-	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),200) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -rfEP \
-		--numprocesses auto --maxprocesses 4 tests/property/upgrades/test_gates.py tests/property/upgrades/test_repairs.py
-
-resume-test: setup ## kill apply at each of its steps on mock clusters, and resume it (CLUSTERS=5, FIRST=0, KAFKAPROTO_SEED=n)
-	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),5) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -rfEP \
-		--numprocesses auto --maxprocesses 4 tests/property/upgrades/test_resumption.py tests/property/upgrades/test_transitions.py
-
-batch-test: setup ## roll mock clusters in batches, with wrong racks, moving replicas, failures and kills (CLUSTERS=50, FIRST=0, KAFKAPROTO_SEED=n)
-	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),50) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -rfEP \
-		--numprocesses auto --maxprocesses 4 tests/property/upgrades/test_batches.py
-
-account-test: setup ## judge apply from outside, with lost hosts, crashes, hanging requests and kills (CLUSTERS=200, FIRST=0, KAFKAPROTO_SEED=n)
-	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),200) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -rfEP \
-		--numprocesses auto --maxprocesses 4 tests/property/upgrades/test_accounts.py
-
-tools-test: setup ## our tools under every fault, and on real clusters of each release (RELEASES="x.y.z ...")
-	$(LONG) KAFKAPROTO_RELEASES="$(RELEASES)" $(BIN)/pytest -q tests/soak/test_tool_faults.py \
-		tests/interop/test_storage_tool.py tests/interop/test_reregister.py tests/interop/test_tool_output_for_configs.py
-
-lowest-test: setup ## the quick tests on the lowest declared versions of the dependencies (TESTS="paths or options")
+# The recipe of the long form of this name, which shares the installer and the options of make test.
+lowest-test: setup
 	@rm -rf $(VENV)/lowest; $(BIN)/python -m scripts.lowest_versions > $(VENV)/lowest.txt
 	@$(call install,$(VENV)/lowest,-r $(VENV)/lowest.txt)
 	PYTHONPATH="$(CURDIR)/$(VENV)/lowest" $(BIN)/pytest $(or $(TESTS),$(SHARED) -m "not extended")
 
-capture-test: setup ## explain captures of 600 MB under a memory limit
-	KAFKAPROTO_ROUNDS=2 PYTEST_TIMEOUT=0 $(BIN)/pytest -q tests/soak/test_large_captures.py
+# Only the command line counts, since an environment may have NAME for other reasons. The other variables are those of the setup.
+LONG_VARIABLES := $(filter-out VENV BIN PYTHON,$(foreach name,$(.VARIABLES),$(if $(filter command line,$(origin $(name))),$(name))))
+# The values stay text: the shell gets them in quotes, and make would expand them only to export them.
+LONG_ARGUMENTS = $(foreach name,$(LONG_VARIABLES),'$(name)=$(subst ','\'',$(value $(name)))')
+ifeq ($(MAKECMDGOALS),long)
+unexport $(LONG_VARIABLES)
+endif
+# A form that calls make must use the same virtual environment, and must not inherit NAME.
+RUN_LONG = MAKEFLAGS='VENV=$(VENV)' exec $(BIN)/python -m scripts.long_forms
 
-histories: setup ## random histories of nodes, brokers and partitions, far more than in the tests (ROUNDS=20, KAFKAPROTO_SEED=n)
-	$(LONG) $(BIN)/pytest -q -s tests/unit/controller/test_random_histories.py \
-		tests/unit/handlers/test_partition_histories.py
+long: setup ## list the long forms of the tests, or run some and resume after an interruption (NAME="names" or AREA="areas")
+	@$(RUN_LONG) $(LONG_ARGUMENTS)
 
-handshake-test: setup ## TLS handshakes that stall, abort or are invalid, alongside valid clients (COUNT=10000)
-	$(BIN)/python -m tests.soak.handshakes --count $(COUNT)
-
-kill-test: setup ## kill -9 a mock with a data directory in the middle of writes (KILLS=100)
-	$(BIN)/python -m tests.soak.kill --rounds $(KILLS)
-
-follow-test: setup ## a real broker follows the changes of the mock's leader (ROUNDS=20)
-	$(BIN)/python -m tests.soak.following --rounds $(ROUNDS)
-
-nodes-test: setup ## real nodes of each release at the mock, and at a real controller in turn (NODES="options" as --rounds 3)
-	$(BIN)/python -m tests.soak.nodes $(NODES)
-
-clients-test: setup ## clients in five languages at the mock, as docs/reference/clients.md has them (needs Go, Node and Rust)
-	$(BIN)/python -m tests.clients
-
-suites-test: setup ## the integration suites of kafka-python and franz-go, with --real-brokers, its proxy and real Kafka (needs Go)
-	$(BIN)/python -u -m tests.clients.suites
-
-relay-test: setup ## all default cases on a correct relay, plain and transactional, also on a busy machine
-	$(BIN)/python -m tests.clients.correct_relay
-
-failure-points: setup ## how clients handle every fault, into docs/reference/client-fault-results.md (needs Go, Node and Rust)
-	$(BIN)/python -m tests.clients.failure_points
-
-delivery-test: setup ## the verdicts on 16 producers and relays, into docs/reference/delivery.md (needs Go; about 45 minutes)
-	$(BIN)/python -m tests.clients.delivery
-
-client-defects-test: setup ## every-fault finds the released defects of three clients (needs Go, and Node 22 or micromamba)
-	$(BIN)/python -m tests.clients.client_defects
-
-services-test: setup ## the verdicts on services, into docs/reference/services.md (SERVICES="options" as --runs 3 --slow; needs Go, Node and sqlite3)
-	$(BIN)/python -m tests.clients.services $(SERVICES)
-
-wireshark-test: setup ## more than 10,000 random messages in tshark, compared with the codec (ROUNDS=20, KAFKAPROTO_SEED=n)
-	$(LONG) $(BIN)/pytest -q -rA tests/interop/test_wireshark.py
-
-power-test: setup ## cut the power of a mock with a data directory at each change of a file (ROUNDS=20)
-	$(BIN)/python -m tests.soak.power --rounds $(ROUNDS)
-
-disk-test: setup ## a mock with a data directory on a disk that fails or is full now and then (ROUNDS=20)
-	$(BIN)/python -m tests.soak.failing --rounds $(ROUNDS)
-
-live-test: setup ## read running clusters of real Kafka over the wire, and rehearse with copies of them (RELEASES="x.y.z ...")
-	KAFKAPROTO_RELEASES="$(RELEASES)" $(BIN)/pytest -q tests/interop/test_live_clusters.py tests/interop/test_rehearsals.py
+# A prerequisite of test-nightly and not its recipe, so that --keep-going runs it after another one has failed.
+upgrade-properties: setup
+	@$(RUN_LONG) AREA=$@
 
 docs: setup ## write the documentation as a site, build/site/index.html
 	@[ ! scripts/site/requirements.txt -nt $(SPHINX) ] || rm -rf $(SPHINX)

@@ -1,4 +1,4 @@
-"""The seed of randomized tests. It is fixed unless ``KAFKAPROTO_SEED`` is set, as the long make targets do."""
+"""The seed of randomized tests. It is fixed unless ``KAFKAPROTO_SEED`` is set, as ``make long`` does."""
 
 import os
 

@@ -261,7 +261,7 @@ def _find_last_patches() -> Mapping[str, str]:
 
 
 LAST_TESTED_PATCHES = _find_last_patches()
-"""The patch version that ``make upgrade-test`` runs and that plans recommend, for each release from 3.3 on."""
+"""The patch version that ``make long NAME=upgrade-test`` runs and plans recommend, for each release from 3.3 on."""
 
 REGISTERING_RELEASES = (*_OLDER_REGISTRATIONS, *RELEASES)
 """The releases whose controllers register (KIP-919), from the oldest to the newest."""

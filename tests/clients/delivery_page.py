@@ -22,7 +22,7 @@ TIMEOUT_S = 20
 """Several times the longest run without faults. A hang at the default timeout would take much longer to repeat."""
 
 _METHOD = f"""\
-`make delivery-test` runs the applications of `tests/clients/applications.py` on two brokers with
+`make long NAME=delivery-test` runs the applications of `tests/clients/applications.py` on two brokers with
 `--timeout {TIMEOUT_S}`, and then their wrong cases {REPEATS} more times.
 The producers and the transactional relays run with `--exactly-once`.
 The times are from {os.cpu_count()} cores: the median run of a case, and the full run with the brokers' start.

@@ -1,7 +1,7 @@
 """Runs client libraries' own integration suites with --real-brokers, through its proxy, and on real Kafka.
 
-``make suites-test`` fails if a test passes on real Kafka, but not in both other setups. The suites are downloaded into
-build/suites, which also gets their logs.
+``make long NAME=suites-test`` fails if a test passes on real Kafka, but not in both other setups.
+The suites are downloaded into build/suites, which also gets their logs.
 """
 
 import argparse

@@ -22,6 +22,6 @@ def merge_releases(rows: Iterable[Sequence[str]]) -> list[Sequence[str]]:
     return [(f"{name} {', '.join(releases)}", *results) for (name, *results), releases in releases_by_row.items()]
 
 
-def replace_generated_text(path: Path, make_target: str, text: str) -> None:
-    """Replace everything after the hand-written part of a page."""
-    path.write_text(replace_generated_part(path, text, make_target=make_target), "utf-8")
+def replace_generated_text(path: Path, long_form: str, text: str) -> None:
+    """Replace everything after the hand-written part of a page. Its marker names the long form that writes it."""
+    path.write_text(replace_generated_part(path, text, make_target=f"long NAME={long_form}"), "utf-8")

@@ -1,6 +1,7 @@
 """The requests that are excluded from the comparison at broker listeners, with their reasons.
 
-Random runs skip them. ``make differential`` sends each example on its own and checks that it still has its effect.
+Random runs skip them.
+``make long NAME=differential`` sends each example on its own and checks that it still has its effect.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """The exceptions to the comparison of controllers. Every run exercises each entry, so none can become obsolete.
 
-`AVOIDED` requests are skipped, because they would leave the two sides in different states. `make differential` sends
-each example on its own and checks its effect. `ALLOWED_DIFFERENCES` are sent, and may differ only as described.
+`AVOIDED` requests are skipped, because they would leave the two sides in different states.
+`make long NAME=differential` sends each example on its own and checks its effect.
+`ALLOWED_DIFFERENCES` are sent, and may differ only as described.
 
 Some requests are never generated:
 

@@ -1,7 +1,7 @@
 """Sends the same seeded feature, quorum and config requests to a real controller and a mock of each release.
 
 `pair.compare` fails if the two responses differ. `release_exceptions.py` lists what is left out for older releases.
-``make differential`` runs all releases, and CI the two oldest.
+``make long NAME=differential`` runs all releases, and CI the two oldest.
 """
 
 from __future__ import annotations

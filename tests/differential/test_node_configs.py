@@ -1,7 +1,7 @@
 """Compares our rules for a node's configs with each release's own classes, on whole configs with random edits.
 
 A config is "newly rejected" if a release rejects it and an older release accepts it, so that it would break an upgrade.
-``make differential`` draws 5,000 configs, and prints what our rules miss.
+``make long NAME=differential`` draws 5,000 configs, and prints what our rules miss.
 """
 
 import random

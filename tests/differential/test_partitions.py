@@ -32,7 +32,7 @@ LONG_RUN_SCENARIOS = (
     Scenario(metadata_version="4.0", release="4.0.2"),
     Scenario(metadata_version="4.2", release="4.2.1"),
 )
-"""Every second round of `make differential` uses these instead."""
+"""Every second round of `make long NAME=differential` uses these instead."""
 
 
 def _assert_history_matches(scenario: Scenario, seed: int, directory: Path, tally: Tally) -> None:

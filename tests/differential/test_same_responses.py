@@ -1,7 +1,7 @@
 """Sends the same seeded requests to a real 4.4.0 controller and a mock of unpatched Kafka 4.4.
 
-`pair.compare` fails if the two responses differ. A normal run sends a few hundred requests. `make differential`
-(ROUNDS=20, KAFKAPROTO_SEED=n) sends thousands, from more initial states.
+`pair.compare` fails if the two responses differ. A normal run sends a few hundred requests.
+`make long NAME=differential` sends thousands, from more initial states.
 
 This covers F1, D11 and U1 in docs/dev/requirements.md.
 """

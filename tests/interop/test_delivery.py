@@ -1,4 +1,7 @@
-"""``every-fault --real-brokers`` on real applications. `make delivery-test` runs more of them, with all their cases."""
+"""``every-fault --real-brokers`` on real applications.
+
+`make long NAME=delivery-test` runs more of them, with all their cases.
+"""
 
 import json
 import re

@@ -1,6 +1,6 @@
 """Tests ``explain-upgrade`` and ``--from-controller``, which read a running real cluster over the network.
 
-Covers N6 of docs/dev/requirements.md. `make live-test` runs these tests with older releases too.
+Covers N6 of docs/dev/requirements.md. `make long NAME=live-test` runs these tests with older releases too.
 """
 
 from __future__ import annotations

@@ -112,9 +112,9 @@ def test_mock_broker_defaults_to_the_new_release(source):
 
 
 def test_long_tests_run_the_new_release(source):
-    command = source.run("make", "--assume-old=setup", "--dry-run", "live-test", f"BIN={BIN}")
+    listing = source.run("make", "--assume-old=setup", "long", f"BIN={BIN}")
 
-    assert f'KAFKAPROTO_RELEASES="{NEXT} ' in command
+    assert f"RELEASES='{NEXT} " in listing
 
 
 def test_key_94_has_the_messages_of_kip_1312(source):

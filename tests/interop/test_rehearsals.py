@@ -1,7 +1,7 @@
 """Runs docs/guides/upgrades/rehearsal.md on a copy of a running Kafka cluster, which must not be affected.
 
-The cluster has the real broker 1, and the mock brokers 2 and 3. `make live-test` runs this with more releases than the
-newest. Covers N4 of docs/dev/requirements.md.
+The cluster has the real broker 1, and the mock brokers 2 and 3.
+`make long NAME=live-test` runs this with more releases than the newest. Covers N4 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""The default cases find each known defect of a relay. `make relay-test` runs all of them on the correct relay."""
+"""The default cases find each known defect of a relay.
+
+`make long NAME=relay-test` runs all of them on the correct relay.
+"""
 
 from unittest.mock import Mock
 

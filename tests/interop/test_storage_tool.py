@@ -27,7 +27,7 @@ from .real_kafka import RealBroker, RealController, Voter, random_uuid, reserve_
 Quorum = Literal["dynamic", "static"]
 KRAFT_VERSIONS = {"static": "0", "dynamic": "1"}
 VERSIONS = os.environ.get("KAFKAPROTO_RELEASES", "4.0.2").split()
-"""The releases of the `broker` fixture. `make tools-test` sets several."""
+"""The releases of the `broker` fixture. `make long NAME=tools-test` sets several."""
 
 # The first release that has each capability.
 KRAFT_VERSION_SINCE = (3, 9)

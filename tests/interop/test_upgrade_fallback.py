@@ -1,4 +1,4 @@
-"""The planner's fallback on real Kafka. ``make upgrade-test`` runs it on every release."""
+"""The planner's fallback on real Kafka. ``make long NAME=upgrade-test`` runs it on every release."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Executes two upgrade plans on real clusters, and reads a third. ``make upgrade-test`` runs all cases."""
+"""Executes two upgrade plans on real clusters, and reads a third. ``make long NAME=upgrade-test`` runs all cases."""
 
 import pytest
 

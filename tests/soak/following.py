@@ -109,7 +109,7 @@ def print_durations(label: str, durations: list[float]) -> None:
 
 def main() -> int:
     """Print the seed and the timings. A stuck broker raises an error with the end of its log."""
-    parser = argparse.ArgumentParser(prog="make follow-test", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python -m tests.soak.following", description=__doc__)
     parser.add_argument("--rounds", type=int, default=100, metavar="N", help="changes of leaders; default: %(default)s")
     parser.add_argument("--seed", type=int, default=random.randrange(2**32), metavar="N")
     parser.add_argument("--version", default=NEWEST, help="release of the broker; default: %(default)s")

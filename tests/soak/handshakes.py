@@ -140,7 +140,7 @@ def run_handshakes(count: int, seed: int) -> Tally:
 
 def main() -> int:
     """Print the seed, then the figures."""
-    parser = argparse.ArgumentParser(prog="make handshake-test", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python -m tests.soak.handshakes", description=__doc__)
     parser.add_argument("--count", type=int, default=10_000, metavar="N", help="bad clients; default: %(default)s")
     parser.add_argument("--seed", type=int, default=random.randrange(2**32), metavar="N", help="default: random")
     options = parser.parse_args()

@@ -160,7 +160,7 @@ def run_kills(directory: Path, rounds: int, seed: int) -> Tally:
 
 def main() -> int:
     """Print the seed and the totals. The directory is kept after a failure."""
-    parser = argparse.ArgumentParser(prog="make kill-test", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python -m tests.soak.kill", description=__doc__)
     parser.add_argument("--rounds", type=int, default=100, metavar="N", help="kills; default: %(default)s")
     parser.add_argument("--seed", type=int, default=random.randrange(2**32), metavar="N", help="default: random")
     options = parser.parse_args()

@@ -211,7 +211,7 @@ def run_and_report(version: str, scenario: Scenario, rounds: int) -> tuple[Figur
 
 def main() -> int:
     """Print a line for each figure."""
-    parser = argparse.ArgumentParser(prog="make nodes-test", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python -m tests.soak.nodes", description=__doc__)
     parser.add_argument("--releases", nargs="+", default=RELEASES, metavar="V", help="default: %(default)s")
     parser.add_argument("--rounds", type=int, default=1, metavar="N", help="runs per median; default: %(default)s")
     options = parser.parse_args()

@@ -1,6 +1,6 @@
 """Tests that bad TLS handshakes do not delay valid clients (L2 in docs/dev/requirements.md).
 
-``make handshake-test`` is the long form.
+``make long NAME=handshake-test`` is the long form.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Tests that acknowledged writes survive ``kill -9`` (S2 in docs/dev/requirements.md).
 
-``make kill-test`` runs more rounds.
+``make long NAME=kill-test`` runs more rounds.
 """
 
 from __future__ import annotations

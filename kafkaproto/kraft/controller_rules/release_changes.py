@@ -2,8 +2,9 @@
 
 A constant that holds a release names the first release with the behaviour.
 
-The sources are Kafka's upgrade notes and a comparison of the config definitions of 3.6 to 4.4. ``make upgrade-test``
-confirms them on real nodes. The values that each release rejects are measured, and are in ``kafkaproto.config``.
+The sources are Kafka's upgrade notes and a comparison of the config definitions of 3.6 to 4.4.
+``make long NAME=upgrade-test`` confirms them on real nodes.
+The values that each release rejects are measured, and are in ``kafkaproto.config``.
 """
 
 from __future__ import annotations

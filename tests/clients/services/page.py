@@ -17,7 +17,8 @@ from tests.clients.tables import replace_generated_text
 PAGE_PATH = Path(__file__).parents[3] / "docs/reference/services.md"
 
 _METHOD = f"""\
-`make services-test` runs the default cases on `tests/clients/services/catalog.py`, with {BROKER_COUNT} brokers.
+`make long NAME=services-test` runs the default cases on `tests/clients/services/catalog.py`,
+with {BROKER_COUNT} brokers.
 A case is listed if it was wrong in any run.
 The time is that of the shortest full run on {os.cpu_count()} cores, with the brokers' start.
 A lossy service takes longer, since each wrong case runs three times.

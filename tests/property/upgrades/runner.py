@@ -21,7 +21,7 @@ def list_cluster_numbers(default_count):
     return range(first, first + count)
 
 
-def verify_clusters(verify, seed, numbers, *, generate=generate_cluster, make_target="plan-test"):
+def verify_clusters(verify, seed, numbers, *, generate=generate_cluster, long_form="plan-test"):
     """Verify a property on these clusters. Each has its own generator, so that it can be repeated alone."""
     counts = Counter()
     verified_count = 0
@@ -37,7 +37,8 @@ def verify_clusters(verify, seed, numbers, *, generate=generate_cluster, make_ta
             else:
                 verify(spec, rng, counts)
         except Exception as error:
-            error.add_note(f"{spec}\nRepeat: make {make_target} KAFKAPROTO_SEED={seed} FIRST={number} CLUSTERS=1")
+            command = f"make long NAME={long_form} KAFKAPROTO_SEED={seed} FIRST={number} CLUSTERS=1"
+            error.add_note(f"{spec}\nRepeat: {command}")
             failures[number] = error
             print(f"cluster {number} failed", flush=True)
         if len(failures) == MAX_FAILURES:

@@ -1,4 +1,4 @@
-"""Rolls random clusters in batches. ``make batch-test`` is the long form."""
+"""Rolls random clusters in batches. ``make long NAME=batch-test`` is the long form."""
 
 import pytest
 
@@ -8,4 +8,4 @@ from tests.property.upgrades.runner import list_cluster_numbers, verify_clusters
 
 @pytest.mark.parametrize("number", list_cluster_numbers(default_count=2))
 def test_batch_shares_no_partition_and_follows_only_verified_nodes(number, seed):
-    verify_clusters(verify_batches, seed, [number], generate=generate_racked_cluster, make_target="batch-test")
+    verify_clusters(verify_batches, seed, [number], generate=generate_racked_cluster, long_form="batch-test")

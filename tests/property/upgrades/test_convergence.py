@@ -1,4 +1,7 @@
-"""Tests that planning again after each step ends, on random clusters. ``make replan-test`` is the long form."""
+"""Tests that planning again after each step ends, on random clusters.
+
+``make long NAME=replan-test`` is the long form.
+"""
 
 from functools import partial
 
@@ -14,4 +17,4 @@ CLUSTERS = list_cluster_numbers(default_count=1)
 def test_planning_again_after_each_step_converges(access, seed):
     verify = partial(verify_convergence, access)
     generate = partial(generate_cluster_for, access)
-    verify_clusters(verify, seed, CLUSTERS, generate=generate, make_target="replan-test")
+    verify_clusters(verify, seed, CLUSTERS, generate=generate, long_form="replan-test")

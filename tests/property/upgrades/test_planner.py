@@ -1,6 +1,6 @@
 """Tests the planner on random clusters.
 
-``make plan-test`` is the long form, and prints how often each case occurred.
+``make long NAME=plan-test`` is the long form, and prints how often each case occurred.
 """
 
 from tests.property.upgrades.hidden_fact_property import verify_hidden_facts

@@ -1,6 +1,6 @@
 """Kills ``apply`` on random clusters, and resumes it.
 
-``make resume-test`` is the long form, which covers every point of each rollout.
+``make long NAME=resume-test`` is the long form, which covers every point of each rollout.
 """
 
 import random
@@ -25,7 +25,7 @@ def test_killed_apply_resumes_and_completes(number, seed):
     scenario = SCENARIOS[number % len(SCENARIOS)]
     verify = partial(verify_resumption, scenario, SAMPLE_SIZE)
     generate = partial(generate_cluster_for, scenario)
-    verify_clusters(verify, seed, [number], generate=generate, make_target="resume-test")
+    verify_clusters(verify, seed, [number], generate=generate, long_form="resume-test")
 
 
 def test_apply_resumes_if_only_the_dry_run_shows_the_release_of_its_pending_controller():

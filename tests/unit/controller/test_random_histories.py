@@ -1,7 +1,7 @@
 """Tests random histories of elections, kills, starts, voter changes, and held or failed commits (S4, U1, U3).
 
 The invariants are checked after every step of any task. A model tracks live nodes, voters and acknowledged writes.
-`make test` runs a few short histories, and `make histories` (ROUNDS=20, KAFKAPROTO_SEED=n) many more.
+`make test` runs a few short histories, and `make long NAME=histories` many more.
 
 Requirement ids, such as S4, are defined in docs/dev/requirements.md.
 """

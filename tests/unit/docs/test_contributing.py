@@ -1,4 +1,4 @@
-"""The packages, files and make targets that CONTRIBUTING.md and the architecture page name exist."""
+"""The packages and files that CONTRIBUTING.md and the architecture page name exist, and `make` lists its targets."""
 
 import re
 import subprocess
@@ -59,17 +59,11 @@ def test_named_files_exist(page):
     assert missing == []
 
 
-def test_named_make_targets_exist():
-    named_targets = set(re.findall(r"`make ([a-z-]+)", CONTRIBUTING))
-
-    assert named_targets
-    assert named_targets <= list_make_targets()
-
-
 def test_make_help_lists_each_target_in_one_group():
     help_text = subprocess.check_output(["make", "--no-print-directory", "help"], cwd=ROOT, text=True)
 
     listed_targets = re.findall(r"^  make (\S+)", help_text, re.MULTILINE)
 
     assert sorted(listed_targets) == sorted(list_make_targets())
+    assert len(listed_targets) <= 25, "a new long test belongs in scripts/long_forms/table.py"
     assert re.findall(r"^(\S.*):$", help_text, re.MULTILINE) == ["Daily work", "Long tests", "Releases"]

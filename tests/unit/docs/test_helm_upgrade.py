@@ -1,4 +1,7 @@
-"""The Helm scripts of statefulsets.md, with stand-ins for Helm and kubectl. `make kubernetes-test` has real ones."""
+"""The Helm scripts of statefulsets.md, with stand-ins for Helm and kubectl.
+
+`make long NAME=kubernetes-test` has real ones.
+"""
 
 import json
 import os

@@ -1,4 +1,7 @@
-"""The restart script of statefulsets.md, with a stand-in for kubectl. `make kubernetes-test` runs the whole page."""
+"""The restart script of statefulsets.md, with a stand-in for kubectl.
+
+`make long NAME=kubernetes-test` runs the whole page.
+"""
 
 import json
 import os

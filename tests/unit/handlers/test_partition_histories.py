@@ -1,6 +1,6 @@
 """In random histories of brokers and partitions, every partition stays consistent (N2 in docs/dev/requirements.md).
 
-`make test` runs a few histories, and `make histories` (ROUNDS=20, KAFKAPROTO_SEED=n) many more.
+`make test` runs a few histories, and `make long NAME=histories` many more.
 """
 
 from __future__ import annotations
