@@ -5,6 +5,7 @@ from collections.abc import Sequence
 
 from mockcontroller.failure_points.cases.fault_specs import BROKER_FAULTS, UNROUTED_FAULT, select_point
 from mockcontroller.failure_points.cases.points import Case, Injection, Point, format_case
+from mockcontroller.options.api_names import api_keys
 
 
 def sample_pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[Case]:
@@ -23,8 +24,10 @@ def sample_pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[
 
 def _fits_retry(first: Injection, other: Injection) -> bool:
     """Whether ``other`` can hit the retry of ``first``. An error fits only the APIs that return it."""
+    is_at_kafka = first.point.api in api_keys() and other.point.api in api_keys()
     is_unrouted_error = (other.fault, other.point.api) == (UNROUTED_FAULT, "InitProducerId")
-    if other.is_follower_error or is_unrouted_error or other.reaches_application or other.is_stale_read:
+    is_bound = other.is_follower_error or is_unrouted_error or other.reaches_application or other.is_stale_read
+    if is_bound or not is_at_kafka:
         return other.point.api == first.point.api
     return other.fault not in BROKER_FAULTS.values() or other.fault == BROKER_FAULTS.get(first.point.api)
 
