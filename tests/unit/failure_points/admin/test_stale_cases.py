@@ -50,7 +50,7 @@ def test_default_case_only_warns(tmp_path):
 
 
 def test_warning_does_not_fail_a_suite_that_turns_warnings_into_errors(pytester, monkeypatch):
-    monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[3]))
+    monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[4]))
     pytester.makepyfile(f"""
         from {__name__} import BROKERS, set_quota
 

@@ -10,8 +10,7 @@ from mockcontroller.failure_points.report.junit import write_junit
 from mockcontroller.failure_points.report.page import write_page
 from mockcontroller.failure_points.report.redaction import Redactor
 from mockcontroller.failure_points.report.results import Report
-
-from .runs import build_attempt, build_baseline, build_case, build_run
+from tests.unit.failure_points.delivery.runs import build_attempt, build_baseline, build_case, build_run
 
 RELAY = build_attempt("Produce", "OffsetCommit")
 MARKUP = "<script>[red]"

@@ -20,8 +20,7 @@ from kafkaproto.records import Record, encode_batch
 from mockcontroller.exchange.requests import Client, FaultyResponse, Reply, RequestContext
 from mockcontroller.failure_points.delivery.model.ledger import WriteState
 from mockcontroller.failure_points.delivery.observe.traffic import Traffic
-
-from .runs import TOPIC_ID
+from tests.unit.failure_points.delivery.runs import TOPIC_ID
 
 
 @pytest.fixture

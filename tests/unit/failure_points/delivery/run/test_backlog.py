@@ -3,8 +3,7 @@
 import pytest
 
 from mockcontroller.failure_points.delivery.run.service.backlog import BacklogReader
-
-from .simulated_run import INPUT, OUTPUT, SimulatedRun, build_records
+from tests.unit.failure_points.delivery.simulated_run import INPUT, OUTPUT, SimulatedRun, build_records
 
 
 @pytest.fixture

@@ -5,9 +5,8 @@ import pytest
 from mockcontroller.failure_points.delivery.model.ledger import FaultLog, WriteState
 from mockcontroller.failure_points.delivery.run.ledger_builder import LedgerBuilder
 from mockcontroller.node.errors import ClusterStateError
-
-from .runs import RELAY
-from .simulated_run import GROUP, INPUT, OUTPUT, SimulatedRun, build_records
+from tests.unit.failure_points.delivery.runs import RELAY
+from tests.unit.failure_points.delivery.simulated_run import GROUP, INPUT, OUTPUT, SimulatedRun, build_records
 
 
 @pytest.fixture

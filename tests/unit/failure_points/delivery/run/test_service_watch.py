@@ -9,8 +9,7 @@ import trio
 from mockcontroller.failure_points.delivery.model.ledger import StopReason
 from mockcontroller.failure_points.delivery.run.service.pace import Pace
 from mockcontroller.failure_points.delivery.run.service.watch import ServiceWatch
-
-from .simulated_run import INPUT, SimulatedRun
+from tests.unit.failure_points.delivery.simulated_run import INPUT, SimulatedRun
 
 QUIET_S = 2
 TIMEOUT_S = 30

@@ -8,8 +8,7 @@ from mockcontroller.failure_points.cases.points import format_case
 from mockcontroller.failure_points.delivery.selection.case_selection import select_cases
 from mockcontroller.failure_points.delivery.selection.samples import sample_requests
 from mockcontroller.node.plan import Plan
-
-from .runs import build_attempt, build_request
+from tests.unit.failure_points.delivery.runs import build_attempt, build_request
 
 PLAN = Plan.of({"real_brokers": 2, "proxy_brokers": True})
 

@@ -7,8 +7,15 @@ import pytest
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.model.ledger import WriteState
 from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
-
-from .runs import RELAY, build_attempt, build_baseline, build_case, build_log, build_run, build_write
+from tests.unit.failure_points.delivery.runs import (
+    RELAY,
+    build_attempt,
+    build_baseline,
+    build_case,
+    build_log,
+    build_run,
+    build_write,
+)
 
 CASE = build_case("drop=after@Produce#1")
 

@@ -7,8 +7,7 @@ from mockcontroller.failure_points.delivery.explain.baseline_checks import check
 from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
 from mockcontroller.failure_points.delivery.model.ledger import WriteState
 from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
-
-from .runs import build_attempt, build_baseline, build_request, build_run, build_write
+from tests.unit.failure_points.delivery.runs import build_attempt, build_baseline, build_request, build_run, build_write
 
 NUMBERS = [str(number) for number in range(1, 21)]
 

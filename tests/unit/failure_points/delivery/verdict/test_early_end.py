@@ -5,8 +5,14 @@ import pytest
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.model.ledger import WriteState
 from mockcontroller.failure_points.delivery.verdict.judge import needs_rerun
-
-from .runs import RELAY, build_attempt, build_baseline, build_case, build_run, build_write
+from tests.unit.failure_points.delivery.runs import (
+    RELAY,
+    build_attempt,
+    build_baseline,
+    build_case,
+    build_run,
+    build_write,
+)
 
 CASE = build_case("delay=10@Fetch#1")
 BASELINE = build_baseline(build_run("abc", inputs="abc"), exactly_once=True)

@@ -4,8 +4,7 @@ import pytest
 
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.model.ledger import FaultLog, WriteState
-
-from .runs import (
+from tests.unit.failure_points.delivery.runs import (
     CRASHED,
     PRODUCER,
     RELAY,

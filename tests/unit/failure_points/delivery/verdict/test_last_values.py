@@ -14,8 +14,14 @@ from mockcontroller.failure_points.delivery.model.ledger import TopicLog, WriteS
 from mockcontroller.failure_points.delivery.model.output import OutputReader
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.process.client_result import ClientResult
-
-from .runs import TOPIC_ID, build_baseline, build_case, build_entries, build_run, build_write
+from tests.unit.failure_points.delivery.runs import (
+    TOPIC_ID,
+    build_baseline,
+    build_case,
+    build_entries,
+    build_run,
+    build_write,
+)
 
 CASE = build_case("crash=before@OffsetCommit#1")
 

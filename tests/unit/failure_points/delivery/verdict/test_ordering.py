@@ -5,8 +5,7 @@ import pytest
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-
-from .runs import build_baseline, build_case, build_entries, build_log, build_run
+from tests.unit.failure_points.delivery.runs import build_baseline, build_case, build_entries, build_log, build_run
 
 
 def build_keyed_run(text):

@@ -7,8 +7,7 @@ from mockcontroller.failure_points.delivery.explain.baseline_checks import check
 from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.model.ledger import Outputs, WriteState
-
-from .runs import build_baseline, build_case, build_run, build_write
+from tests.unit.failure_points.delivery.runs import build_baseline, build_case, build_run, build_write
 
 UNDECIDED = Outputs(is_undecided=True)
 CASE = build_case("rejected-write@Produce#1")

@@ -13,8 +13,15 @@ from mockcontroller.failure_points.delivery.selection.service_cases import selec
 from mockcontroller.failure_points.delivery.verdict.judge import needs_rerun
 from mockcontroller.node.plan import Plan
 from tests.clients.relay_defects import DEFECTS
-
-from .runs import RELAY, build_attempt, build_baseline, build_case, build_log, build_run, build_write
+from tests.unit.failure_points.delivery.runs import (
+    RELAY,
+    build_attempt,
+    build_baseline,
+    build_case,
+    build_log,
+    build_run,
+    build_write,
+)
 
 PLAN = Plan.of({"real_brokers": 2, "proxy_brokers": True})
 DROP = build_case("drop=before@Produce#1")
