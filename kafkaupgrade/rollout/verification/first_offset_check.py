@@ -97,15 +97,16 @@ class FirstOffsetCheck(Check[FirstOffsetRecord]):
         starts = self._earlier | {key: start for key, start in renewed.items() if key in self._comparison.intact}
         return FirstOffsetRecord(
             topics=encode_starts(starts, self._states),
-            gap=self._record["gap"] or self._describe_untraceable_doubt() or fresh["gap"],
+            gap=self._record["gap"] or self._describe_unrecorded_doubt() or fresh["gap"],
             follower_gaps=list(dict.fromkeys([*self._record["follower_gaps"], *fresh["follower_gaps"]])),
         )
 
-    def _describe_untraceable_doubt(self) -> str | None:
+    def _describe_unrecorded_doubt(self) -> str | None:
         """Return a gap for a doubted replica without an earlier offset, since no later comparison can doubt it."""
-        reasons = self._comparison.doubts | self._comparison.unread
-        reason = next((unknown.reason for key, unknown in reasons.items() if key not in self._earlier), None)
-        return None if reason is None else f"a replica was not compared before its repeated restart: {reason}"
+        for key, unknown in (self._comparison.doubts | self._comparison.unread).items():
+            if key not in self._earlier:
+                return f"partition {key} was not compared before its repeated restart: {unknown.reason}"
+        return None
 
     async def compare_early(self, facts: ClusterFacts) -> None:
         """Look as soon as the broker serves, since Kafka itself can elect it once it is in sync."""

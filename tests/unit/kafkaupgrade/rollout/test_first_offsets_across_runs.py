@@ -248,5 +248,5 @@ async def test_repeated_restart_keeps_the_doubt_about_a_partition_that_was_not_r
 
         ending = await cluster.apply(**ONE_NODE)
 
-    assert find_gap(ending, "not compared before its repeated restart: it leads already")
+    assert find_gap(ending, "orders-0 was not compared before its repeated restart: it leads already")
     assert not is_verified(cluster)
