@@ -13,7 +13,7 @@ from scripts.long_forms.errors import UsageError
 from scripts.long_forms.form import Form
 from scripts.long_forms.report import format_summary, format_table
 from scripts.long_forms.runner import Runner
-from scripts.long_forms.selection import Job, select_jobs
+from scripts.long_forms.selection import Job, reject_selection_in_environment, select_jobs
 from scripts.long_forms.state import Result, State
 
 _USAGE_ERROR = 2
@@ -27,6 +27,7 @@ def main(arguments: Sequence[str], table: Sequence[Form], root: Path) -> int:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         if not arguments:
+            reject_selection_in_environment(table, os.environ)
             print(format_table(table, state, checkout.hash_code()))
             return 0
         has_passed = _run_batch(select_jobs(table, arguments, os.environ), checkout, state)

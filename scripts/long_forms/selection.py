@@ -45,6 +45,18 @@ def select_jobs(table: Sequence[Form], arguments: Sequence[str], environment: Ma
     return [Job(form, _choose_values(form, {**environment, **given}), settings) for form in forms]
 
 
+def reject_selection_in_environment(table: Sequence[Form], environment: Mapping[str, str]) -> None:
+    """Raise `UsageError` for ``NAME=fuzz make long``, which would otherwise succeed without a test."""
+    known_words = {word for form in table for word in (form.name, form.area)}
+    for selector in _SELECTORS:
+        if known_words.intersection(_split_words(environment.get(selector, ""))):
+            raise UsageError(f"{selector}: expected it on the command line, so write it after make long")
+
+
+def _split_words(text: str) -> list[str]:
+    return text.replace(",", " ").split()
+
+
 def _split_assignment(argument: str) -> tuple[str, str]:
     name, separator, text = argument.partition("=")
     if not separator:
@@ -60,7 +72,7 @@ def _select_forms(table: Sequence[Form], given: Mapping[str, str]) -> list[Form]
     forms_by_word: dict[str, list[Form]] = {}
     for form in table:
         forms_by_word.setdefault(form.name if selector == "NAME" else form.area, []).append(form)
-    words = given[selector].replace(",", " ").split() or [""]
+    words = _split_words(given[selector]) or [""]
     for word in words:
         if word not in forms_by_word:
             raise UsageError(f"{selector}={word}: expected one of {', '.join(forms_by_word)}")

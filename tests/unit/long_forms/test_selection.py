@@ -72,6 +72,13 @@ def test_make_ignores_name_and_area_in_the_environment():
     assert "AREA=codec\n  fuzz: " in result.stdout
 
 
+def test_form_that_only_the_environment_names_is_an_error():
+    result = run_make("long", NAME="fuzz")
+
+    assert result.returncode != 0
+    assert "NAME: expected it on the command line" in result.stderr
+
+
 def test_make_passes_values_as_text():
     value = AWKWARD_WORDS + " $(error expanded)"
 
