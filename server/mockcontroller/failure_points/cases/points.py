@@ -54,7 +54,7 @@ class Injection(NamedTuple):
 
     @property
     def action(self) -> str:
-        """The fault without the delay of a crash or SIGTERM."""
+        """The fault. A subclass that takes ``delay=SECONDS``, as a crash does, omits that."""
         return self.fault
 
     @property

@@ -205,7 +205,7 @@ def _choose_next_hold(case: Case, hold: Hold, ledger: Ledger) -> Hold | None:
     if ledger.faults.has_shortened_hold:
         # That commit did no harm, as in an application that filters. A later one still can.
         return Hold.WHOLE_DELAY
-    has_hold = any(fault.hold_s for fault in list_faults(case))
+    has_hold = any(fault.crash_delay_s for fault in list_faults(case))
     may_have_held = has_hold and (ledger.faults.all_matched or len(case) > 1)
     if hold is not Hold.NONE and not ledger.all_triggered and may_have_held:
         # The application may have given up the held request, and ended before its crash.

@@ -10,7 +10,7 @@ from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import every_fault
 from mockcontroller.command.every_fault import build_parser
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.delivery.run.supervisor import count_restarts
+from mockcontroller.failure_points.delivery.run.run_fault import count_restarts
 from mockcontroller.failure_points.delivery.subject.application import Application
 from mockcontroller.failure_points.process.client_under_test import Command
 from mockcontroller.failure_points.rerun_commands import format_arguments

@@ -18,7 +18,7 @@ from mockcontroller.failure_points.cases.points import (
 )
 from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
 from mockcontroller.failure_points.delivery.explain.slow_settings import name_slow_settings
-from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, Extent
+from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, FaultCoverage
 from mockcontroller.failure_points.delivery.faults.table import FAULTS, list_faults
 from mockcontroller.failure_points.delivery.selection.case_selection import CaseSelection
 from mockcontroller.failure_points.delivery.selection.samples import APIS_WITH_LAST_REQUEST
@@ -108,15 +108,15 @@ class Summary:
             yield format_list(missed_names, _MAX_NAMED_CASES)
         if selection.omitted_count:
             yield f"{format_count(selection.omitted_count, 'further case')} (--faults {ALL_FAULTS})"
-        extents = self._measure_extents(selection)
+        coverages = self._measure_coverage(selection)
         if baseline.settings.named_faults is None:
-            for fault_class, extent in extents.items():
-                yield from fault_class.list_omissions(extent)
+            for fault_class, coverage in coverages.items():
+                yield from fault_class.list_omissions(coverage)
             yield from self._list_unreached_requests()
         else:
             yield "the cases that --faults omits"
-        for fault_class, extent in extents.items():
-            yield from fault_class.list_limits(extent)
+        for fault_class, coverage in coverages.items():
+            yield from fault_class.list_limits(coverage)
         if baseline.apis & CONSUMER_APIS and baseline.outputs.is_printed:
             yield "an auto-commit while a line is not yet printed"
         if baseline.outputs.has_command:
@@ -132,13 +132,13 @@ class Summary:
         yield "a second instance"
         yield "other effects outside Kafka" if baseline.outputs.has_command else "effects outside Kafka"
 
-    def _measure_extents(self, selection: CaseSelection) -> dict[type[DeliveryFault], Extent]:
+    def _measure_coverage(self, selection: CaseSelection) -> dict[type[DeliveryFault], FaultCoverage]:
         faults = [fault for case in selection.cases for fault in list_faults(case)]
-        extents = {}
+        coverages = {}
         for fault_class in FAULTS:
             own_faults = [fault for fault in faults if type(fault) is fault_class]
-            extents[fault_class] = Extent(self._baseline, own_faults, self._hit_topics[fault_class])
-        return extents
+            coverages[fault_class] = FaultCoverage(self._baseline, own_faults, self._hit_topics[fault_class])
+        return coverages
 
     def _list_unreached_requests(self) -> Iterator[str]:
         first, second = (Counter(request.api for request in ledger.requests) for ledger in self._baseline.ledgers)

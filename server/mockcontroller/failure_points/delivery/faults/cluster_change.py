@@ -2,17 +2,12 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 import trio
 
 from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault
 from mockcontroller.failure_points.delivery.faults.mock_triggers import HeldRequest, add_to_mock
 from mockcontroller.failure_points.delivery.run.run_context import RunContext
 from mockcontroller.faults.fault import Fault
-
-if TYPE_CHECKING:
-    pass
 
 
 class ClusterChange(DeliveryFault):

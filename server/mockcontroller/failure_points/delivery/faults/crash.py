@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
-from typing import TYPE_CHECKING, Self
+from typing import Self
 
 import trio
 
 from mockcontroller.failure_points.cases.broker_apis import (
     CONSUMER_APIS,
 )
-from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, Extent, Place, Rank
+from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, FaultCoverage, Place, Rank
 from mockcontroller.failure_points.delivery.faults.mock_triggers import (
     HeldRequest,
     WatchedRequest,
@@ -20,9 +20,6 @@ from mockcontroller.failure_points.delivery.faults.mock_triggers import (
 from mockcontroller.failure_points.delivery.kafka.direct_client import POLL_S
 from mockcontroller.failure_points.delivery.run.run_context import Hold, RunContext
 from mockcontroller.faults.fault import Fault
-
-if TYPE_CHECKING:
-    pass
 
 AUTO_COMMIT_WAIT_S = 6.0
 """A little longer than the default of auto.commit.interval.ms."""
@@ -78,13 +75,13 @@ class Crash(DeliveryFault):
         return self._replace(words={**self.words, "delay": AUTO_COMMIT_WAIT_S})
 
     @property
-    def hold_s(self) -> float:
+    def crash_delay_s(self) -> float:
         return float(self.words.get("delay", 0))
 
     def arm(self, run: RunContext, nursery: trio.Nursery) -> Fault:
         run.state.expect_crash()
         words = {**self.words, "delay": 0, "drop": _DROPS[self.action]}
-        if self.hold_s and run.hold is not Hold.NONE:
+        if self.crash_delay_s and run.hold is not Hold.NONE:
             held = HeldRequest(words)
             nursery.start_soon(self._crash_after_hold, run, held)
             return add_to_mock(run, held)
@@ -96,20 +93,20 @@ class Crash(DeliveryFault):
         """Kill the process that waits for a held request. The request is discarded, even if the process exits first."""
         await held.triggered.wait()
         process = run.state.find_sender(held.request)
-        process.allow_for_hold(self.hold_s)
+        process.allow_for_hold(self.crash_delay_s)
         ends_at_commit = run.hold is Hold.UNTIL_COMMIT and held.request.api == "Produce"
         with hold_retries(run, held.request):
-            with trio.move_on_after(self.hold_s):
+            with trio.move_on_after(self.crash_delay_s):
                 while not process.ended.is_set():
                     if ends_at_commit and run.traffic.has_early_commit:
                         run.state.record_shortened_hold()
                         break
                     await trio.sleep(POLL_S)
-            process.crash_after_hold()
+            process.crash_unless_ended()
             await process.ended.wait()
         held.release()
 
     @classmethod
-    def list_limits(cls, extent: Extent) -> Iterator[str]:
-        if hold_s := max((fault.hold_s for fault in extent.faults), default=0):
-            yield f"an auto-commit interval of {hold_s:g} s or more"
+    def list_limits(cls, coverage: FaultCoverage) -> Iterator[str]:
+        if crash_delay_s := max((fault.crash_delay_s for fault in coverage.faults), default=0):
+            yield f"an auto-commit interval of {crash_delay_s:g} s or more"

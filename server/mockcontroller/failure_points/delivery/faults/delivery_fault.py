@@ -47,7 +47,7 @@ class Rank(NamedTuple):
     fault: str | None = None
 
 
-class Extent(NamedTuple):
+class FaultCoverage(NamedTuple):
     """What a trial has done with the faults of one class."""
 
     baseline: Baseline
@@ -61,6 +61,10 @@ class DeliveryFault(Injection):
     """The class describes a fault, and an instance is that fault at one point.
 
     A subclass needs `name` and `arm`. An instance serves several runs, so it keeps no state.
+
+    It may also override three properties of `Injection`. ``reaches_application`` says that no retry of the client
+    overcomes it, so that exiting is right. ``is_fatal_error`` says that a service may stall after it, and
+    ``needs_handling`` puts it into the second table of the report.
     """
 
     # Its name
@@ -147,7 +151,7 @@ class DeliveryFault(Injection):
         return [cls.name] if cls.is_default else []
 
     @classmethod
-    def suits(cls, apis: Collection[str]) -> bool:
+    def can_affect(cls, apis: Collection[str]) -> bool:
         """Whether those entries can have an effect on an application that uses these APIs."""
         return True
 
@@ -162,8 +166,8 @@ class DeliveryFault(Injection):
     """Whether the run starts without input, which the fault then writes with ``run.write_input()``."""
 
     @property
-    def hold_s(self) -> float:
-        """The seconds for which it holds a request under the run's ``Hold``. They do not count against the timeout."""
+    def crash_delay_s(self) -> float:
+        """The seconds for which it holds a request before a crash. They do not count against the timeout."""
         return 0.0
 
     def earns_restart(self, *, is_named: bool) -> bool:
@@ -173,7 +177,8 @@ class DeliveryFault(Injection):
     def arm(self, run: RunContext, nursery: trio.Nursery) -> Trigger:
         """Prepare it before the run's first process starts. The tasks in ``nursery`` are cancelled after the last.
 
-        If it triggers and has no effect, it must call ``run.state.add_obstacle``.
+        If it triggers and has no effect, it must call ``run.state.add_obstacle``. If it is to kill a process, it must
+        call ``run.state.expect_crash`` now, since that process may exit first.
         """
         raise NotImplementedError
 
@@ -198,12 +203,12 @@ class DeliveryFault(Injection):
     """False if its absence needs no mention, since the count of further cases or another line covers it."""
 
     @classmethod
-    def list_omissions(cls, extent: Extent) -> Iterator[str]:
+    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[str]:
         """Yield what the default cases have left out."""
-        if cls.is_named_if_omitted and not extent.faults:
+        if cls.is_named_if_omitted and not coverage.faults:
             yield cls.name
 
     @classmethod
-    def list_limits(cls, extent: Extent) -> Iterable[str]:
+    def list_limits(cls, coverage: FaultCoverage) -> Iterable[str]:
         """Return what its cases cannot show, also if ``--faults`` has named them."""
         return ()

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 import trio
 
 from mockcontroller.failure_points.cases.points import NO_FAULT
@@ -11,9 +9,6 @@ from mockcontroller.failure_points.delivery.faults.delivery_fault import Deliver
 from mockcontroller.failure_points.delivery.faults.mock_triggers import add_to_mock
 from mockcontroller.failure_points.delivery.run.run_context import RunContext
 from mockcontroller.faults.fault import Fault
-
-if TYPE_CHECKING:
-    pass
 
 
 class NoFault(DeliveryFault):

@@ -9,7 +9,7 @@ from mockcontroller.failure_points.cases.broker_apis import (
     JOIN_APIS,
 )
 from mockcontroller.failure_points.delivery.faults.cluster_change import ClusterChange
-from mockcontroller.failure_points.delivery.faults.delivery_fault import Extent, Place, Rank
+from mockcontroller.failure_points.delivery.faults.delivery_fault import FaultCoverage, Place, Rank
 from mockcontroller.failure_points.delivery.faults.mock_triggers import HeldRequest
 from mockcontroller.failure_points.delivery.kafka.coordinators import remove_members
 from mockcontroller.failure_points.delivery.run.run_context import RunContext, list_application_requests
@@ -32,13 +32,13 @@ class Rebalance(ClusterChange):
     exit_remark = "a rebalance ended the application, and it was restarted"
 
     @classmethod
-    def suits(cls, apis: Collection[str]) -> bool:
+    def can_affect(cls, apis: Collection[str]) -> bool:
         return not JOIN_APIS.isdisjoint(apis)
 
     @classmethod
     def list_service_entries(cls, apis: Collection[str]) -> Sequence[str]:
         only_commits = "OffsetCommit" in apis and "Produce" not in apis
-        return [f"{cls.name}@OffsetCommit"] if only_commits and cls.suits(apis) else []
+        return [f"{cls.name}@OffsetCommit"] if only_commits and cls.can_affect(apis) else []
 
     @property
     def reaches_application(self) -> bool:
@@ -54,6 +54,6 @@ class Rebalance(ClusterChange):
         return "it discards records when it loses its partitions, but keeps their offsets; resume at the committed ones"
 
     @classmethod
-    def list_omissions(cls, extent: Extent) -> Iterator[str]:
-        if extent.baseline.reads_input:
-            yield from super().list_omissions(extent)
+    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[str]:
+        if coverage.baseline.reads_input:
+            yield from super().list_omissions(coverage)

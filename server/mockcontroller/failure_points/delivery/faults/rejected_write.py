@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import trio
 
 from kafkaupgrade.text.wording import format_names
-from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, Extent, Place, Rank
+from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, FaultCoverage, Place, Rank
 from mockcontroller.failure_points.delivery.faults.mock_triggers import add_to_mock
 from mockcontroller.failure_points.delivery.run.run_context import RunContext
 from mockcontroller.faults.fault import Fault
@@ -49,8 +49,8 @@ class RejectedWrite(DeliveryFault):
         )
 
     @classmethod
-    def list_omissions(cls, extent: Extent) -> Iterator[str]:
-        written_topics = {write.topic for write in extent.baseline.first.ledger.writes}
-        judged_topics = written_topics.intersection(extent.baseline.outputs.topics)
-        if topics := sorted(judged_topics.difference(extent.hit_topics)):
+    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[str]:
+        written_topics = {write.topic for write in coverage.baseline.first.ledger.writes}
+        judged_topics = written_topics.intersection(coverage.baseline.outputs.topics)
+        if topics := sorted(judged_topics.difference(coverage.hit_topics)):
             yield f"{cls.name} for {format_names('topic', topics)}"

@@ -23,7 +23,7 @@ class ApplicationProcess(ClientProcess):
         self._has_crashed = False
         self._was_deployed = False
         self._was_aborted = False
-        self._has_evaded_crash = False
+        self._has_ended_in_hold = False
 
     @property
     def has_crashed(self) -> bool:
@@ -41,19 +41,19 @@ class ApplicationProcess(ClientProcess):
         return self._was_aborted
 
     @property
-    def has_evaded_crash(self) -> bool:
+    def has_ended_in_hold(self) -> bool:
         """Whether it has ended while a crash held its request."""
-        return self._has_evaded_crash
+        return self._has_ended_in_hold
 
     def crash(self) -> None:
         """Kill it. The proxy runs in this event loop, so it dies before it can react to its closed connection."""
         self._has_crashed = True
         self.scope.cancel()
 
-    def crash_after_hold(self) -> None:
+    def crash_unless_ended(self) -> None:
         """Kill it, unless it has ended during the hold."""
         if self.ended.is_set():
-            self._has_evaded_crash = True
+            self._has_ended_in_hold = True
         else:
             self.crash()
 

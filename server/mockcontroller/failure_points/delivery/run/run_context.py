@@ -43,6 +43,8 @@ class RunContext:
     outputs: Outputs
     output_command: OutputCommand | None = None
     has_faults: bool = False
+    restarts: int = 0
+    """How often the application may run again after an error. A further run without faults gets as many anew."""
     hold: Hold = Hold.UNTIL_COMMIT
 
     @property

@@ -44,7 +44,7 @@ class RunState:
         self._busy_count = 0
         self._triggers: list[Trigger] = []
         self._fatal_triggers: list[Trigger] = []
-        self._notes = FaultLog()
+        self._reported = FaultLog()
         """What the faults have reported. Their triggers show the rest."""
 
     # The input
@@ -139,9 +139,9 @@ class RunState:
     def fault_log(self) -> FaultLog:
         """What has become of the faults since the last `track_faults`."""
         failures = [trigger.failure for trigger in self._triggers if trigger.failure]
-        return self._notes._replace(
+        return self._reported._replace(
             all_matched=all(trigger.hits for trigger in self._triggers),
-            obstacles=[*self._notes.obstacles, *failures],
+            obstacles=[*self._reported.obstacles, *failures],
             has_fatal_error=any(trigger.hits for trigger in self._fatal_triggers),
         )
 
@@ -150,7 +150,7 @@ class RunState:
         """Begin a new log, and remove the triggers that were added during the block at its end."""
         self._triggers = []
         self._fatal_triggers = []
-        self._notes = FaultLog()
+        self._reported = FaultLog()
         try:
             yield
         finally:
@@ -165,12 +165,12 @@ class RunState:
 
     def add_obstacle(self, reason: str) -> None:
         """Note why a fault has had no effect. Without that, its case would count as passed."""
-        self._notes = self._notes._replace(obstacles=[*self._notes.obstacles, reason])
+        self._reported = self._reported._replace(obstacles=[*self._reported.obstacles, reason])
 
     def expect_crash(self) -> None:
         """Let the case count only if one more process is killed. It may exit before its crash."""
-        self._notes = self._notes._replace(crash_count=self._notes.crash_count + 1)
+        self._reported = self._reported._replace(crash_count=self._reported.crash_count + 1)
 
     def record_shortened_hold(self) -> None:
         """Note that a commit has ended the hold before a crash."""
-        self._notes = self._notes._replace(has_shortened_hold=True)
+        self._reported = self._reported._replace(has_shortened_hold=True)

@@ -17,6 +17,7 @@ from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 from mockcontroller.failure_points.delivery.run.input_start import find_skipped_topics
 from mockcontroller.failure_points.delivery.run.ledger_builder import LedgerBuilder
 from mockcontroller.failure_points.delivery.run.run_context import Hold, RunContext
+from mockcontroller.failure_points.delivery.run.run_fault import RunFault, count_restarts
 from mockcontroller.failure_points.delivery.run.run_state import RunState
 from mockcontroller.failure_points.delivery.run.run_topics import RunTopics
 from mockcontroller.failure_points.delivery.run.service.pace import Pace
@@ -29,7 +30,6 @@ if TYPE_CHECKING:
     from mockcontroller.embedded.cluster import AsyncMockCluster
     from mockcontroller.failure_points.delivery.model.ledger import Ledger, Partition
     from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
-    from mockcontroller.failure_points.delivery.run.disturbance import Disturbance
     from mockcontroller.failure_points.delivery.subject.application import Application
 
 _CONNECT_TIMEOUT_S = 30.0
@@ -70,7 +70,7 @@ class ApplicationRunner:
 
     async def run(
         self,
-        faults: Sequence[Disturbance] = (),
+        faults: Sequence[RunFault] = (),
         hold: Hold = Hold.UNTIL_COMMIT,
         needs_rerun: Callable[[Ledger], bool] = lambda _: False,
         *,
@@ -91,6 +91,7 @@ class ApplicationRunner:
                     outputs=self.outputs,
                     output_command=self._output_command,
                     has_faults=bool(faults),
+                    restarts=count_restarts(self._settings, faults),
                     hold=hold,
                 )
                 with unwrap_exception_group():
@@ -101,7 +102,7 @@ class ApplicationRunner:
         return replace(ledger, notes=notes, endless_topics=set(self._pace.endless_topics))
 
     async def _try_run(
-        self, run: RunContext, faults: Sequence[Disturbance], needs_rerun: Callable[[Ledger], bool]
+        self, run: RunContext, faults: Sequence[RunFault], needs_rerun: Callable[[Ledger], bool]
     ) -> Ledger | None:
         """Return the ledger, or ``None`` if the application has skipped its input and the next try will differ."""
         builder = LedgerBuilder(run)

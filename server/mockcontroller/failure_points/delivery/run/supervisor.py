@@ -22,8 +22,7 @@ from mockcontroller.failure_points.process.client_result import ClientResult
 if TYPE_CHECKING:
     from mockcontroller.embedded.cluster import AsyncMockCluster
     from mockcontroller.exchange.received import ReceivedRequest
-    from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-    from mockcontroller.failure_points.delivery.run.disturbance import Disturbance
+    from mockcontroller.failure_points.delivery.run.run_fault import RunFault
     from mockcontroller.failure_points.delivery.run.service.pace import Pace
 
 Companion = Callable[[ApplicationProcess], Awaitable[None]]
@@ -50,7 +49,7 @@ class Supervisor:
         self._watches_left = _WATCHED_CRASHES
         mock.received.with_completions = True
 
-    async def supervise(self, run: RunContext, faults: Sequence[Disturbance], companion: Companion) -> FaultLog:
+    async def supervise(self, run: RunContext, faults: Sequence[RunFault], companion: Companion) -> FaultLog:
         """Run the application with these faults, and add its attempts to the run."""
         self._mock.received.proxy_observer = run.traffic.observe
         async with trio.open_nursery() as nursery:
@@ -73,17 +72,17 @@ class Supervisor:
                 request_count = len(requests)
                 await trio.sleep(_QUIET_S)
 
-    async def _restart_until_done(self, run: RunContext, faults: Sequence[Disturbance], companion: Companion) -> None:
+    async def _restart_until_done(self, run: RunContext, faults: Sequence[RunFault], companion: Companion) -> None:
         """Run the application until it succeeds, hangs or has no restart left. A crash or deployment uses up none."""
         settings = run.application.settings
-        restarts = count_restarts(settings, faults)
+        restarts = run.restarts
         # A service has no time limit while it makes progress. The time of a hold is not the application's.
-        limit_s = math.inf if settings.service else settings.timeout + sum(fault.hold_s for fault in faults)
+        limit_s = math.inf if settings.service else settings.timeout + sum(fault.crash_delay_s for fault in faults)
         while True:
             process, attempt = await self._attempt(run, limit_s, companion)
             run.state.record_attempt(attempt)
             # An error during the hold takes the place of the crash that would have followed.
-            if attempt.has_crashed or process.was_deployed or (process.has_evaded_crash and attempt.result.exit):
+            if attempt.has_crashed or process.was_deployed or (process.has_ended_in_hold and attempt.result.exit):
                 continue
             if attempt.result.exit in (0, None) or not restarts:
                 return
@@ -150,14 +149,6 @@ class Supervisor:
                 "the application still sends requests after a crash has killed the command, as it does in a container; "
                 "end it, and run it directly or leave crash out of --faults"
             )
-
-
-def count_restarts(settings: DeliverySettings, faults: Sequence[Disturbance]) -> int:
-    """Return how often the application may run again after an error. Without faults, it must succeed at once."""
-    if not faults:
-        return 0
-    is_named = settings.named_faults is not None
-    return max(settings.restarts, sum(fault.earns_restart(is_named=is_named) for fault in faults))
 
 
 def _is_pending(request: ReceivedRequest) -> bool:

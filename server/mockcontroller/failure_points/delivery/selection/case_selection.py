@@ -75,7 +75,7 @@ def _list_defaults(apis: Collection[str], replica_count: int) -> tuple[list[str]
     entries: list[str] = []
     warnings = []
     for fault_class in FAULTS:
-        own_entries = fault_class.list_default_entries() if fault_class.suits(apis) else []
+        own_entries = fault_class.list_default_entries() if fault_class.can_affect(apis) else []
         if own_entries and fault_class.without_replicas is not None and replica_count < 2:
             warnings.append(f"{fault_class.without_replicas}, since that needs a second replica; use --real-brokers 2")
         else:

@@ -34,9 +34,9 @@ async def test_process_that_ends_during_the_hold_has_not_crashed(state):
     with state.open_process(TIMEOUT_S) as process:
         pass
 
-    process.crash_after_hold()
+    process.crash_unless_ended()
 
-    assert (process.has_crashed, process.has_evaded_crash) == (False, True)
+    assert (process.has_crashed, process.has_ended_in_hold) == (False, True)
 
 
 async def test_change_of_the_cluster_counts_against_no_running_process(state, autojump_clock):

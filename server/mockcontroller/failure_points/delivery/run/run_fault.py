@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar, Protocol
 
 if TYPE_CHECKING:
     import trio
 
+    from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
     from mockcontroller.failure_points.delivery.run.run_state import Trigger
 
 
-class Disturbance(Protocol):
+class RunFault(Protocol):
     """One fault of a case. ``DeliveryFault`` explains the members."""
 
     withholds_input: ClassVar[bool]
@@ -20,8 +22,16 @@ class Disturbance(Protocol):
     def is_fatal_error(self) -> bool: ...
 
     @property
-    def hold_s(self) -> float: ...
+    def crash_delay_s(self) -> float: ...
 
     def earns_restart(self, *, is_named: bool) -> bool: ...
 
     def arm(self, run: RunContext, nursery: trio.Nursery) -> Trigger: ...
+
+
+def count_restarts(settings: DeliverySettings, faults: Sequence[RunFault]) -> int:
+    """Return how often the application may run again after an error. Without faults, it must succeed at once."""
+    if not faults:
+        return 0
+    is_named = settings.named_faults is not None
+    return max(settings.restarts, sum(fault.earns_restart(is_named=is_named) for fault in faults))
