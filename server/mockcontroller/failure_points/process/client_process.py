@@ -6,6 +6,7 @@ import math
 import os
 import signal
 import subprocess
+import sys
 import tempfile
 from collections.abc import Mapping, Sequence
 from typing import IO
@@ -66,6 +67,8 @@ class ClientProcess:
 
     def peek(self) -> ClientResult:
         """Return the standard output so far, as if the process were killed now."""
+        if sys.platform == "win32":
+            raise NotImplementedError("only a service is read while it runs, and Windows cannot run one")
         data = b""
         if self._stdout is not None and not self._stdout.closed:
             # The process shares the file's position, so that must not move.
