@@ -447,7 +447,6 @@ NAMES = {
     "mockcontroller.mock_broker.lifecycle": {"End": "ShutdownResult", "Ready": "ReadyInfo"},
     "mockcontroller.mock_broker.settings": {"SettingsError": "kafkaproto.kraft.controller_rules.options:OptionError"},
     "mockcontroller.node": {"Node": "mockcontroller.node.node:Node"},
-    "mockcontroller.node.cluster": {"ListenError": "mockcontroller.node.ports:ListenError"},
     "mockcontroller.node.listener_security": {"secured": "build_security"},
     "mockcontroller.node.notifier": {"Changes": "Notifier"},
     "mockcontroller.node.overlay_adapter": {"Proposal": "OverlayAdapter"},

@@ -16,7 +16,7 @@ import trio
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.uuids import random_uuid, uuid_to_text
 from mockcontroller.node.errors import ClusterStateError, RealBrokerError  # noqa: F401 - both are released under this module
-from mockcontroller.node.ports import close_listeners, listen_for
+from mockcontroller.node.ports import ListenError, close_listeners, hold_ports, listen_for
 from mockcontroller.node.running_nodes import RunningNodes
 from mockcontroller.options.listener_config import ListenerConfig, loopback_of
 
@@ -57,7 +57,9 @@ class Cluster:
         """The paths of ``ca_file`` and ``client_properties``, if there are any."""
         self._files = contextlib.ExitStack()
         self._on_request = on_request
-        self._running = RunningNodes(plan, on_request=on_request, on_start=self._apply_faults_to_nodes)
+        self._running = RunningNodes(
+            plan, on_request=on_request, on_start=self._apply_faults_to_nodes, on_end=self._hold_ports
+        )
         self._faults: ClusterFaults | None = None
         self._real_brokers: RealBrokers | None = None
         self._nursery: trio.Nursery | None = None
@@ -356,6 +358,14 @@ class Cluster:
     def _killed_ids(self) -> set[int]:
         return self.listeners.keys() - self._running.serving_ids
 
+    def _hold_ports(self, node_id: int) -> None:
+        if not self.plan.holds_killed_ports or node_id not in self.raft.dead:
+            return
+        ports = [config.listen.port for config in self.listeners[node_id]]
+        # Another program may have been quicker, which must not end the cluster.
+        with contextlib.suppress(ListenError):
+            self._files.enter_context(hold_ports(ports))
+
     async def _reopen_listeners(self, node_id: int) -> tuple[OpenListener, ...]:
         """Bind a killed node's addresses, once its task has released them. Raises `ListenError`."""
         await self._running.wait_until_ended(node_id)
@@ -430,6 +440,7 @@ class Cluster:
             if node_config.node_id in killed_ids:
                 for listener in listeners:
                     await listener.aclose()
+                self._hold_ports(node_config.node_id)
             else:
                 await self._running.start(node_config, listeners, self.raft)
 

@@ -65,6 +65,8 @@ class Plan(NamedTuple):
     """The ids of the nodes that crash once all nodes have registered."""
     real_brokers: RealBrokerConfig | None = None
     """The configuration of ``--real-brokers``, or ``None`` without that option."""
+    holds_killed_ports: bool = False
+    """Whether a killed node keeps its ports, so that a client which retries there cannot reach another cluster."""
 
     @property
     def proxied_ids(self) -> tuple[int, ...]:

@@ -32,17 +32,23 @@ class RunningNodes:
     """Starts and cancels the nodes of one cluster, each in its own task.
 
     ``on_request`` receives the node's id and each request. ``on_start`` is called when a node has been added to
-    `by_id`, before it serves its first request.
+    `by_id`, before it serves its first request. ``on_end`` receives the id of a node that has closed its listeners.
     """
 
     def __init__(
-        self, plan: Plan, *, on_request: Callable[[int, RequestContext], None] | None, on_start: Callable[[], None]
+        self,
+        plan: Plan,
+        *,
+        on_request: Callable[[int, RequestContext], None] | None,
+        on_start: Callable[[], None],
+        on_end: Callable[[int], None],
     ) -> None:
         self.nursery: trio.Nursery | None = None
         """The nursery of the nodes' tasks, which the owner sets before the first start."""
         self._plan = plan
         self._on_request = on_request
         self._on_start = on_start
+        self._on_end = on_end
         self._tasks: dict[int, _NodeTask] = {}
         self._committers: dict[int, HeldCommitter] = {}
         self._start_count = 0
@@ -171,4 +177,5 @@ class RunningNodes:
             if node is self._latest and self._tasks:
                 # The image of a killed node no longer follows the log.
                 self._latest = next(reversed(self._tasks.values())).node
+            self._on_end(node_id)
             task.ended.set()

@@ -96,7 +96,8 @@ async def _build_plan(options: Mapping[str, Any]) -> Plan:
     for node in plan.nodes:
         configs = node.configs._replace(topics=())
         nodes.append(node._replace(configs=configs))
-    return plan._replace(nodes=tuple(nodes))
+    # The clusters run at the same time and share their id, so a client would not notice that it has reached another.
+    return plan._replace(nodes=tuple(nodes), holds_killed_ports=True)
 
 
 async def _run_setup(setup: ClientUnderTest, plan: Plan, seconds: float) -> Plan:

@@ -1,0 +1,35 @@
+"""The cases of an admin client run at the same time, and must not reach each other's clusters."""
+
+import socket
+import sys
+
+import pytest
+
+from mockcontroller import aevery_fault
+from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS, unregister_first
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux can hold a port that refuses connections")
+
+
+async def kill_follower(cluster):
+    await cluster.kill(3002)
+
+
+@pytest.mark.parametrize("is_killed_by_setup", [False, True])
+async def test_port_of_a_killed_node_refuses_connections_and_stays_taken(is_killed_by_setup):
+    async def client(cluster):
+        if not is_killed_by_setup:
+            await kill_follower(cluster)
+        address = cluster.cluster.listeners[3002][0].listen
+        with socket.socket() as other, pytest.raises(OSError, match="in use"):
+            other.bind(address)
+        with pytest.raises(ConnectionRefusedError):
+            socket.create_connection(address)
+        await cluster.start(3002)
+        await unregister_first(cluster)
+
+    setup = kill_follower if is_killed_by_setup else None
+
+    report = await aevery_fault(client, setup=setup, register=STALE_CONTROLLERS, faults="drop=before@ApiVersions#1")
+
+    assert [result.shown for result in report.results] == ["ok"]
