@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.embedded.json_views import request_shape
@@ -25,15 +25,18 @@ class _Event(NamedTuple):
     text: str
     is_fault: bool = False
     is_end: bool = False
+    is_incidental: bool = False
+    """Whether it is listed only for its error, as a Metadata request for a topic that is being created."""
 
 
 def describe_timeline(case: Case, ledger: Ledger) -> list[str]:
     """Return a line for each fault, for a few requests before and after it, and for the end of each attempt."""
     events = list(_list_events(case, ledger))
     shown_positions = {position for position, event in enumerate(events) if event.is_end}
-    for position, event in enumerate(events):
-        if event.is_fault:
-            shown_positions.update(range(position - _LINES_BEFORE, position + _LINES_AFTER + 1))
+    shown_positions.update(_select_near_faults(events, range(len(events))))
+    # Incidental errors must not displace the commit or write that explains a loss.
+    essential_positions = [position for position, event in enumerate(events) if not event.is_incidental]
+    shown_positions.update(_select_near_faults(events, essential_positions))
     lines: list[str] = []
     for position, event in enumerate(events):
         if position in shown_positions:
@@ -41,6 +44,12 @@ def describe_timeline(case: Case, ledger: Ledger) -> list[str]:
         elif lines and lines[-1] != "…":
             lines.append("…")
     return lines
+
+
+def _select_near_faults(events: Sequence[_Event], positions: Sequence[int]) -> Iterator[int]:
+    for index, position in enumerate(positions):
+        if events[position].is_fault:
+            yield from positions[max(index - _LINES_BEFORE, 0) : index + _LINES_AFTER + 1]
 
 
 def list_nearby_requests(case: Case, ledger: Ledger) -> list[RequestShape]:
@@ -64,7 +73,7 @@ def _list_events(case: Case, ledger: Ledger) -> Iterator[_Event]:
             if point in faults:
                 yield _Event(f"{text}  <- {faults[point]}", is_fault=True)
             elif request.api in apis or _has_error(request):
-                yield _Event(text)
+                yield _Event(text, is_incidental=request.api not in apis)
         yield _Event(f"the application {_describe_end(attempt)}", is_end=True)
         if ledger.before_rerun is not None and attempt is ledger.before_rerun.attempts[-1]:
             reason = "it has not finished" if ledger.has_stalled else "input is still unread"

@@ -10,7 +10,7 @@ from mockcontroller.failure_points.report.junit import write_junit
 from mockcontroller.failure_points.report.page import write_page
 from mockcontroller.failure_points.report.redaction import Redactor
 from mockcontroller.failure_points.report.results import Report
-from tests.unit.failure_points.delivery.runs import build_attempt, build_baseline, build_case, build_run
+from tests.unit.failure_points.delivery.runs import build_attempt, build_baseline, build_case, build_request, build_run
 
 RELAY = build_attempt("Produce", "OffsetCommit")
 MARKUP = "<script>[red]"
@@ -28,6 +28,16 @@ def test_text_has_the_examples_the_requests_the_cause_and_the_command():
 
     for part in (f"1 lost: {MARKUP}", "<- drop=before", "usual cause: a send", "repeat drop=before@", "a warning"):
         assert part in text
+
+
+def test_errors_of_other_apis_do_not_displace_the_commit_before_a_fault():
+    errors = [build_request("Metadata", "UNKNOWN_TOPIC_OR_PARTITION")] * 5
+    run = build_run("a", build_attempt("OffsetCommit", *errors, "Produce"))
+
+    result, _ = report_run(build_case("drop=before@Produce#1"), run, build_baseline(run))
+
+    requests = [line.split()[0] for line in result.delivery.timeline[:-1]]
+    assert requests == ["OffsetCommit#1", "…", "Metadata#4", "Metadata#5", "Produce#1"]
 
 
 def test_errors_share_a_column_unless_a_request_has_several():
