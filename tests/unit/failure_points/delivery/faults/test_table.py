@@ -10,6 +10,7 @@ from mockcontroller.failure_points.cases.pairs import sample_pairs
 from mockcontroller.failure_points.cases.points import BaselineRequest, Point, format_case
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.explain.summary import Summary
+from mockcontroller.failure_points.delivery.faults.cluster_change import ClusterChange
 from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, Place, Rank
 from mockcontroller.failure_points.delivery.faults.syntax import check_admin_faults, check_delivery_faults
 from mockcontroller.failure_points.delivery.faults.table import FAULTS, list_own_classes
@@ -120,6 +121,13 @@ def test_no_two_faults_share_a_name_or_a_rank():
 @pytest.mark.parametrize("fault_class", list_own_classes(), ids=lambda fault_class: fault_class.name)
 def test_reference_describes_each_fault(fault_class):
     assert f"`{fault_class.name}`" in (ROOT / "docs/reference/delivery.md").read_text("utf-8")
+
+
+@pytest.mark.parametrize("fault_class", FAULTS, ids=lambda fault_class: fault_class.name)
+def test_each_fault_says_how_it_is_carried_out(fault_class):
+    """A fault is a tuple, for which Python does not enforce abstract methods."""
+    assert fault_class.arm is not DeliveryFault.arm
+    assert getattr(fault_class, "change", None) is not ClusterChange.change
 
 
 def test_injection_remains_a_tuple_of_three():
