@@ -156,6 +156,7 @@ def test_timeline_has_the_requests_around_the_fault_and_each_exit():
         "JoinGroup#1 at broker 1: NOT_COORDINATOR",
         "Produce#7 at broker 1: ok",
         "Produce#8 at broker 1: ok",
+        "Produce#9 at broker 1: ok",
         "…",
         "the application exits with 0",
     ]
