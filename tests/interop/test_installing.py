@@ -70,8 +70,9 @@ def test_examples_run_in_a_fresh_installation(command: str, environment: dict[st
 
 
 RUN_MOCK = "mock-controller --listen 127.0.0.1:0 --end-with-stdin </dev/null | grep ready"
+README_FILES = find_files((ROOT / "README.md").read_text("utf-8"))
 INSTALL_AND_RUN_DEMO = {
-    "README": "pip install pipx\n" + find_files((ROOT / "README.md").read_text("utf-8"))["demo.sh"],
+    "README": "pip install pipx\n" + README_FILES["installation.sh"] + README_FILES["demo.sh"],
     "wheel": 'pip install "$(make -s wheel)"\ncd "$OUTSIDE"\nkafka-upgrade demo\n',
     "git URL": f'cd "$OUTSIDE"\npip install "kafkaproto @ git+file://localhost{ROOT}"\nkafka-upgrade demo\n',
 }

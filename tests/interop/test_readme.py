@@ -1,4 +1,4 @@
-"""The first example of README.md also works with Apache Kafka's own ``kafka-cluster``."""
+"""Apache Kafka's own ``kafka-cluster`` gets the success and the three rejections of README.md."""
 
 from tests.releases import NEWEST
 from tests.unit.docs.console import ROOT, Session
@@ -8,10 +8,8 @@ from tests.unit.docs.pages import Reader
 def test_readme_examples_print_what_they_show_with_real_kafka(kafka_tools, tmp_path):
     # Downloads the release, or skips the test on a machine that cannot run it.
     kafka_tools(NEWEST)
-    page, _, _ = (ROOT / "README.md").read_text("utf-8").partition("## Upgrade a cluster")
-    assert f"put `real-kafka {NEWEST}` before" in page
-    assert "$ kafka-cluster " in page
-    page = page.replace("$ kafka-cluster ", f"$ real-kafka {NEWEST} kafka-cluster ")
+    page, _, _ = (ROOT / "README.md").read_text("utf-8").partition("## Encode and decode")
+    assert page.count(f"$ real-kafka {NEWEST} kafka-cluster ") == 4
 
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read(page)

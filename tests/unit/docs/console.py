@@ -140,11 +140,19 @@ class Session:
             case ["echo", "$?"]:
                 return f"{self._exit_code}\n"
             case ["real-kafka", *_]:
-                # The stderr of Kafka's tools differs between releases, so pages redirect it to a file.
-                return self._run_process([sys.executable, "-m", _REAL_KAFKA, *arguments[1:]])
+                return self._run_real_tool(arguments[1:], shows_error="Exception: " in "".join(step.shown))
             case [program, *_] if program in _SYSTEM_PROGRAMS:
                 return self._run_process(arguments)
         return self._call_main(arguments)
+
+    def _run_real_tool(self, arguments: list[str], *, shows_error: bool) -> str:
+        """The stderr of Kafka's tools differs between releases, so it counts only for a failure that the page shows."""
+        try:
+            return self._run_process([sys.executable, "-m", _REAL_KAFKA, *arguments])
+        except subprocess.CalledProcessError as error:
+            if not shows_error:
+                raise
+            return error.stderr
 
     def _run_process(self, arguments: list[str]) -> str:
         arguments, _ = _split_redirection(arguments)

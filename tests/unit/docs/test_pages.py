@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import re
 import subprocess
 from pathlib import Path
 
@@ -62,10 +63,18 @@ def metadata_directory(tmp_path: Path) -> None:
         pass
 
 
+def replace_kafkas_tools(page: str) -> str:
+    """Follow the README as a reader without Java does. interop/test_readme.py runs it as it stands."""
+    page = re.sub(r"\$ real-kafka \S+ kafka-cluster", "$ kafka-cluster", page)
+    page = page.replace("….ControllerIdNotRegisteredException:", "… CONTROLLER_ID_NOT_REGISTERED (136) …:")
+    return page.replace("….InvalidRequestException:", "… INVALID_REQUEST (42) …:")
+
+
 @pytest.mark.usefixtures("metadata_directory")
 @pytest.mark.parametrize("name", SELF_CONTAINED_PAGES)
 def test_examples_print_what_the_page_shows(name: str, tmp_path: Path) -> None:
     page = (ROOT / name).read_text("utf-8").replace("/var/lib/kafka/", "")
+    page = replace_kafkas_tools(page)
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read(page)
 
