@@ -373,7 +373,7 @@ NAMES = {
     },
     "mockcontroller.failure_points.modes": {
         "BaselineFailedError": "mockcontroller.failure_points.cases.errors:BaselineFailedError",
-        "Progress": "mockcontroller.failure_points.report.case_runs:Progress",
+        "Progress": "mockcontroller.failure_points.report.monitor:Progress",
         "Settings": "mockcontroller.failure_points.admin.settings:AdminSettings",
         "UndisturbedError": "mockcontroller.failure_points.cases.errors:BaselineFailedError",
         "try_every_fault": "run_every_fault",

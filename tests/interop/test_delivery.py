@@ -95,7 +95,7 @@ def test_lines_of_a_crashed_consumer_are_judged_together(tmp_path, setting):
 
 
 def test_output_that_varies_is_rejected_with_a_remedy():
-    with pytest.raises(BaselineFailedError, match=r"two runs had different output.*--compare-pattern"):
+    with pytest.raises(BaselineFailedError, match=r"(?s)two runs had different output.*--compare-pattern"):
         every_fault(CONSUMER, real_brokers=1)
 
 

@@ -3,11 +3,17 @@
 from __future__ import annotations
 
 import argparse
+import textwrap
 
 from kafkaproto.text_files import MAX_FILE_BYTES
 from kafkaproto.tools.arguments import OneLineParser
 from mockcontroller.command.arguments import add_options
 from mockcontroller.command.process import PROGRAM
+from mockcontroller.failure_points.cases.fault_specs import DEFAULT_FAULTS
+from mockcontroller.failure_points.delivery.faults.syntax import format_defaults, format_names_for_help
+from mockcontroller.failure_points.delivery.model.settings import RECORD_PARTS, SERVICE_BROKER_COUNT
+from mockcontroller.failure_points.every_fault import USABLE
+from mockcontroller.failure_points.modes import SETTING_DEFAULTS
 from mockcontroller.options.table import GROUPS, OPTIONS, Option
 
 COMMAND = "every-fault"
@@ -16,6 +22,7 @@ NAME = f"{PROGRAM} {COMMAND}"
 _DEFAULT_TEXTS = {
     "nodes": "3000, 3001 and 3002, with --release and --behaviour",
     "broker_listen": "any free port if the command has {bootstrap_server}",
+    "real_brokers": f"0, or {SERVICE_BROKER_COUNT} with --service",
     "proxy_brokers": "on",
     "num_partitions": "1, or 2 with --real-brokers",
     "default_replication_factor": "1, or with --real-brokers their number, up to 3",
@@ -23,29 +30,29 @@ _DEFAULT_TEXTS = {
 """How ``--help`` describes the defaults that differ from those of a plain mock."""
 _APPLICATION_HELP = {
     "real_brokers": "run the command on this many real brokers, which need Java, and judge its records",
-    "broker_listen": "address of the first broker; with --real-brokers, a fixed port replaces {bootstrap_server}",
+    "broker_listen": "address of the first broker; if an application is configured for it, its command needs no "
+    "{bootstrap_server}",
 }
 """The mock's options that come first, since an application needs them, and what they mean here."""
 
-_USAGE = f"""{NAME} --real-brokers N [--service] [options] -- APPLICATION ...
-       {NAME} [options] -- ADMIN_CLIENT ... {{bootstrap_controller}} ..."""
+_USAGE = f"{NAME} [OPTIONS] -- COMMAND ..."
 
 _DESCRIPTION = """\
-Runs a command without faults, then once for each case, and reports where it goes wrong. It has two modes.
+Runs a command without faults, then once for each case, and reports where it goes wrong.
 
-An application runs on real brokers. The report shows where it loses or duplicates records, fails or hangs, after a
-crash, a deployment, a rebalance, a rejected write, a lost request or response, or a move of a leader.
-  mock-controller every-fault --real-brokers 2 --service --broker-listen 127.0.0.1:9092 --input-topic orders -- \\
-      java -jar billing.jar
-  mock-controller every-fault --real-brokers 2 -- \\
-      python relay.py {bootstrap_server} {input_topic} {output_topic} {group}
+examples:
+  Does a service lose or duplicate records? It runs unmodified, on real brokers:
+    mock-controller every-fault --service --broker-listen 127.0.0.1:9092 --input-topic orders -- \\
+        java -jar billing.jar
+  The same for an application that ends by itself:
+    mock-controller every-fault --real-brokers 2 -- \\
+        python relay.py {bootstrap_server} {input_topic} {output_topic} {group}
+  Does an admin client survive a leader change or a lost response? It runs on a mock of three controllers:
+    mock-controller every-fault --register 9990=4.0 -- \\
+        kafka-cluster unregister-controller --bootstrap-controller {bootstrap_controller} --id 9990
+"""
 
-An admin client runs on a new mock of three controllers for each case. The report shows where it fails although the
-change was made, succeeds although it was not, stops halfway, or hangs, after a leader change, a leader crash, a
-dropped connection or a follower's rejection.
-  mock-controller every-fault --register 9990=4.0 -- \\
-      kafka-cluster unregister-controller --bootstrap-controller {bootstrap_controller} --id 9990
-
+_EPILOG = """\
 placeholders in the command:
   {bootstrap_controller}  the addresses of all controllers
   {bootstrap_server}      the broker listeners, over the same state
@@ -55,46 +62,109 @@ placeholders in the command:
   {output_topic}          with --real-brokers, a new topic to judge; without any other output, printed lines are
   {group}                 with --real-brokers, a new name for a group or a transactional id
   {work_dir}              with --real-brokers, a new directory, which lasts through the restarts of a run
-"""
 
-_EPILOG = """\
-exit codes: 0 all cases passed, 1 a case failed, 2 invalid options, or the command fails without any fault.
-With --real-brokers, 2 also means that no fault triggered, or that the cluster failed.
+exit codes:
+  0      all cases passed
+  1      a case is wrong
+  2      an option is invalid, the command fails without any fault, or a report cannot be written;
+         with --real-brokers also: no fault triggered, or the cluster failed
+  128+N  signal N interrupted it; the reports have the cases until then
 """
+_BRIEF_WIDTH = 110
+
+
+class _Parser(OneLineParser):
+    """Its help only names the mock's options, which would otherwise bury its own."""
+
+    def format_help(self) -> str:
+        lines = [f"options of the mock, which {PROGRAM} --help describes:"]
+        for heading, options in _list_mock_options().items():
+            text = f"{heading}: {' '.join(option.flag for option in options)}"
+            lines += textwrap.wrap(
+                text, _BRIEF_WIDTH, initial_indent="  ", subsequent_indent="    ", break_on_hyphens=False
+            )
+        lines += ["", "their defaults here:"]
+        lines += [
+            f"  {OPTIONS[name].flag}: {text}" for name, text in _DEFAULT_TEXTS.items() if name not in _APPLICATION_HELP
+        ]
+        return "\n".join([_build_own_parser(OneLineParser).format_help(), *lines, ""])
 
 
 def build_parser() -> argparse.ArgumentParser:
     """Build the argument parser."""
-    parser = OneLineParser(
-        prog=NAME,
-        usage=_USAGE,
-        description=_DESCRIPTION,
-        epilog=_EPILOG,
-        allow_abbrev=False,
-    )
+    parser = _build_own_parser(_Parser)
+    for heading, options in _list_mock_options().items():
+        add_options(parser.add_argument_group(heading), options)
+    return parser
+
+
+def _build_own_parser(parser_class: type[OneLineParser]) -> argparse.ArgumentParser:
+    parser = parser_class(prog=NAME, usage=_USAGE, description=_DESCRIPTION, epilog=_EPILOG, allow_abbrev=False)
     _add_application_options(parser)
-    _add_record_options(parser)
+    _add_input_options(parser)
+    _add_output_options(parser)
     _add_admin_options(parser)
     _add_case_options(parser)
     _add_report_options(parser)
-    _add_mock_options(parser)
     return parser
 
 
 def _add_application_options(parser: argparse.ArgumentParser) -> None:
-    group = parser.add_argument_group("applications, with --real-brokers")
-    add_options(group, [_adapt(OPTIONS[name])._replace(help=text) for name, text in _APPLICATION_HELP.items()])
+    group = parser.add_argument_group("run an application")
     group.add_argument(
         "--service",
         action="store_true",
-        help="the command does not exit by itself; stop it with SIGTERM once it has processed its input",
+        help="the command does not exit by itself; stop it with SIGTERM once it has processed its input; "
+        f"implies --real-brokers {SERVICE_BROKER_COUNT}",
     )
+    add_options(group, [_adapt(OPTIONS[name])._replace(help=text) for name, text in _APPLICATION_HELP.items()])
+    group.add_argument(
+        "--quiet-time",
+        metavar="SECONDS",
+        type=float,
+        help="how long a service must have read and written nothing before it is stopped; default: derived from the "
+        "pauses of its first run",
+    )
+    group.add_argument(
+        "--restarts",
+        metavar="N",
+        type=int,
+        default=SETTING_DEFAULTS["restarts"],
+        help="how often a command that exits with an error runs again, as under a supervisor; default: %(default)s",
+    )
+
+
+def _add_input_options(parser: argparse.ArgumentParser) -> None:
+    group = parser.add_argument_group("give an application its input")
     group.add_argument(
         "--input-topic",
         metavar="NAME",
         action="append",
         help="create and fill this topic for each run; repeatable; default: {input_topic}",
     )
+    group.add_argument(
+        "--input",
+        metavar="FILE",
+        help="fill each input topic with the lines of this file that are not blank, each with its line number as the "
+        f"key; at most {MAX_FILE_BYTES // 2**20} MiB; for binary records or headers, give /dev/null, and let "
+        "--setup produce them; default: the numbers 1 to 20",
+    )
+    group.add_argument(
+        "--keys",
+        metavar="N",
+        type=int,
+        help="give the default input the keys 1 to N in turn, and partition it by key; default: a key for each record",
+    )
+    group.add_argument(
+        "--key-separator",
+        metavar="TEXT",
+        help="split each line of --input into key and value at the first such text, and partition the input by key; "
+        "default: none",
+    )
+
+
+def _add_output_options(parser: argparse.ArgumentParser) -> None:
+    group = parser.add_argument_group("judge an application's output")
     group.add_argument(
         "--output-topic",
         metavar="NAME",
@@ -109,20 +179,49 @@ def _add_application_options(parser: argparse.ArgumentParser) -> None:
         "placeholders, and must print the same before each run; default: none",
     )
     group.add_argument(
-        "--quiet-time",
-        metavar="SECONDS",
-        type=float,
-        help="how long a service must have read and written nothing before it is stopped; default: derived from the "
-        "pauses of its first run",
+        "--exactly-once",
+        action="store_true",
+        help="duplicates are wrong, unless they come from running a command again that reads no input",
+    )
+    group.add_argument(
+        "--ordered",
+        action="store_true",
+        help="a changed order within a key of an output topic is wrong, judged by each record's first occurrence",
+    )
+    group.add_argument(
+        "--compare",
+        choices=RECORD_PARTS,
+        default=SETTING_DEFAULTS["compare"],
+        help="the part of each output record to compare, where record is key and value; last compares only each "
+        "key's last value, as an aggregation needs; headers, timestamps and partitions are not compared; "
+        "default: %(default)s",
+    )
+    group.add_argument(
+        "--compare-pattern",
+        metavar="REGEX",
+        help="compare only the first match in each value or line, or its groups; with --compare key, in each key; "
+        "a line without a match is ignored, and such a record is compared whole; default: none",
+    )
+
+
+def _add_admin_options(parser: argparse.ArgumentParser) -> None:
+    group = parser.add_argument_group("run an admin client")
+    group.add_argument(
+        "--compare-output",
+        action="store_true",
+        help="also compare standard output with that of the runs without faults",
+    )
+    group.add_argument(
+        "--jobs",
+        metavar="N",
+        type=int,
+        default=SETTING_DEFAULTS["jobs"],
+        help="commands to run in parallel; use 1 if they interfere with each other; default: the number of CPUs",
     )
 
 
 def _add_case_options(parser: argparse.ArgumentParser) -> None:
-    from mockcontroller.failure_points.cases.fault_specs import DEFAULT_FAULTS
-    from mockcontroller.failure_points.delivery.faults.syntax import format_defaults, format_names_for_help
-    from mockcontroller.failure_points.modes import SETTING_DEFAULTS
-
-    group = parser.add_argument_group("cases, in both modes")
+    group = parser.add_argument_group("choose and prepare the cases")
     group.add_argument(
         "--faults",
         metavar="FAULT,...",
@@ -134,6 +233,7 @@ def _add_case_options(parser: argparse.ArgumentParser) -> None:
         f"default: {DEFAULT_FAULTS}, and at brokers stale-read, which only warns unless you name it; "
         f"or with --real-brokers {format_defaults()}",
     )
+    group.add_argument("--fail-fast", action="store_true", help="end after the first wrong case")
     group.add_argument(
         "--setup",
         metavar="COMMAND",
@@ -166,82 +266,8 @@ def _add_case_options(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def _add_record_options(parser: argparse.ArgumentParser) -> None:
-    from mockcontroller.failure_points.delivery.model.settings import RECORD_PARTS
-    from mockcontroller.failure_points.modes import SETTING_DEFAULTS
-
-    group = parser.add_argument_group("records of an application")
-    group.add_argument(
-        "--exactly-once",
-        action="store_true",
-        help="duplicates are wrong, unless they come from running a command again that reads no input",
-    )
-    group.add_argument(
-        "--ordered",
-        action="store_true",
-        help="a changed order within a key of an output topic is wrong, judged by each record's first occurrence",
-    )
-    group.add_argument(
-        "--input",
-        metavar="FILE",
-        help="fill each input topic with the lines of this file that are not blank, each with its line number as the "
-        f"key; at most {MAX_FILE_BYTES // 2**20} MiB; default: the numbers 1 to 20",
-    )
-    group.add_argument(
-        "--keys",
-        metavar="N",
-        type=int,
-        help="give the default input the keys 1 to N in turn, and partition it by key; default: a key for each record",
-    )
-    group.add_argument(
-        "--key-separator",
-        metavar="TEXT",
-        help="split each line of --input into key and value at the first such text, and partition the input by key; "
-        "default: none",
-    )
-    group.add_argument(
-        "--compare",
-        choices=RECORD_PARTS,
-        default=SETTING_DEFAULTS["compare"],
-        help="the part of each output record to compare, where record is key and value; last compares only each "
-        "key's last value, as an aggregation needs; headers, timestamps and partitions are not compared; "
-        "default: %(default)s",
-    )
-    group.add_argument(
-        "--compare-pattern",
-        metavar="REGEX",
-        help="compare only the first match in each value or line, or its groups; with --compare key, in each key; "
-        "a line without a match is ignored, and such a record is compared whole; default: none",
-    )
-    group.add_argument(
-        "--restarts",
-        metavar="N",
-        type=int,
-        default=SETTING_DEFAULTS["restarts"],
-        help="how often a command that exits with an error runs again, as under a supervisor; default: %(default)s",
-    )
-
-
-def _add_admin_options(parser: argparse.ArgumentParser) -> None:
-    from mockcontroller.failure_points.modes import SETTING_DEFAULTS
-
-    group = parser.add_argument_group("admin clients, without --real-brokers")
-    group.add_argument(
-        "--compare-output",
-        action="store_true",
-        help="also compare standard output with that of the runs without faults",
-    )
-    group.add_argument(
-        "--jobs",
-        metavar="N",
-        type=int,
-        default=SETTING_DEFAULTS["jobs"],
-        help="commands to run in parallel; use 1 if they interfere with each other; default: the number of CPUs",
-    )
-
-
 def _add_report_options(parser: argparse.ArgumentParser) -> None:
-    group = parser.add_argument_group("reports")
+    group = parser.add_argument_group("write reports")
     group.add_argument("--format", dest="form", choices=("text", "json"), default="text", help="default: %(default)s")
     group.add_argument("--junit-xml", metavar="FILE", help="also write a JUnit XML report")
     group.add_argument(
@@ -249,14 +275,13 @@ def _add_report_options(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def _add_mock_options(parser: argparse.ArgumentParser) -> None:
-    """Add the options of ``mock-controller`` that apply to this command."""
-    from mockcontroller.failure_points.every_fault import USABLE
-
-    for heading, options in GROUPS.items():
-        usable = [option for option in options if option.name in USABLE and option.name not in _APPLICATION_HELP]
-        if usable:
-            add_options(parser.add_argument_group(heading), list(map(_adapt, usable)))
+def _list_mock_options() -> dict[str, list[Option]]:
+    """Return the further options of ``mock-controller`` that apply to this command, by their headings."""
+    names = USABLE.keys() - _APPLICATION_HELP.keys()
+    groups = {
+        heading: [_adapt(option) for option in options if option.name in names] for heading, options in GROUPS.items()
+    }
+    return {heading: options for heading, options in groups.items() if options}
 
 
 def _adapt(option: Option) -> Option:

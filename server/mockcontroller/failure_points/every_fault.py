@@ -20,13 +20,13 @@ import trio
 from kafkaproto.event_loops import require_trio
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.delivery.model.settings import REPEATED_SETTINGS
+from mockcontroller.failure_points.delivery.model.settings import REPEATED_SETTINGS, SERVICE_BROKER_COUNT
 from mockcontroller.failure_points.modes import (
     SETTING_DEFAULTS,
     build_settings,
     build_setup,
     list_commands,
-    run_every_fault,
+    run_trial,
 )
 from mockcontroller.failure_points.process.client_under_test import ClientUnderTest, Command, Function
 from mockcontroller.failure_points.process.commands import (
@@ -34,6 +34,7 @@ from mockcontroller.failure_points.process.commands import (
     has_fixed_address,
     read_words,
 )
+from mockcontroller.failure_points.report.monitor import Monitor
 from mockcontroller.failure_points.report.redaction import Redactor
 from mockcontroller.failure_points.rerun_commands import format_arguments, format_rerun_commands
 from mockcontroller.options.scenario import with_scenario
@@ -53,6 +54,7 @@ if TYPE_CHECKING:
         jobs: int
         repeat: int
         pairs: int
+        fail_fast: bool
         compare_output: bool
         setup: Callable[[Any], object] | Sequence[str]
         exactly_once: bool
@@ -99,11 +101,13 @@ def every_fault(function: Callable[[Any], object] | Sequence[str], **options: Un
     ``faults``, ``timeout``, ``jobs``, ``repeat`` and ``pairs`` are as on the command line; ``jobs=1`` is for a
     function that can't run in several threads. All other options are the mock's. Without ``nodes`` there are three of
     that release and behaviour. ``setup`` is a function of the same kind; it runs once, and every run starts with its
-    changes. ``compare_output`` also judges the function's return value.
+    changes. ``compare_output`` also judges the function's return value. ``fail_fast`` ends after the first
+    wrong case, and calls a function only once at a time.
 
     In place of ``function`` or ``setup``, a list of arguments is a command, with the placeholders of the command line.
     ``real_brokers`` needs a command, and makes this judge its records. The command line's options for applications
-    then apply, such as ``service``, ``input_topic``, ``output_command`` and ``exactly_once``.
+    then apply, such as ``service``, ``input_topic``, ``output_command`` and ``exactly_once``. ``service`` implies
+    ``real_brokers=2``.
 
     Raises `OptionError`, a ValueError, for a bad option, and `BaselineFailedError` if the function fails without any
     fault. With real brokers it raises that too if no case is wrong, but no fault triggered or the cluster failed.
@@ -135,17 +139,18 @@ async def aevery_fault(
         if isinstance(runner_options.get(name), str):
             runner_options[name] = [runner_options[name]]
     setup = remaining_options.pop("setup", None)
+    remaining_options = add_real_brokers(remaining_options, runner_options)
     given_options = mock_options(remaining_options)
+    settings = build_settings(runner_options, given_options)
     keeps_stdout = runner_options.get("compare_output", False)
     build_command = partial(build_client, options=given_options, keeps_stdout=keeps_stdout)
     client = _build_client("function", function, build_command)
-    settings = build_settings(runner_options, given_options)
     setup_client = None
     if setup is not None:
         setup_client = _build_client("setup", setup, lambda words: build_setup(words, client, settings))
     commands = list_commands(client, setup_client, settings)
     cluster_options = mock_options(add_broker_listener(remaining_options, commands))
-    report = await run_every_fault(client, cluster_options, settings, setup=setup_client)
+    report = await run_trial(client, cluster_options, settings, Monitor(), setup_client)
 
     redactor = Redactor(cluster_options, [word for command in commands for word in command.words])
     report = redactor.report(report)
@@ -164,6 +169,13 @@ def _build_client(name: str, value: object, build_command: Callable[[list[str]],
     if (words := read_words(value)) is not None:
         return build_command(words)
     raise OptionError(f"{name}: expected a function that takes the mock, or a command as a list of strings")
+
+
+def add_real_brokers(options: Mapping[str, Any], settings: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the mock's options with the real brokers that a service needs, unless they have a number."""
+    if settings.get("service") and with_scenario(options).get("real_brokers") is None:
+        return {**options, "real_brokers": SERVICE_BROKER_COUNT}
+    return dict(options)
 
 
 def add_broker_listener(options: Mapping[str, Any], commands: Sequence[Command]) -> dict[str, Any]:

@@ -16,10 +16,10 @@ from mockcontroller.failure_points.delivery.model.settings import DeliverySettin
 from mockcontroller.failure_points.delivery.subject.application import build_output_command, has_own_state
 from mockcontroller.failure_points.process.client_under_test import ClientUnderTest, Command
 from mockcontroller.failure_points.process.commands import parse_command
+from mockcontroller.failure_points.report.monitor import Monitor, Progress
 from mockcontroller.options.table import flag
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.report.case_runs import Progress
     from mockcontroller.failure_points.report.results import Report
 
 AnySettings = AdminSettings | DeliverySettings
@@ -43,7 +43,8 @@ def _build_admin_settings(values: Mapping[str, Any]) -> AdminSettings:
         check_admin_faults(values["faults"])
     for name, default in DeliverySettings._field_defaults.items():
         if name not in AdminSettings._fields and values[name] != default:
-            raise OptionError(f"{flag(name)} requires --real-brokers")
+            alternative = " 1 or more" if values["service"] else " or --service"
+            raise OptionError(f"{flag(name)} requires --real-brokers{alternative}")
     return AdminSettings(**{name: values[name] for name in AdminSettings._fields})
 
 
@@ -82,21 +83,29 @@ async def run_every_fault(
     report: Callable[[Progress], None] = lambda _: None,
     setup: ClientUnderTest | None = None,
 ) -> Report:
-    """Run the client ``subject`` with each fault that the settings select, and return the results.
+    """The released form of `run_trial`. Its settings may be unchecked, and ``report`` gets only the progress."""
+    return await run_trial(subject, options, build_settings(settings._asdict(), options), Monitor(report), setup)
 
-    Each cluster has the mock ``options``, and starts in the state that ``setup`` leaves. ``report`` gets the progress.
-    With real brokers, the package ``delivery`` runs the cases instead, and judges the client's records.
+
+async def run_trial(
+    client: ClientUnderTest,
+    options: Mapping[str, Any],
+    settings: AnySettings,
+    monitor: Monitor,
+    setup: ClientUnderTest | None,
+) -> Report:
+    """Run the client with each fault that the result of `build_settings` selects, and return the results.
+
+    Each cluster has the mock ``options``, and starts in the state that ``setup`` leaves.
 
     Raises `OptionError` if an option is invalid, and `BaselineFailedError` if the client fails without faults.
     Raises `TimeoutError` if a cluster does not settle.
     """
-    # A caller's settings may be unchecked, or those of the other mode.
-    settings = build_settings(settings._asdict(), options)
     # Warnings about injected faults are expected, so they are dropped unless the program configures logging.
     logging.getLogger("mockcontroller").addHandler(logging.NullHandler())
     with unwrap_exception_group():
         if isinstance(settings, DeliverySettings):
             from mockcontroller.failure_points.delivery.trial import run_delivery_trial
 
-            return await run_delivery_trial(subject, options, settings, report, setup)
-        return await run_admin_trial(subject, options, settings, report, setup)
+            return await run_delivery_trial(client, options, settings, monitor, setup)
+        return await run_admin_trial(client, options, settings, monitor, setup)

@@ -38,6 +38,9 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
             for result in report.results:
                 with subtests.test(result.name):
                     _check_result(result, report)
+            for name in report.not_run:
+                with subtests.test(name):
+                    pytest.skip("not run, since every-fault ended early")
         elif report.wrong:
             pytest.fail(f"{report}{report.error or ''}", pytrace=False)
         if report.error is not None:

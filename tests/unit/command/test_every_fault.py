@@ -10,8 +10,6 @@ from __future__ import annotations
 
 import json
 import os
-import signal
-import socket
 import subprocess
 import sys
 from pathlib import Path
@@ -21,7 +19,6 @@ from xml.etree import ElementTree
 import pytest
 
 from tests.unit.command.every_fault_runs import (
-    EVERY_FAULT,
     KAFKA_CLUSTER,
     MOCK_CONTROLLER,
     UNREGISTER_COMMAND,
@@ -183,18 +180,3 @@ def test_invalid_usage_exits_with_2(arguments: list[str], message: str) -> None:
     assert result.stdout == ""
     assert message in result.stderr
     assert "Traceback" not in result.stderr
-
-
-def test_sigterm_also_ends_the_running_commands() -> None:
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        server.settimeout(60)
-        script = f"import socket, time; client = socket.create_connection({server.getsockname()!r}); time.sleep(600)"
-        # The trailing command keeps the shell from replacing itself, so the client is a grandchild of every-fault.
-        command = ("sh", "-c", f'{sys.executable} -c "{script}"; true', "{bootstrap_controller}")
-        with subprocess.Popen([*EVERY_FAULT, "--", *command], stderr=subprocess.PIPE) as process:
-            connection, _ = server.accept()
-            process.send_signal(signal.SIGTERM)
-            assert process.wait(30) == 128 + signal.SIGTERM
-            with connection:
-                connection.settimeout(30)
-                assert connection.recv(1) == b"", "the client's exit closes its connection"

@@ -34,7 +34,7 @@ def test_every_report_format_hides_passwords_and_xml_escapes_markup(tmp_path, mo
     ]
     assert every_fault.main([*options.split(), "--", *client]) == 1
     printed = capsys.readouterr()
-    assert "at least 2 runs" in printed.err
+    assert "at least 2 times" in printed.err
     for report in (printed.out, (tmp_path / "r.html").read_text(), (tmp_path / "r.xml").read_text()):
         assert "[hidden]" in report
         assert not re.search("wonderland|hunter2", report)

@@ -21,6 +21,8 @@ class AdminSettings(NamedTuple):
     """The number of additional, randomly chosen cases with two faults."""
     compare_output: bool = False
     """Whether the client's output is judged too."""
+    fail_fast: bool = False
+    """Whether the first wrong case ends the trial."""
 
     def check(self) -> None:
         """Raise `OptionError` if a setting is invalid."""

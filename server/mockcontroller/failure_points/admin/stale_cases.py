@@ -43,6 +43,12 @@ def warn_of_advisories(results: Iterable[Result]) -> Iterator[str]:
             )
 
 
+def warn_of_omitted_advisories(names: Sequence[str]) -> Iterator[str]:
+    """Yield a sentence if the trial has ended before these advisory cases."""
+    if names:
+        yield f"{', '.join(names)} did not run either"
+
+
 def warn_of_late_reads(results: Iterable[Result], requests: Sequence[BaselineRequest]) -> Iterator[str]:
     """Yield a sentence if a client may have passed a case only by being slow, as a new JVM is."""
     late_reads: dict[str, set[str]] = {}

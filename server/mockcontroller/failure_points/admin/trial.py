@@ -32,14 +32,16 @@ from mockcontroller.failure_points.admin.stale_cases import (
     check_stale_cases,
     warn_of_advisories,
     warn_of_late_reads,
+    warn_of_omitted_advisories,
 )
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.cases.fault_specs import DEFAULT_FAULTS, build_cases
 from mockcontroller.failure_points.cases.pairs import sample_pairs
 from mockcontroller.failure_points.cases.points import BaselineRequest, Case, number_requests
-from mockcontroller.failure_points.process.client_result import check_success
+from mockcontroller.failure_points.process.client_result import check_success, format_failure
 from mockcontroller.failure_points.process.client_under_test import AsyncLibraryError, Command
-from mockcontroller.failure_points.report.case_runs import Progress, count_progress, run_case
+from mockcontroller.failure_points.report.case_runs import CaseRuns
+from mockcontroller.failure_points.report.monitor import Monitor
 from mockcontroller.failure_points.report.results import Report, Result
 from mockcontroller.faults.fault import Fault
 
@@ -58,14 +60,14 @@ async def run_admin_trial(
     client: ClientUnderTest,
     options: Mapping[str, Any],
     settings: AdminSettings,
-    report_progress: Callable[[Progress], None],
+    monitor: Monitor,
     setup: ClientUnderTest | None,
 ) -> Report:
-    """Run the cases of an admin client. The arguments and errors are those of ``run_every_fault``."""
+    """Run the cases of an admin client. The arguments and errors are those of ``run_trial``."""
     plan = await _build_plan(options)
     if setup is not None:
         plan = await _retry_in_other_library(partial(_run_setup, setup, plan, settings.timeout))
-    return await _Trial(client, plan, settings, report_progress).run()
+    return await _Trial(client, plan, settings, monitor).run()
 
 
 async def _retry_in_other_library(first_run: Callable[[], Awaitable[T]]) -> T:
@@ -116,54 +118,63 @@ async def _run_setup(setup: ClientUnderTest, plan: Plan, seconds: float) -> Plan
 class _Trial:
     """The baseline runs and all cases of one client."""
 
-    def __init__(
-        self, client: ClientUnderTest, plan: Plan, settings: AdminSettings, report_progress: Callable[[Progress], None]
-    ) -> None:
+    def __init__(self, client: ClientUnderTest, plan: Plan, settings: AdminSettings, monitor: Monitor) -> None:
         self._client_under_test = client
         self._plan = plan
         self._settings = settings
         self._runner = ClientRunner(client, settings.timeout, compare_output=settings.compare_output)
-        self._slots = Slots(settings.jobs or client.usual_jobs, client.most_waiting)
-        self._report_progress = report_progress
+        # A function's thread cannot be ended, so it would go on after its case was cancelled.
+        may_overlap = isinstance(client, Command) or not settings.fail_fast
+        jobs = settings.jobs or client.usual_jobs
+        self._slots = Slots(jobs if may_overlap else 1, client.most_waiting)
+        self._monitor = monitor
+        self._start_time = trio.current_time()
 
     async def run(self) -> Report:
         """Run the baseline, and then all cases concurrently."""
-        start_time = trio.current_time()
+        self._monitor.show_stage("without faults")
         requests, judge = await _retry_in_other_library(self._run_baseline)
         cases = build_cases(self._settings.faults or DEFAULT_FAULTS, requests)
         if self._settings.pairs:
             cases += sample_pairs(cases, self._settings.pairs, self._plan.seed)
         check_stale_cases(cases, requests, self._settings.timeout)
-        results = await self._run_cases(cases, judge, self._report_progress)
-        # These run apart from the others, whose load could delay a read until the lag has ended.
+        runs = CaseRuns(cases, self._monitor, repeat=self._settings.repeat, fail_fast=self._settings.fail_fast)
         advisory_cases = [] if self._settings.faults else build_advisory_cases(requests)
-        advisories = await self._run_cases(advisory_cases, judge, report_progress=lambda _: None)
-        late_reads = warn_of_late_reads([*results, *advisories], requests)
+        advisories = CaseRuns(advisory_cases, Monitor(), repeat=self._settings.repeat)
+        build_report = partial(self._build_report, requests, judge, runs, advisories)
+        self._monitor.build_report = build_report
+
+        await self._run_cases(runs, judge)
+        # These run apart from the others, whose load could delay a read until the lag has ended.
+        if not runs.not_run:
+            await self._run_cases(advisories, judge)
+        return build_report()
+
+    async def _run_cases(self, runs: CaseRuns, judge: Judge) -> None:
+        async with trio.open_nursery() as nursery:
+            for index in range(len(runs.cases)):
+                nursery.start_soon(runs.run_case, index, partial(self._run_case_once, judge=judge))
+
+    def _build_report(
+        self, requests: Sequence[BaselineRequest], judge: Judge, runs: CaseRuns, advisories: CaseRuns
+    ) -> Report:
+        warnings = [
+            *self._list_warnings(),
+            *warn_of_advisories(advisories.results),
+            *warn_of_omitted_advisories(advisories.not_run),
+            *warn_of_late_reads([*runs.results, *advisories.results], requests),
+        ]
         return Report(
             points=[request.point for request in requests],
-            results=results,
-            seconds=trio.current_time() - start_time,
+            results=runs.results,
+            seconds=trio.current_time() - self._start_time,
             changes_state=judge.changes_state,
             compares_output=self._settings.compare_output,
             has_output=judge.has_output,
-            warnings=[*self._list_warnings(), *warn_of_advisories(advisories), *late_reads],
-            advisories=advisories,
+            warnings=warnings,
+            advisories=advisories.results,
+            not_run=runs.not_run,
         )
-
-    async def _run_cases(
-        self, cases: Sequence[Case], judge: Judge, report_progress: Callable[[Progress], None]
-    ) -> list[Result]:
-        results: dict[int, Result] = {}
-
-        async def run_and_report(case_index: int, case: Case) -> None:
-            results[case_index] = await run_case(partial(self._run_case_once, case, judge), self._settings.repeat)
-            report_progress(count_progress(results.values(), len(cases)))
-
-        report_progress(Progress(done=0, total=len(cases), wrong=0))
-        async with trio.open_nursery() as nursery:
-            for case_index, case in enumerate(cases):
-                nursery.start_soon(run_and_report, case_index, case)
-        return [results[case_index] for case_index in range(len(cases))]
 
     def _list_warnings(self) -> list[str]:
         client = self._client_under_test
@@ -189,7 +200,7 @@ class _Trial:
         if lines := "\n".join(judge.outputs.difference(second.output_lines)):
             raise BaselineFailedError(f"--compare-output: without any fault, two runs had different output:\n{lines}")
         if not requests:
-            raise BaselineFailedError("it sent no request to the cluster")
+            raise BaselineFailedError(format_failure("it sent no request to the cluster", second.result))
         return requests, judge
 
     async def _run_case_once(self, case: Case, judge: Judge) -> Result:

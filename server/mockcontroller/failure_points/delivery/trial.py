@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -14,7 +14,8 @@ from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.pairs import sample_pairs
 from mockcontroller.failure_points.cases.points import Case, format_case
-from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline, check_run
+from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
+from mockcontroller.failure_points.delivery.explain.failed_runs import check_run
 from mockcontroller.failure_points.delivery.explain.remarks import Remark
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.explain.summary import Summary
@@ -36,8 +37,9 @@ from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 from mockcontroller.failure_points.delivery.verdict.findings import compare_with_baseline
 from mockcontroller.failure_points.delivery.verdict.judge import may_skip_records, needs_rerun
 from mockcontroller.failure_points.process.client_under_test import ClientUnderTest, Command
-from mockcontroller.failure_points.process.commands import has_fixed_address
-from mockcontroller.failure_points.report.case_runs import Progress, combine_runs, count_progress, needs_run
+from mockcontroller.failure_points.process.commands import check_broker_address, has_fixed_address
+from mockcontroller.failure_points.report.case_runs import CaseRuns, combine_runs
+from mockcontroller.failure_points.report.monitor import Monitor
 from mockcontroller.failure_points.report.results import Report, Result
 from mockcontroller.node.errors import ClusterStateError, RealBrokerError
 
@@ -50,14 +52,13 @@ async def run_delivery_trial(
     client: ClientUnderTest,
     options: Mapping[str, Any],
     settings: DeliverySettings,
-    report_progress: Callable[[Progress], None],
+    monitor: Monitor,
     setup: ClientUnderTest | None,
 ) -> Report:
-    """Run the cases of an application. The arguments and errors are those of ``run_every_fault``."""
+    """Run the cases of an application. The arguments and errors are those of ``run_trial``."""
     if not isinstance(client, Command) or not isinstance(setup, Command | None):
         raise OptionError("--real-brokers: expected a command as a list of strings, since a function cannot be killed")
-    if not client.wants_broker and not has_fixed_address(options):
-        raise OptionError("--real-brokers: the command must contain {bootstrap_server}, or --broker-listen name a port")
+    check_broker_address(client, options)
     start_time = trio.current_time()
     application = Application(client, setup, settings)
     options = add_defaults(options)
@@ -69,12 +70,14 @@ async def run_delivery_trial(
         plan = bind_both_loopbacks(plan)
 
     async with trio.open_nursery() as nursery:
+        monitor.show_stage("starting Kafka")
         mock = AsyncMockCluster(plan)
         await mock.start_in(nursery)
         runner = ApplicationRunner(application, mock)
         await runner.prepare()
+        monitor.show_stage("without faults")
         trial = await Trial.begin(runner, settings)
-        report = await trial.run(plan, replica_count, report_progress)
+        report = await trial.run(plan, replica_count, monitor)
         nursery.cancel_scope.cancel()
     return report._replace(seconds=trio.current_time() - start_time)
 
@@ -93,48 +96,53 @@ class Trial:
     @classmethod
     async def begin(cls, runner: ApplicationRunner, settings: DeliverySettings) -> Trial:
         """Run the application twice without faults. Raises `BaselineFailedError` if it fails."""
-        first = await _run_without_faults(runner)
-        second = await _run_without_faults(runner)
+        first = await _run_without_faults(runner, settings)
+        second = await _run_without_faults(runner, settings)
         baseline = Baseline(first, second, settings)
         runner.outputs = baseline.outputs
         return cls(runner, baseline)
 
-    async def run(self, plan: Plan, replica_count: int, report_progress: Callable[[Progress], None]) -> Report:
+    async def run(self, plan: Plan, replica_count: int, monitor: Monitor) -> Report:
         """Return the report, without its time. If the cluster fails, it has the cases that have run until then."""
         ledgers = self._baseline.ledgers
         without_faults = combine_runs([self._judge((), ledger) for ledger in ledgers])
         if not without_faults.right:
             # An output that lacks records is no reference for the cases.
-            return self._summary.build_report([without_faults], CaseSelection(cases=[], warnings=[]))
+            no_cases = CaseSelection(cases=[], warnings=[])
+            monitor.build_report = partial(self._summary.build_report, [without_faults], no_cases)
+            return monitor.build_report()
         check_baseline(self._baseline)
         select_cases = select_service_cases if self._settings.service else select_command_cases
         selection = select_cases(self._baseline, plan, replica_count)
         cases = selection.cases
         cases.extend(sample_pairs(cases, self._settings.pairs, plan.seed))
 
-        results: list[Result] = []
-        error = None
-        report_progress(count_progress(results, len(cases)))
-        for number, case in enumerate(cases, start=1):
-            runs: list[Result] = []
-            try:
-                await self._run_case(case, runs)
-            except (ClusterStateError, RealBrokerError, TimeoutError) as failure:
-                error = f"the cluster failed in case {number} of {len(cases)}, {format_case(case)}: {failure}"
-            except OutputCommandError as failure:
-                error = f"case {number} of {len(cases)}, {format_case(case)}, cannot be judged: {failure}"
-            if runs:
-                results.append(combine_runs(runs))
-            if error is not None:
-                break
-            report_progress(count_progress(results, len(cases)))
-        return self._summary.build_report(results, selection, error)
+        runs = CaseRuns(
+            cases,
+            monitor,
+            repeat=self._settings.repeat,
+            fail_fast=self._settings.fail_fast,
+            # Each further run of a case that hangs would take the whole timeout again.
+            slow_outcomes=[Outcome.HUNG],
+        )
+        monitor.build_report = partial(self._build_report, runs, selection)
+        error = await self._run_cases(runs)
+        return self._build_report(runs, selection, error)
 
-    async def _run_case(self, case: Case, runs: list[Result]) -> None:
-        """Append the result of each run at once, so that a later failure of the cluster cannot discard a wrong one."""
-        # Each further run of a case that hangs would take the whole timeout again.
-        while needs_run(runs, self._settings.repeat, slow_outcomes=[Outcome.HUNG]):
-            runs.append(await self._run_case_once(case))
+    async def _run_cases(self, runs: CaseRuns) -> str | None:
+        """Return the error that has ended the cases early, if any."""
+        for index, case in enumerate(runs.cases):
+            name = f"case {index + 1} of {len(runs.cases)}, {format_case(case)}"
+            try:
+                await runs.run_case(index, self._run_case_once)
+            except (ClusterStateError, RealBrokerError, TimeoutError) as failure:
+                return f"the cluster failed in {name}: {failure}"
+            except OutputCommandError as failure:
+                return f"{name}, cannot be judged: {failure}"
+        return None
+
+    def _build_report(self, runs: CaseRuns, selection: CaseSelection, error: str | None = None) -> Report:
+        return self._summary.build_report(runs.results, selection, error)._replace(not_run=runs.not_run)
 
     async def _run_case_once(self, case: Case) -> Result:
         """Run and judge a case. If it passes although the hold before its crash was cut short, try another hold."""
@@ -190,9 +198,9 @@ class Trial:
         return result
 
 
-async def _run_without_faults(runner: ApplicationRunner) -> Ledger:
+async def _run_without_faults(runner: ApplicationRunner, settings: DeliverySettings) -> Ledger:
     ledger = await runner.run()
-    check_run(ledger)
+    check_run(ledger, settings, runner.address)
     return ledger
 
 

@@ -48,7 +48,7 @@ class ClientProcess:
                     arguments, stdin=subprocess.DEVNULL, stdout=stdout, stderr=output, env=environment, **IN_NEW_GROUP
                 )
             except OSError as error:
-                raise OptionError(f"{arguments[0]}: {error.strerror}") from None
+                raise OptionError(_explain_failed_start(arguments[0], error)) from None
             self._stdout = separate_stdout
             await self._wait(process)
 
@@ -105,6 +105,15 @@ class ClientProcess:
                 terminate_descendants(process)
                 has_forwarded = True
             await trio.sleep(_DESCENDANT_POLL_S)
+
+
+def _explain_failed_start(program: str, error: OSError) -> str:
+    problem = f"cannot run {program}: {error.strerror}"
+    if os.path.isfile(program):  # noqa: PTH113 - Path.is_file raises for a name that is too long
+        return f"{problem}; a script needs its interpreter before it, and an executable a path such as ./NAME"
+    if " " in program or "=" in program:
+        return f"{problem}; no shell runs the command, so give each word as an argument, and set variables with env"
+    return problem
 
 
 def _read_tail(output: IO[bytes]) -> str:

@@ -1,8 +1,10 @@
 """How one execution of a client has ended."""
 
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
+from mockcontroller.failure_points.process.client_output import find_error_line, label_output
 
 
 class ClientResult(NamedTuple):
@@ -19,5 +21,23 @@ class ClientResult(NamedTuple):
 def check_success(result: ClientResult, description: str) -> None:
     """Raise `BaselineFailedError` if a run without faults has failed."""
     if result.exit != 0:
-        failure = "times out" if result.exit is None else f"exits with {result.exit}"
-        raise BaselineFailedError(f"{description} {failure}:\n{result.output}".rstrip(":\n"))
+        raise BaselineFailedError(format_failure(f"{description} {describe_exit(result)}", result))
+
+
+def describe_exit(result: ClientResult) -> str:
+    """Return a phrase such as "exits with 1"."""
+    if result.exit is None:
+        return "times out"
+    return f"is killed by signal {-result.exit}" if result.exit < 0 else f"exits with {result.exit}"
+
+
+def format_failure(cause: str, result: ClientResult, advice: Iterable[str] = ()) -> str:
+    """Return an error of several lines: the cause, the client's output, and a line for each piece of advice."""
+    if result.exit and (error_line := find_error_line(result.output)):
+        cause += f": {error_line}"
+    return "\n".join([cause, *label_output(result.output), *format_hints(advice)])
+
+
+def format_hints(advice: Iterable[str]) -> list[str]:
+    """Return the lines that end such an error."""
+    return [f"hint: {line}" for line in advice]

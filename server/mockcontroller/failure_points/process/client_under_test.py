@@ -83,7 +83,8 @@ class Command:
         if needs_address and placeholders.isdisjoint(ADDRESSES):
             raise OptionError(
                 "the command must contain {bootstrap_controller} or {bootstrap_server}; otherwise it would run "
-                "repeatedly against some other cluster; with --real-brokers, --broker-listen can give its fixed address"
+                "repeatedly against some other cluster; with --service or --real-brokers, --broker-listen can give "
+                "its fixed address"
             )
         if not words:
             raise OptionError("the command is empty")

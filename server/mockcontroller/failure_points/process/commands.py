@@ -22,7 +22,20 @@ def has_fixed_address(options: Mapping[str, Any]) -> bool:
 
 def build_client(words: Sequence[str], options: Mapping[str, Any], *, keeps_stdout: bool) -> Command:
     """Return the command under test. ``options`` are the mock's."""
-    return Command(words, keeps_stdout=keeps_stdout, needs_address=not has_fixed_address(options))
+    is_application = bool(options.get("real_brokers"))
+    command = Command(words, keeps_stdout=keeps_stdout, needs_address=not is_application)
+    if is_application:
+        check_broker_address(command, options)
+    return command
+
+
+def check_broker_address(application: Command, options: Mapping[str, Any]) -> None:
+    """Raise `OptionError` if nothing leads an application to the real brokers."""
+    if not application.wants_broker and not has_fixed_address(options):
+        raise OptionError(
+            "the application would not find the brokers: --broker-listen can give its fixed address, such as "
+            "127.0.0.1:9092, or else the command must contain {bootstrap_server}"
+        )
 
 
 def read_words(value: object) -> list[str] | None:

@@ -7,9 +7,12 @@ test. The *baseline* is the two runs without faults.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection, Sequence
-from typing import NamedTuple
+
+import trio
 
 from mockcontroller.failure_points.cases.outcomes import Outcome
+from mockcontroller.failure_points.cases.points import Case, format_case
+from mockcontroller.failure_points.report.monitor import Monitor, Progress
 from mockcontroller.failure_points.report.results import Result
 
 _RUNS_OF_FAILING_CASE = 3
@@ -26,25 +29,68 @@ _WORST_FIRST = (
 )
 
 
-class Progress(NamedTuple):
-    """The numbers of finished, of all and of failed cases."""
+class CaseRuns:
+    """Repeats the cases of a trial as needed, and keeps each run, so that an early end cannot discard a wrong one.
 
-    done: int
-    total: int
-    wrong: int
+    With ``fail_fast``, the first wrong run cancels all other cases. Its own case is still repeated.
+    """
 
+    def __init__(
+        self,
+        cases: Sequence[Case],
+        monitor: Monitor,
+        *,
+        repeat: int,
+        fail_fast: bool = False,
+        slow_outcomes: Collection[Outcome] = (),
+    ) -> None:
+        self.cases = cases
+        self._monitor = monitor
+        self._repeat = repeat
+        self._fail_fast = fail_fast
+        self._slow_outcomes = slow_outcomes
+        self._scopes = [trio.CancelScope() for _ in cases]
+        self._results: dict[int, Result] = {}
+        self._progress = Progress(done=0, total=len(cases), wrong=0)
+        monitor.on_progress(self._progress)
 
-def count_progress(results: Collection[Result], total: int) -> Progress:
-    """Return the progress after these results."""
-    return Progress(done=len(results), total=total, wrong=sum(not result.right for result in results))
+    @property
+    def results(self) -> list[Result]:
+        """The results of the cases that have finished or have had a wrong run, in the order of the cases."""
+        return [self._results[index] for index in sorted(self._results)]
 
+    @property
+    def not_run(self) -> list[str]:
+        """The names of all other cases."""
+        return [format_case(case) for index, case in enumerate(self.cases) if index not in self._results]
 
-async def run_case(run_once: Callable[[], Awaitable[Result]], repeat: int) -> Result:
-    """Run a case as often as needed, and return the result of all runs."""
-    results: list[Result] = []
-    while needs_run(results, repeat):
-        results.append(await run_once())
-    return combine_runs(results)
+    async def run_case(self, index: int, run_once: Callable[[Case], Awaitable[Result]]) -> None:
+        """Run one of the cases. Several may run at the same time."""
+        runs: list[Result] = []
+        with self._scopes[index]:
+            while needs_run(runs, self._repeat, slow_outcomes=self._slow_outcomes):
+                await trio.lowlevel.checkpoint_if_cancelled()
+                runs.append(await run_once(self.cases[index]))
+                if not all(run.right for run in runs):
+                    self._record_wrong_case(index, combine_runs(runs))
+            self._finish_case(index, combine_runs(runs))
+
+    def _record_wrong_case(self, index: int, result: Result) -> None:
+        is_known = index in self._results
+        self._results[index] = result
+        if is_known:
+            return
+        self._monitor.show_wrong_run(result)
+        if self._fail_fast:
+            for scope in (*self._scopes[:index], *self._scopes[index + 1 :]):
+                scope.cancel()
+
+    def _finish_case(self, index: int, result: Result) -> None:
+        self._results[index] = result
+        done, total, wrong = self._progress
+        self._progress = Progress(done + 1, total, wrong if result.right else wrong + 1)
+        self._monitor.show_case(result, self._progress)
+        self._monitor.on_progress(self._progress)
 
 
 def needs_run(results: Sequence[Result], repeat: int, *, slow_outcomes: Collection[Outcome] = ()) -> bool:

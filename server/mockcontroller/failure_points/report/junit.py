@@ -13,12 +13,13 @@ from mockcontroller.failure_points.report.results import Report, describe_result
 def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None:
     """Write the report as JUnit XML, with a test case for each case."""
     skipped = [result for result in report.results if not result.is_counted]
+    case_count = len(report.results) + len(report.not_run)
     suite = ElementTree.Element(
         "testsuite",
         name=name,
-        tests=str(len(report.results)),
+        tests=str(case_count),
         failures=str(len(report.wrong)),
-        skipped=str(len(skipped)),
+        skipped=str(len(skipped) + len(report.not_run)),
         time=f"{report.seconds:.3f}",
     )
     for result in report.results:
@@ -31,11 +32,14 @@ def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None
             )
             lines = (*result.difference, *result.explanation, strip_control_codes(result.output))
             failure.text = _replace_unprintable("\n".join(lines))
+    for case_name in report.not_run:
+        test_case = ElementTree.SubElement(suite, "testcase", classname=name, name=case_name)
+        ElementTree.SubElement(test_case, "skipped", message="not run, since every-fault ended early")
     if report.error is not None:
         # Without this, a CI server would show a run that proves nothing as passed.
         test_case = ElementTree.SubElement(suite, "testcase", classname=name, name="run")
         ElementTree.SubElement(test_case, "error", message=report.error)
-        suite.attrib.update(tests=str(len(report.results) + 1), errors="1")
+        suite.attrib.update(tests=str(case_count + 1), errors="1")
     if remarks := [*report.warnings, *report.coverage_lines]:
         ElementTree.SubElement(suite, "system-out").text = _replace_unprintable("\n".join(remarks))
     for element in suite.iter():

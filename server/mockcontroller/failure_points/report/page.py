@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.cases.outcomes import DELIVERY_OUTCOMES, MEANINGS, SHARED_OUTCOMES, Outcome
-from mockcontroller.failure_points.process.client_output import last_lines, strip_control_codes
+from mockcontroller.failure_points.process.client_output import label_last_lines, strip_control_codes
 from mockcontroller.failure_points.report.results import OFFLINE, OFFLINE_MEANING, describe_result
 
 if TYPE_CHECKING:
@@ -65,8 +65,9 @@ class _LegendEntry(NamedTuple):
 def write_page(report: Report, path: str | PathLike[str], title: str, commands: Mapping[str, str]) -> None:
     """Write the report. ``commands`` has the command that reproduces each case, by its name."""
     counts = Counter(map(_get_severity, report.results))
-    severities = dict.fromkeys(_SEVERITIES.values())
-    totals = ", ".join(f"{counts[severity]} {severity}" for severity in severities if counts[severity])
+    counts["not run"] = len(report.not_run)
+    labels = [*dict.fromkeys(_SEVERITIES.values()), "not run"]
+    totals = ", ".join(f"{counts[label]} {label}" for label in labels if counts[label])
     notes = "".join(f'<p class="warning">{escape(note)}</p>' for note in (report.error, *report.notes) if note)
     coverage = "".join(f"<p>{escape(line)}</p>" for line in report.coverage_lines)
     selection_style = "".join(
@@ -168,7 +169,7 @@ def _render_case(case_index: int, result: Result, command: str) -> str:
     requests = "".join(_render_request(request, start_time) for request in result.requests) or "<li>none</li>"
     output = escape(strip_control_codes(result.output).strip())
     full_output = f"<details><summary>Full output</summary><pre>{output}</pre></details>" if output else ""
-    evidence = "\n".join((*result.difference, *last_lines(result.output), *result.explanation))
+    evidence = "\n".join((*result.difference, *label_last_lines(result.output), *result.explanation))
     severity = _get_severity(result)
     return f"""
   <section class="case" id="case-{case_index}">

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from kafkaupgrade.text.wording import format_count
 from mockcontroller.failure_points.cases.outcomes import MEANINGS, Outcome
 from mockcontroller.failure_points.cases.points import NO_FAULT, Case, Point, format_case
-from mockcontroller.failure_points.process.client_output import last_lines
+from mockcontroller.failure_points.process.client_output import label_last_lines
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -180,13 +180,15 @@ class Report(NamedTuple):
     warnings: Sequence[str] = ()
     """Sentences about what the cases do not show."""
     error: str | None = None
-    """With real brokers, why the run is no proof: no fault triggered, or the cluster failed before the last case."""
+    """Why the run is no proof: it was interrupted, or with real brokers no fault triggered or the cluster failed."""
     commands: Mapping[str, str] | None = None
     """The command that reproduces each case, by its name. There is none if the client is a function."""
     coverage: Coverage | None = None
     """With real brokers, the records and topics that were judged, and what was not tried."""
     advisories: Sequence[Result] = ()
     """The default cases of ``stale-read``. They are not among ``results``, and a failure is only a warning."""
+    not_run: Sequence[str] = ()
+    """The names of the cases that have no result, since the trial has ended early."""
 
     @property
     def judged(self) -> list[str]:
@@ -237,10 +239,11 @@ class Report(NamedTuple):
             "wrong": len(self.wrong),
             "judged": self.judged,
             "warnings": list(self.warnings),
+            "not_run": list(self.not_run),
+            "error": self.error,
         }
         if self.record_count is not None:
             form["undisturbed"]["records"] = self.record_count
-            form["error"] = self.error
         else:
             form["advisories"] = [result.as_json() for result in self.advisories]
         if self.coverage is not None:
@@ -266,7 +269,7 @@ class Report(NamedTuple):
         for result in self.wrong:
             console.print()
             console.print(Text(f"{result.name}: {describe_result(result)}", "red"), soft_wrap=True)
-            for line in (*result.difference[:_MAX_SHOWN_ITEMS], *last_lines(result.output)):
+            for line in (*result.difference[:_MAX_SHOWN_ITEMS], *label_last_lines(result.output)):
                 console.print(Text(f"  {line}", "dim"), soft_wrap=True)
             for line in result.explanation:
                 console.print(Text(f"  {line}"), soft_wrap=True)
@@ -290,17 +293,24 @@ class Report(NamedTuple):
             totals.append(f"{offline_count} {OFFLINE}")
         if warning_count := sum(not result.right for result in self.advisories):
             totals.append(format_count(warning_count, "warning"))
+        if self.not_run:
+            totals.append(f"{len(self.not_run)} not run")
         noun = "case" if len(self.results) == 1 else "cases"
         if self.record_count is not None:
             noun += f" with {format_count(self.record_count, 'output record')}"
         return f"{len(self.results)} {noun} in {self.seconds:.1f} s: {', '.join(totals)}"
 
 
+def describe_outcome(result: Result) -> str:
+    """Describe what the client did."""
+    if result.outcome is Outcome.HUNG and result.delivery is not None and result.delivery.stalled:
+        return "it stayed alive without progress"
+    return MEANINGS[result.outcome]
+
+
 def describe_result(one: Result) -> str:
     """Describe a result in one sentence."""
-    sentence = MEANINGS[one.outcome]
-    if one.outcome is Outcome.HUNG and one.delivery is not None and one.delivery.stalled:
-        sentence = "it stayed alive without progress"
+    sentence = describe_outcome(one)
     if one.outcome is Outcome.NOT_MET and any(injection.is_stale_read for injection in one.case):
         sentence += ", or changed nothing"
     if one.offline:

@@ -53,7 +53,7 @@ def test_command_reports_a_timeout_without_usage_advice(monkeypatch, capsys):
     async def time_out(*_):
         raise TimeoutError("did not settle")
 
-    monkeypatch.setattr(modes, "run_every_fault", time_out)
+    monkeypatch.setattr(modes, "run_admin_trial", time_out)
     assert every_fault.main(["--", "true", "{bootstrap_controller}"]) == 2
     assert capsys.readouterr().err == "mock-controller every-fault: did not settle\n"
 

@@ -12,6 +12,7 @@ from mockcontroller.command.every_fault import build_parser
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.run.run_fault import count_restarts
 from mockcontroller.failure_points.delivery.subject.application import Application
+from mockcontroller.failure_points.every_fault import USABLE, add_real_brokers, mock_options
 from mockcontroller.failure_points.process.client_under_test import Command
 from mockcontroller.failure_points.rerun_commands import format_arguments
 
@@ -97,7 +98,7 @@ def test_unusable_command_is_rejected(command, options, message):
         {"faults": "elect,crash"},
         {"ordered": True},
         {"keys": 2},
-        {"service": True},
+        {"service": True, "real_brokers": 0},
         {"input_topic": "a"},
         {"output_command": "ls"},
         {"faults": "all"},
@@ -108,6 +109,27 @@ def test_unusable_command_is_rejected(command, options, message):
 def test_options_for_records_require_real_brokers(options):
     with pytest.raises(OptionError, match="requires --real-brokers"):
         every_fault(CONSUMER, **options)
+
+
+@pytest.mark.parametrize(("given", "count"), [({}, 2), ({"real_brokers": None}, 2), ({"real_brokers": 1}, 1)])
+def test_service_gets_two_brokers_by_default(given, count):
+    assert add_real_brokers(given, {"service": True}) == {"real_brokers": count}
+
+
+def test_service_keeps_the_brokers_of_its_scenario(tmp_path):
+    scenario = tmp_path / "three.toml"
+    scenario.write_text("[options]\nreal_brokers = 3")
+
+    assert mock_options(add_real_brokers({"scenario": str(scenario)}, {"service": True}))["real_brokers"] == 3
+
+
+def test_help_has_the_examples_then_its_own_options_and_then_only_the_names_of_the_mocks():
+    text = build_parser().format_help()
+
+    positions = [text.index(part) for part in ("examples:", "\n  --service", "\n  --fail-fast", "options of the mock")]
+    assert positions == sorted(positions)
+    assert {option.flag for option in USABLE.values()} <= set(text.split())
+    assert "\n  --guards" not in text
 
 
 def test_command_line_of_the_keywords_gives_the_same_options():

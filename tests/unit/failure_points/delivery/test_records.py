@@ -46,7 +46,7 @@ def test_oversized_input_is_rejected_with_the_limit_that_the_manual_states(tmp_p
     [
         ({}, Record(b"v", key=b"k", timestamp=5), "key='k' value='v'"),
         ({}, Record(None, key=b"null"), "key='null' value=null"),
-        ({}, Record(b"\xff\x1b[2J\n"), r"key=null value='\udcff\x1b[2J\n'"),
+        ({}, Record(b"\xff\x1b[2J\n"), r"key=null value='\xff\x1b[2J\n'"),
         ({"compare": "key"}, Record(ORDER, key=b"k"), "key='k'"),
         ({"compare": "value"}, Record(b"from run-7"), "value='from {input_topic}'"),
         ({"compare_pattern": r'"id": (\d+)'}, Record(ORDER, key=b"k"), "value='7'"),
@@ -138,3 +138,18 @@ def test_hash_of_a_key_is_that_of_other_producers():
     }
 
     assert {key: hash_key(key) for key in hashes} == hashes
+
+
+@pytest.mark.parametrize(
+    ("value", "text"),
+    [
+        (b"\xd0\x01\xfc", r"\xd0\x01\xfc"),
+        (b"\x85", r"\x85"),
+        (b"\xc2\x85", r"\u0085"),
+        (rb"\udc85\x85", r"\\udc85\\x85"),
+    ],
+)
+def test_invalid_utf_8_is_shown_as_bytes_and_differs_from_any_text(value, text):
+    reader = OutputReader(DeliverySettings(compare="value"), {})
+
+    assert reader.read_record(Record(value=value), 0).text == f"value='{text}'"

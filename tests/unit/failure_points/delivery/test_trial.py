@@ -5,11 +5,14 @@ from dataclasses import replace
 import pytest
 import trio
 
+from mockcontroller.command.every_fault_progress import show_progress
 from mockcontroller.failure_points.delivery.model.ledger import FaultLog, ServiceStop, StopReason
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.run.run_context import Hold
 from mockcontroller.failure_points.delivery.trial import Trial
 from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
+from mockcontroller.failure_points.report.monitor import Monitor
+from mockcontroller.failure_points.report.redaction import Redactor
 from mockcontroller.node.plan import Plan
 
 from .runs import UNTRIGGERED, build_attempt, build_run, build_write
@@ -21,6 +24,8 @@ CRASH = "crash=before@Produce#1"
 
 
 class ScriptedRunner:
+    address = "127.0.0.1:9092"
+
     def __init__(self, ledgers):
         self.ledgers = list(ledgers)
         self.holds = []
@@ -33,13 +38,13 @@ class ScriptedRunner:
         return ledger
 
 
-def run_trial(faults, *ledgers, baseline=(COMPLETE, COMPLETE), **settings):
+def run_trial(faults, *ledgers, baseline=(COMPLETE, COMPLETE), monitor=None, **settings):
     """Return the report, and the hold of each run with faults."""
     runner = ScriptedRunner([*baseline, *ledgers])
 
     async def run():
         trial = await Trial.begin(runner, DeliverySettings(faults=faults, **settings))
-        return await trial.run(Plan.of({"real_brokers": 1, "proxy_brokers": True}), 1, lambda _: None)
+        return await trial.run(Plan.of({"real_brokers": 1, "proxy_brokers": True}), 1, monitor or Monitor())
 
     report = trio.run(run)
     assert runner.ledgers == []
@@ -75,6 +80,41 @@ def test_repetition_does_not_replace_a_worse_result(ledgers, shown):
     report, _ = run_trial(DROP, *ledgers)
 
     assert [result.shown for result in report.results] == [shown]
+
+
+def test_log_gets_a_line_for_each_case_and_for_its_first_wrong_run(capsys):
+    with show_progress(DeliverySettings(), Redactor({})) as monitor:
+        run_trial(f"{DROP},{CRASH}", build_run("aabc"), LOSSY, COMPLETE, LOSSY, monitor=monitor)
+
+    assert capsys.readouterr().err.splitlines() == [
+        "running 2 cases",
+        f"[1/2] {DROP}: duplicated (allowed)",
+        f"wrong run of {CRASH}: its output lacks records; 1 lost: c",
+        f"[2/2] {CRASH}: lost 2/3",
+    ]
+
+
+def test_wrong_run_is_named_before_its_repetition_as_text_and_without_passwords(capsys):
+    with show_progress(DeliverySettings(), Redactor({}, ["--password=wonderland"])) as monitor:
+        run_trial(DROP, build_run([*"abc", "[red]wonderland"]), TimeoutError(), monitor=monitor)
+
+    (line,) = capsys.readouterr().err.splitlines()
+    assert "1 unexpected: [red]" in line
+    assert "wonderland" not in line
+
+
+def test_fail_fast_accounts_for_the_cases_after_the_wrong_one():
+    report, _ = run_trial(f"{DROP},{CRASH}", *[LOSSY] * 3, fail_fast=True)
+
+    assert (report.not_run, report.error) == ([CRASH], None)
+    assert CRASH in report.coverage.not_tried
+    assert str(report).endswith(": 1 wrong, 1 not run\n")
+
+
+def test_case_whose_repetitions_were_cut_short_has_not_passed():
+    report, _ = run_trial(DROP, COMPLETE, TimeoutError(), repeat=2)
+
+    assert (report.results, report.not_run) == ([], [DROP])
 
 
 def test_loss_before_a_delayed_crash_is_not_discarded():

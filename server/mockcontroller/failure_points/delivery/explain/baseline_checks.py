@@ -6,43 +6,15 @@ from typing import TYPE_CHECKING
 
 from kafkaupgrade.text.wording import format_names
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.delivery.model.ledger import LINES, Ledger, StopReason
+from mockcontroller.failure_points.delivery.explain.failed_runs import advise_on_input, describe_input
+from mockcontroller.failure_points.delivery.model.ledger import LINES
 from mockcontroller.failure_points.delivery.model.output import OutputDifference, format_examples
 from mockcontroller.failure_points.delivery.verdict.last_values import find_obstacle
 from mockcontroller.failure_points.delivery.verdict.ordering import check_order_is_comparable
-from mockcontroller.failure_points.process.client_output import last_lines
-from mockcontroller.failure_points.process.client_result import check_success
+from mockcontroller.failure_points.process.client_result import format_failure, format_hints
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
-
-_SHARE_GROUP_ADVICE = "let --setup give its group the group config share.auto.offset.reset=earliest"
-
-
-def check_run(ledger: Ledger) -> None:
-    """Check that a run without faults has succeeded."""
-    if not ledger.requests and ledger.result.exit in (0, None):
-        raise BaselineFailedError(_explain_missing_connection(ledger.result.output))
-    preface = "".join(f"{advice}; " for advice in _advise_on_missing_topics(ledger))
-    if not ledger.requests:
-        preface += f"{_explain_missing_connection()}; "
-    if ledger.stop is not None and ledger.stop.reason is StopReason.STALLED:
-        problem = f"{preface}without any fault the service does not finish: {ledger.stop.unfinished}"
-        if "ShareFetch" in ledger.apis and not ledger.fetched_inputs:
-            problem += f"; {_SHARE_GROUP_ADVICE}"
-        raise BaselineFailedError("\n".join([problem, *last_lines(ledger.result.output)]))
-    if ledger.result.exit is None:
-        preface += "add --service if it runs until it is stopped; otherwise the command must end by itself, but "
-    check_success(ledger.result, f"{preface}without any fault it")
-
-
-def _explain_missing_connection(output: str = "") -> str:
-    """Return the error for an application that has not connected, with the end of its ``output``."""
-    problem = (
-        "it sent no request to the brokers in time, so it may have used another cluster; check that it connects to "
-        "{bootstrap_server} or the address of --broker-listen, without TLS, and raise --timeout if it starts slowly"
-    )
-    return "\n".join([problem, *last_lines(output)])
 
 
 def check_baseline(baseline: Baseline) -> None:
@@ -73,52 +45,53 @@ def check_baseline(baseline: Baseline) -> None:
         check_order_is_comparable(*((first[topic], second[topic]) for topic in topics))
 
 
-def _advise_on_missing_topics(ledger: Ledger) -> list[str]:
-    if not ledger.missing_topics:
-        return []
-    topics = format_names("topic", sorted(ledger.missing_topics))
-    return [f"it asks for the missing {topics}, which --input-topic, --output-topic or --topic would create"]
-
-
 def _explain_missing_output(baseline: Baseline, sources: list[str]) -> str:
     ledger = baseline.first.ledger
+    advice = list(advise_on_input(ledger, baseline.settings))
     if LINES not in sources:
         problem = f"it commits no record to {', '.join(sources)}"
     elif baseline.outputs.has_command:
-        problem = (
-            "--output-command prints no new line after a run; remove old rows with --setup, and check --compare-pattern"
-        )
+        problem = "--output-command prints no new line for a run"
+        advice.append("remove old rows with --setup, and check --compare-pattern")
     else:
         problem = (
-            "it prints no line to compare; let it print one for each record or write to {output_topic}, or show its "
-            "results with --output-command, and check --compare-pattern"
+            "it prints no line to compare" if ledger.writes else "it writes no record and prints no line to compare"
         )
-    advice = _advise_on_missing_topics(ledger)
+        advice.append(
+            "show a file or a database with --output-command, or let it write to {output_topic}, or print a line for "
+            "each record that --compare-pattern matches"
+        )
     if ledger.other_topics:
-        advice.append(f"it writes to {format_names('topic', ledger.other_topics)}")
+        problem += f", but writes to {format_names('topic', ledger.other_topics)}"
+    else:
+        problem += describe_input(ledger, baseline.settings)
+
     if ledger.fetched_inputs:
-        advice.append("it has fetched the input, but may need other records from --input, or write to another cluster")
-    elif "ShareFetch" in baseline.apis:
-        advice.append(_SHARE_GROUP_ADVICE)
-    elif baseline.reads_input:
-        advice.append("the input is there before it starts, so it needs auto.offset.reset=earliest")
-    return "; ".join([f"without any fault {problem}", *advice])
+        advice.append("check that it accepts the records of --input, and does not write to another cluster")
+    elif baseline.settings.service and not ledger.inputs:
+        problem += "; it has no input, so add --input-topic"
+    elif baseline.reads_input and "ShareFetch" not in baseline.apis:
+        problem += "; the input is there before it starts, so it needs auto.offset.reset=earliest"
+    return format_failure(f"without any fault {problem}", ledger.result, advice)
 
 
 def _explain_difference(baseline: Baseline, source: str, difference: OutputDifference) -> str:
     place = f" in {source}" if source != LINES else ""
     if baseline.settings.compares_last and source != LINES:
-        examples = (
-            f"the second differs in {format_examples(difference.lost + difference.duplicated + difference.unexpected)}"
-        )
+        changes = difference.lost + difference.duplicated + difference.unexpected
+        examples = [f"the second differs in {format_examples(changes)}"]
     else:
         only_first = format_examples(difference.lost) or "nothing"
         only_second = format_examples(difference.unexpected + difference.duplicated) or "nothing"
-        examples = f"only the first has {only_first}; only the second has {only_second}"
-    problem = f"without any fault, two runs had different output{place}: {examples}"
+        examples = [f"only the first has {only_first}", f"only the second has {only_second}"]
+    lines = [f"without any fault, two runs had different output{place}", *(f"  {line}" for line in examples)]
+    return "\n".join([*lines, *format_hints(_advise_on_difference(baseline, source))])
+
+
+def _advise_on_difference(baseline: Baseline, source: str) -> list[str]:
     if baseline.differs_only_in_earlier_values(baseline.second):
-        return f"{problem}. The last values of all keys agree, so for an aggregation use --compare last"
-    remedy = "use --compare key or --compare value, or select a part of the value with --compare-pattern REGEX"
+        return ["the last values of all keys agree, so for an aggregation use --compare last"]
+    remedy = "use --compare key or --compare value, or select a part of a text with --compare-pattern REGEX"
     if source == LINES:
         remedy = "compare only a part of each line with --compare-pattern REGEX, or use --output-command"
-    return f"{problem}. If a part varies, such as a time, {remedy}. If it has local state, put that in {{work_dir}}"
+    return [f"if a part varies, such as a time, {remedy}", "if it has local state, put that in {work_dir}"]

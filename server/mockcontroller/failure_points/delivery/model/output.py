@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 
 _MAX_EXAMPLES = 3
 _MAX_EXAMPLE_LENGTH = 120
+_ESCAPE = re.compile(r"\\(?:udc|x(?=[89a-f])|\\)")
+_REPLACED_ESCAPES = {r"\udc": r"\x", r"\x": r"\u00"}
 
 
 class OutputReader:
@@ -41,7 +43,7 @@ class OutputReader:
         parts = {"key": self._decode(record.key), "value": self._decode(record.value)}
         if self._compares_last:
             value_text, number = self._read_aggregate(record.value)
-            text = f"key={'null' if record.key is None else repr(parts['key'])} value={value_text}"
+            text = f"key={'null' if record.key is None else _quote_text(parts['key'])} value={value_text}"
         else:
             text = " ".join(f"{name}={self._quote(parts[name])}" for name in self._parts)
             number = None
@@ -80,19 +82,29 @@ class OutputReader:
         return None if data is None else self.restore_placeholders(data.decode("utf-8", "surrogateescape"))
 
     def _quote(self, part: str | None) -> str:
-        return "null" if part is None else self._select(part) or repr(part)
+        return "null" if part is None else self._select(part) or _quote_text(part)
 
     def _select(self, text: str) -> str | None:
         if self._pattern is None:
-            return repr(text)
+            return _quote_text(text)
         match = self._pattern.search(text)
         if match is None:
             return None
-        return " ".join(map(repr, match.groups() or [match[0]]))
+        return " ".join(map(_quote_text, match.groups() or [match[0]]))
+
+
+def _quote_text(text: str | None) -> str:
+    r"""Quote as Python does, but show a byte that is not UTF-8 as ``\x85``.
+
+    The quoted texts are compared, so the unprintable character of the same number becomes ``\u0085``.
+    """
+    return _ESCAPE.sub(lambda match: _REPLACED_ESCAPES.get(match[0], match[0]), repr(text))
 
 
 def _build_keyed_line(key: str, value: str) -> Entry:
-    return Entry(f"key={key!r} value={value!r}", key.encode(), value.encode(), number=parse_decimal(value))
+    return Entry(
+        f"key={_quote_text(key)} value={_quote_text(value)}", key.encode(), value.encode(), number=parse_decimal(value)
+    )
 
 
 class OutputDifference(NamedTuple):

@@ -22,16 +22,20 @@ RECORD_PARTS = ("record", "key", "value", LAST)
 NUMBERED_COUNT = 20
 """The size of the default input: enough for several batches, and few enough to commit after each record."""
 
+SERVICE_BROKER_COUNT = 2
+"""The default of ``--real-brokers`` for a service: the fewest between which a leader can move."""
+
 REPEATED_SETTINGS = ("input_topic", "output_topic")
 
 
 class DeliverySettings(NamedTuple):
-    """The settings with real brokers. The first four mean the same as for an admin client."""
+    """The settings with real brokers. The first five mean the same as for an admin client."""
 
     faults: str | None = None
     timeout: float = DEFAULT_TIMEOUT_S
     repeat: int = 1
     pairs: int = 0
+    fail_fast: bool = False
     exactly_once: bool = False
     """Whether a duplicate record is wrong."""
     input: str | PathLike[str] | None = None

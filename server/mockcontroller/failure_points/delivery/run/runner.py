@@ -60,6 +60,11 @@ class ApplicationRunner:
         self._is_exploring = application.is_unadapted
         """Whether no run has shown yet that the application connects, and gets its input."""
 
+    @property
+    def address(self) -> str:
+        """Where the application must connect."""
+        return str(self._mock.cluster.list_bootstrap_servers()[0])
+
     async def prepare(self) -> None:
         """Run the setup, unless it belongs to each run. This must come first."""
         await prepare_coordinators(self._client)

@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.model.ledger import Entry, count_texts
 from mockcontroller.failure_points.delivery.model.output import format_examples
-from mockcontroller.failure_points.process.client_output import last_lines
-from mockcontroller.failure_points.process.client_result import ClientResult
+from mockcontroller.failure_points.process.client_result import ClientResult, describe_exit, format_failure
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.subject.workspace import Workspace
@@ -65,8 +64,7 @@ class OutputCommand:
         if result.exit is None:
             raise OutputCommandError("--output-command: times out; it must print the records and exit")
         if result.exit != 0 and not (may_be_absent and result == self._first_result):
-            problem = f"--output-command: exits with {result.exit}"
-            raise OutputCommandError("\n".join([problem, *last_lines(result.output)]))
+            raise OutputCommandError(format_failure(f"--output-command: {describe_exit(result)}", result))
 
     def _subtract_initial_lines(self, lines: list[Entry]) -> list[Entry]:
         remaining = self._initial_lines.copy()

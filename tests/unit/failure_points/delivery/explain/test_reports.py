@@ -40,6 +40,13 @@ def test_errors_of_other_apis_do_not_displace_the_commit_before_a_fault():
     assert requests == ["OffsetCommit#1", "…", "Metadata#4", "Metadata#5", "Produce#1"]
 
 
+def test_output_of_a_wrong_case_has_a_label():
+    report = build_report("drop=before@Produce#1")
+    results = [result._replace(output="first\nsecond") for result in report.results]
+
+    assert f"  1 lost: {MARKUP}\n  its last output:\n    first\n    second\n" in str(report._replace(results=results))
+
+
 def test_errors_share_a_column_unless_a_request_has_several():
     def read_headings(*case_names):
         return str(build_report(*case_names)).splitlines()[0].split()[1:]

@@ -21,13 +21,13 @@ def list_warnings(run, **settings):
     [
         ("", "", False, "no record to {output_topic}; .* auto.offset.reset=earliest"),
         ("", "", True, "prints no line"),
-        ("ab", "ac", False, "only the first has b; only the second has c.* --compare key"),
-        ("a", "aa", True, "only the first has nothing; only the second has a.* --compare-pattern"),
+        ("ab", "ac", False, "only the first has b\n  only the second has c.* --compare key"),
+        ("a", "aa", True, "only the first has nothing\n  only the second has a.* --compare-pattern"),
         ("", "a", False, "different output"),
     ],
 )
 def test_baseline_without_repeatable_output_is_rejected(first, second, prints, message):
-    with pytest.raises(BaselineFailedError, match=message):
+    with pytest.raises(BaselineFailedError, match=f"(?s){message}"):
         check_baseline(build_baseline(build_run(first, prints=prints), build_run(second, prints=prints)))
 
 

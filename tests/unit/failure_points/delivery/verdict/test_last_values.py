@@ -80,7 +80,7 @@ def test_number_is_read_from_text_or_from_the_bytes_of_a_serializer(value, patte
         ("=1 =2", "=2", "record", "use --compare key"),
         ("a=1 =2", "a=1 =2", "last", "has a null key"),
         ("a=1 a=", "a=1 a=", "last", "no value to judge"),
-        ("a=2", "a=4", "last", "value='4' instead of 2.*{work_dir}"),
+        ("a=2", "a=4", "last", "(?s)value='4' instead of 2.*{work_dir}"),
     ],
 )
 def test_rejection_suggests_the_comparison_that_would_work(first, second, compare, message):

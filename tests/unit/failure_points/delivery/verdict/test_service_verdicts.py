@@ -4,7 +4,7 @@ import pytest
 
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.cases.points import format_case
-from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline, check_run
+from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
 from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.explain.slow_settings import name_slow_settings
@@ -86,19 +86,6 @@ def test_stall_is_wrong_unless_the_error_was_fatal(records, last, has_fatal_erro
 )
 def test_service_is_restarted_if_it_may_not_have_finished(reason, records, is_restarted):
     assert needs_rerun(DROP, build_run(records, RELAY._replace(stop=ServiceStop(reason))), BASELINE) == is_restarted
-
-
-@pytest.mark.parametrize(
-    ("attempt", "message"),
-    [
-        (STALLED, "missing topic audit.* does not finish: it is stuck"),
-        (build_attempt("Fetch", exit_code=None), "add --service"),
-        *((build_attempt(exit_code=code), "may have used another cluster") for code in (None, 0, 1)),
-    ],
-)
-def test_failure_without_faults_gets_advice(attempt, message):
-    with pytest.raises(BaselineFailedError, match=message):
-        check_run(build_run("", attempt, missing_topics={"audit"}))
 
 
 @pytest.mark.parametrize(("commit_wait_s", "is_named"), [(29, True), (5, False)])

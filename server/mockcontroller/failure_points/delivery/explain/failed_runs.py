@@ -1,0 +1,80 @@
+"""Explains why a run without faults has failed. The first line has what was observed, and hints follow the output."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from kafkaupgrade.text.wording import format_names
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
+from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason
+from mockcontroller.failure_points.delivery.model.settings import NUMBERED_COUNT, DeliverySettings
+from mockcontroller.failure_points.process.client_output import last_lines
+from mockcontroller.failure_points.process.client_result import describe_exit, format_failure
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.process.client_result import ClientResult
+
+_CONNECTION_PROBLEM = re.compile(r"connect|broker|resolv|timed? ?out|\b(?:ssl|tls|dial)", re.IGNORECASE)
+
+
+def check_run(ledger: Ledger, settings: DeliverySettings, address: str) -> None:
+    """Raise `BaselineFailedError` unless a run without faults has succeeded at the brokers, which have that address."""
+    result = ledger.result
+    if not ledger.requests:
+        raise BaselineFailedError(_explain_missing_connection(result, address))
+    if result.exit == 0:
+        return
+
+    observations = describe_input(ledger, settings)
+    if "SaslHandshake" in ledger.apis and "Metadata" not in ledger.apis:
+        cause = "it does not get past its SASL authentication; turn that off, or give its user to --sasl-user"
+    elif ledger.stop is not None and ledger.stop.reason is StopReason.STALLED:
+        cause = f"the service does not finish{observations}: {ledger.stop.unfinished}"
+    elif result.exit is None:
+        cause = f"it does not exit within --timeout {settings.timeout:g}; add --service if it runs until it is stopped"
+    else:
+        cause = f"it {describe_exit(result)}{observations}"
+    raise BaselineFailedError(format_failure(f"without any fault {cause}", result, advise_on_input(ledger, settings)))
+
+
+def describe_input(ledger: Ledger, settings: DeliverySettings) -> str:
+    """Return a phrase to append, on what the runner has not provided as production would."""
+    phrases = []
+    if ledger.missing_topics:
+        phrases.append(f"asking for the missing {format_names('topic', sorted(ledger.missing_topics))}")
+    if _has_fetched_default_input(ledger, settings):
+        phrases.append(f"fetching the default --input, the numbers 1 to {NUMBERED_COUNT * len(ledger.input_topics)}")
+    return f" after {' and '.join(phrases)}" if phrases else ""
+
+
+def advise_on_input(ledger: Ledger, settings: DeliverySettings) -> Iterator[str]:
+    """Yield the ways to provide it."""
+    if ledger.missing_topics:
+        yield "--input-topic creates a topic with input, and --output-topic or --topic an empty one"
+    if _has_fetched_default_input(ledger, settings):
+        yield "if it needs other records, give --input a file with one on each line"
+        yield "for binary records or headers, let --setup produce them, and add --input /dev/null"
+    if "ShareFetch" in ledger.apis and not ledger.fetched_inputs:
+        yield "let --setup give its group the group config share.auto.offset.reset=earliest"
+
+
+def _has_fetched_default_input(ledger: Ledger, settings: DeliverySettings) -> bool:
+    return settings.input is None and any(ledger.fetched.get(topic) for topic in ledger.input_topics)
+
+
+def _explain_missing_connection(result: ClientResult, address: str) -> str:
+    address_advice = "check that it connects to {bootstrap_server} or the address of --broker-listen, without TLS"
+    if result.exit is None:
+        cause = f"it sent no request to the brokers at {address} in time, so it may have used another cluster, or TLS"
+        return format_failure(cause, result, [address_advice, "raise --timeout if it starts slowly"])
+
+    cause = f"without any fault it {describe_exit(result)} before any request"
+    if result.exit == 0:
+        cause += f" to {address}, so it may have used another cluster, or left its work to a background process"
+        return format_failure(cause, result, [address_advice])
+    # Most failed starts have nothing to do with the address, such as that of a missing module.
+    if any(map(_CONNECTION_PROBLEM.search, last_lines(result.output))):
+        return format_failure(f"{cause} to {address}", result, [address_advice])
+    return format_failure(cause, result)
