@@ -23,7 +23,11 @@ SASL = '"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.
 
 MISTAKES = {
     "missing module": ("from confluent_kafka", "from absent", "No module named 'absent'"),
-    "JSON input": ("order.value()", '__import__("json").loads(order.value())["id"]', "the numbers 1 to 20: TypeError"),
+    "JSON input": (
+        "order.value()",
+        '__import__("json").loads(order.value())["id"]',
+        "the numbers 1 to 20; it printed: TypeError",
+    ),
     "other port": ("localhost:9092", "127.0.0.1:CLOSED_PORT", "no request to the brokers at 127.0.0.1:"),
     "output with a time": ("order.value()", 'str(__import__("time").time())', "different output in invoices"),
     "unwritable report": ("--service", "--service --html billing.py/r.html", "r.html: cannot write the report"),

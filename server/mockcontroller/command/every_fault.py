@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import signal
 import sys
 from collections.abc import Sequence
 from contextlib import redirect_stderr
@@ -16,7 +17,7 @@ from kafkaproto.tools.arguments import USAGE
 from mockcontroller.command.every_fault_output import ReportOptions, TolerantStream, print_failure
 from mockcontroller.command.every_fault_parser import build_parser
 from mockcontroller.command.every_fault_progress import show_progress
-from mockcontroller.command.every_fault_signals import Interruption, survive_hangups
+from mockcontroller.command.every_fault_signals import Interruption, list_hangups
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.every_fault import SETTINGS, add_broker_listener, add_real_brokers, mock_options
 from mockcontroller.failure_points.modes import AnySettings, build_settings, build_setup, list_commands, run_trial
@@ -72,9 +73,9 @@ def main(argv: Sequence[str]) -> int:
         parser.error(str(error))
 
     interruption = Interruption()
-    with survive_hangups(), redirect_stderr(cast("TextIO", TolerantStream(sys.stderr))):
-        report = _run_trial(parser, invocation, interruption)
-        exit_code = EXIT_USAGE if report is None else _publish(report, invocation, own_arguments)
+    stderr = cast("TextIO", TolerantStream(sys.stderr))
+    with interruption.defer(signal.SIGINT, *list_hangups()), redirect_stderr(stderr):
+        exit_code = _run_and_report(parser, invocation, interruption, own_arguments)
     if interruption.signal_number is not None:
         raise SystemExit(_EXIT_SIGNAL_BASE + interruption.signal_number)
     return exit_code
@@ -122,13 +123,21 @@ def _run_trial(parser: argparse.ArgumentParser, invocation: _Invocation, interru
     return report
 
 
-def _publish(report: Report, invocation: _Invocation, own_arguments: Sequence[str]) -> int:
-    """Write the reports without passwords, and return the exit code."""
+def _run_and_report(
+    parser: argparse.ArgumentParser, invocation: _Invocation, interruption: Interruption, own_arguments: Sequence[str]
+) -> int:
+    """Run the trial, write its reports without passwords, and return the exit code."""
     redactor = invocation.redactor
     command = list(map(redactor.text, invocation.client.words))
-    rerun_commands = format_rerun_commands(report, list(map(redactor.text, own_arguments)), command)
-    report = redactor.report(report)._replace(commands=rerun_commands)
-    errors = invocation.reports.write(report, command)
+    with interruption.defer(signal.SIGTERM):
+        report = _run_trial(parser, invocation, interruption)
+        if report is None:
+            return EXIT_USAGE
+        rerun_commands = format_rerun_commands(report, list(map(redactor.text, own_arguments)), command)
+        report = redactor.report(report)._replace(commands=rerun_commands)
+        errors = invocation.reports.write_files(report, command)
+    # A reader such as a pager can stall this, so it comes last, and SIGTERM ends it.
+    errors += invocation.reports.print_report(report)
     if report.error is not None:
         errors.insert(0, report.error)
     for error in errors:

@@ -1,4 +1,4 @@
-"""The reports and errors of ``every-fault``. One output that cannot be written never costs another."""
+"""The reports and errors of ``every-fault``. If one cannot be written, the others still are."""
 
 from __future__ import annotations
 
@@ -62,7 +62,9 @@ class ReportOptions(NamedTuple):
     @property
     def _paths(self) -> dict[str, str]:
         paths = {"--junit-xml": self.junit_xml, "--html": self.html}
-        return {option: path for option, path in paths.items() if path is not None}
+        # A shell does not expand --html=~/NAME. Path would drop a trailing slash, which marks a directory.
+        expand = os.path.expanduser
+        return {option: expand(path) for option, path in paths.items() if path is not None}
 
     def prepare(self) -> None:
         """Create the directories of the files. Raises `OptionError` if one of them could not be written."""
@@ -75,15 +77,9 @@ class ReportOptions(NamedTuple):
         if len(set(files)) < len(files):
             raise OptionError(f"--html {self.html}: is already the file of --junit-xml")
 
-    def write(self, report: Report, command: Sequence[str]) -> list[str]:
-        """Print the report, and then write its files. Returns an error for each that has failed."""
+    def write_files(self, report: Report, command: Sequence[str]) -> list[str]:
+        """Write each requested file. Returns an error for each that has failed."""
         errors = []
-        stdout = TolerantStream(sys.stdout)
-        self._print(report, cast("TextIO", stdout))
-        # A reader such as head has closed the pipe because it has all that it wants.
-        if stdout.error is not None and not isinstance(stdout.error, BrokenPipeError):
-            errors.append(_describe_write_error("standard output", stdout.error))
-
         writers: dict[str, Callable[[str], None]] = {
             "--junit-xml": partial(write_junit, report, name=shlex.join(command)),
             "--html": partial(write_page, report, title=shlex.join(command), commands=report.commands or {}),
@@ -97,11 +93,18 @@ class ReportOptions(NamedTuple):
                 errors.append(_describe_write_error(f"{option} {path}", error))
         return errors
 
-    def _print(self, report: Report, stdout: TextIO) -> None:
+    def print_report(self, report: Report) -> list[str]:
+        """Print the report on stdout. Returns an error if that has failed."""
+        stdout = TolerantStream(sys.stdout)
         if self.form == "json":
             print(json.dumps(report.as_json()), file=stdout)
         else:
-            report.print_to(Console(file=stdout, width=None if stdout.isatty() else WIDE, highlight=False))
+            width = None if stdout.isatty() else WIDE
+            report.print_to(Console(file=cast("TextIO", stdout), width=width, highlight=False))
+        # A reader such as head closes the pipe once it has all that it wants.
+        if stdout.error is None or isinstance(stdout.error, BrokenPipeError):
+            return []
+        return [_describe_write_error("standard output", stdout.error)]
 
 
 def print_failure(text: str) -> None:

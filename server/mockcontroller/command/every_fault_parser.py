@@ -59,7 +59,7 @@ placeholders in the command:
   {client_properties}     a file for --command-config, with --tls auto
   {directory:ID}          the directory id of that voter
   {input_topic}           with --real-brokers, a new topic with 20 numbered records, or those of --input
-  {output_topic}          with --real-brokers, a new topic to judge; without any other output, printed lines are
+  {output_topic}          with --real-brokers, a new topic to judge; the default is to judge the printed lines
   {group}                 with --real-brokers, a new name for a group or a transactional id
   {work_dir}              with --real-brokers, a new directory, which lasts through the restarts of a run
 
@@ -83,7 +83,7 @@ class _Parser(OneLineParser):
             lines += textwrap.wrap(
                 text, _BRIEF_WIDTH, initial_indent="  ", subsequent_indent="    ", break_on_hyphens=False
             )
-        lines += ["", "their defaults here:"]
+        lines += ["", "defaults that differ here:"]
         lines += [
             f"  {OPTIONS[name].flag}: {text}" for name, text in _DEFAULT_TEXTS.items() if name not in _APPLICATION_HELP
         ]

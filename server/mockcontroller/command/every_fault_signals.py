@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class Interruption:
-    """Runs a trial until it ends, or until SIGINT, SIGTERM or SIGHUP."""
+    """Runs a trial until it ends, or until SIGINT, SIGTERM or SIGHUP. Call `run` inside `defer`."""
 
     def __init__(self) -> None:
         self.signal_number: int | None = None
@@ -29,8 +29,7 @@ class Interruption:
     async def run(self, run_trial: Callable[[], Awaitable[Report]], monitor: Monitor) -> Report | None:
         """Return the report, or ``None`` after a signal that precedes the first case."""
         start_time = trio.current_time()
-        # The receiver outlasts the trial, so that a second signal cannot interrupt the end of its processes.
-        receiver = trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM, *_list_hangups())
+        receiver = trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM, *list_hangups())
         with receiver as signals, unwrap_exception_group():
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(self._cancel_on_signal, signals)
@@ -44,26 +43,29 @@ class Interruption:
         report = monitor.build_report()
         cases = format_count(len(report.results) + len(report.not_run), "case")
         error = f"interrupted: {len(report.not_run)} of {cases} did not run"
+        if not report.not_run:
+            error = "interrupted after each case had run at least once"
         return report._replace(error=error, seconds=trio.current_time() - start_time)
 
+    @contextmanager
+    def defer(self, *numbers: int) -> Iterator[None]:
+        """Only record these signals outside `run`. A user or a closing terminal may repeat one during the reports."""
+        with ExitStack() as stack:
+            for number in numbers:
+                previous_handler = signal.signal(number, self._record)
+                stack.callback(signal.signal, number, previous_handler)
+            yield
+
+    def _record(self, number: int, _frame: object = None) -> None:
+        self.signal_number = self.signal_number or number
+
     async def _cancel_on_signal(self, signals: AsyncIterator[int]) -> None:
-        async for number in signals:
-            self.signal_number = self.signal_number or number
-            self._scope.cancel()
+        if self.signal_number is None:
+            self._record(await anext(signals))
+        self._scope.cancel()
 
 
-@contextmanager
-def survive_hangups() -> Iterator[None]:
-    """Discard SIGHUP outside `Interruption.run`. A closing terminal may send it again while the reports are written."""
-    with ExitStack() as stack:
-        for number in _list_hangups():
-            # The commands would inherit SIG_IGN, but no handler.
-            previous_handler = signal.signal(number, lambda *_: None)
-            stack.callback(signal.signal, number, previous_handler)
-        yield
-
-
-def _list_hangups() -> list[int]:
+def list_hangups() -> list[int]:
     """Return SIGHUP, unless the system lacks it or nohup ignores it."""
     if sys.platform != "win32" and signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:
         return [signal.SIGHUP]

@@ -38,7 +38,7 @@ from mockcontroller.failure_points.report.monitor import Monitor
 from mockcontroller.failure_points.report.redaction import Redactor
 from mockcontroller.failure_points.rerun_commands import format_arguments, format_rerun_commands
 from mockcontroller.options.scenario import with_scenario
-from mockcontroller.options.table import CLIENT_OPTIONS, OPTIONS, Option, Scope, default_of
+from mockcontroller.options.table import CLIENT_OPTIONS, OPTIONS, Option, Scope, check, default_of
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.report.results import Report
@@ -102,7 +102,7 @@ def every_fault(function: Callable[[Any], object] | Sequence[str], **options: Un
     function that can't run in several threads. All other options are the mock's. Without ``nodes`` there are three of
     that release and behaviour. ``setup`` is a function of the same kind; it runs once, and every run starts with its
     changes. ``compare_output`` also judges the function's return value. ``fail_fast`` ends after the first
-    wrong case, and calls a function only once at a time.
+    wrong case, and runs one call of a function at a time.
 
     In place of ``function`` or ``setup``, a list of arguments is a command, with the placeholders of the command line.
     ``real_brokers`` needs a command, and makes this judge its records. The command line's options for applications
@@ -150,9 +150,14 @@ async def aevery_fault(
         setup_client = _build_client("setup", setup, lambda words: build_setup(words, client, settings))
     commands = list_commands(client, setup_client, settings)
     cluster_options = mock_options(add_broker_listener(remaining_options, commands))
-    report = await run_trial(client, cluster_options, settings, Monitor(), setup_client)
-
+    check(cluster_options)
     redactor = Redactor(cluster_options, [word for command in commands for word in command.words])
+    try:
+        report = await run_trial(client, cluster_options, settings, Monitor(), setup_client)
+    except BaselineFailedError as error:
+        error.args = (redactor.text(str(error)),)
+        raise
+
     report = redactor.report(report)
     if isinstance(client, Command) and not callable(setup):
         own_arguments = [redactor.text(argument) for argument in format_arguments(options)]
@@ -172,7 +177,7 @@ def _build_client(name: str, value: object, build_command: Callable[[list[str]],
 
 
 def add_real_brokers(options: Mapping[str, Any], settings: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the mock's options with the real brokers that a service needs, unless they have a number."""
+    """Return the mock's options with the real brokers that a service needs, unless they set ``real_brokers``."""
     if settings.get("service") and with_scenario(options).get("real_brokers") is None:
         return {**options, "real_brokers": SERVICE_BROKER_COUNT}
     return dict(options)

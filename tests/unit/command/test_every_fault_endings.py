@@ -11,7 +11,10 @@ from xml.etree import ElementTree
 
 import pytest
 
+from mockcontroller import every_fault
+from mockcontroller.command import every_fault_output
 from mockcontroller.command.every_fault import main
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from tests.unit.command.every_fault_runs import EVERY_FAULT
 
 CLIENT = """
@@ -103,6 +106,18 @@ def test_files_are_written_after_the_terminal_has_closed(tmp_path):
     assert "1 not run" in (tmp_path / "a.html").read_text("utf-8")
 
 
+@pytest.mark.usefixtures("default_hangup")
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
+def test_signal_during_the_reports_discards_none(number, tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(every_fault_output, "write_junit", lambda *_, **__: signal.raise_signal(number))
+
+    with pytest.raises(SystemExit, match=str(128 + number)):
+        main([*RIGHT, "--junit-xml", "r.xml", "--html", "r.html", *build_client()])
+
+    assert "1 passed" in (tmp_path / "r.html").read_text("utf-8")
+    assert capsys.readouterr().out.endswith("none wrong\n")
+
+
 def test_hangup_is_ignored_under_nohup():
     with pause_at_run(3, *RIGHT, prefix=["nohup"]) as (process, client):
         process.send_signal(signal.SIGHUP)
@@ -115,8 +130,10 @@ def test_fail_fast_cancels_the_parallel_cases(capsys):
     assert capsys.readouterr().out.endswith(": 1 wrong, 1 not run\n")
 
 
-def test_directories_of_the_reports_are_created(tmp_path):
-    assert main([*RIGHT, "--junit-xml", "a/b/r.xml", "--html", "c/r.html", *build_client()]) == 0
+def test_directories_of_the_reports_are_created(tmp_path, monkeypatch):
+    monkeypatch.setenv("HOME", str(tmp_path))
+
+    assert main([*RIGHT, "--junit-xml", "a/b/r.xml", "--html=~/c/r.html", *build_client()]) == 0
 
     assert ElementTree.parse("a/b/r.xml").getroot().get("tests") == "1"
     assert "1 passed" in (tmp_path / "c/r.html").read_text("utf-8")
@@ -136,7 +153,7 @@ def test_unusable_path_is_rejected_before_the_first_run(path, tmp_path, capsys):
 
 @pytest.mark.skipif(sys.platform != "linux", reason="needs /dev/full")
 @pytest.mark.parametrize(("faults", "exit_code"), [(RIGHT, 2), (WRONG, 1)])
-def test_failed_write_costs_no_other_report(faults, exit_code, tmp_path, capsys):
+def test_other_reports_are_written_if_one_fails(faults, exit_code, tmp_path, capsys):
     assert main([*faults, "--junit-xml", "/dev/full", "--html", "r.html", *build_client()]) == exit_code
 
     printed = capsys.readouterr()
@@ -156,3 +173,25 @@ def test_failed_first_run_prints_its_lines_without_passwords_and_leaves_no_empty
     assert second.startswith("    two --password=")
     assert "wonderland" not in second
     assert list(tmp_path.iterdir()) == []
+
+
+@pytest.mark.parametrize("script", ['echo "$1"', 'echo "$1"; yes | head -c 19992'], ids=["whole", "cut"])
+def test_error_of_the_function_hides_each_line_of_a_key(script):
+    command = ["sh", "-c", f"{script}; exit 1", "{bootstrap_controller}", "ssl.keystore.key=BEGIN\nwonderland"]
+
+    with pytest.raises(BaselineFailedError, match="its output") as raised:
+        every_fault(command)
+
+    assert "land" not in str(raised.value)
+
+
+@pytest.mark.parametrize(("mode", "remedy"), [(0o644, "chmod +x"), (0o755, "without a CR")])
+def test_script_that_cannot_start_gets_its_remedy(mode, remedy, tmp_path, capsys):
+    script = tmp_path / "client.sh"
+    script.write_bytes(b"#!/bin/sh\r\n")
+    script.chmod(mode)
+
+    with pytest.raises(SystemExit, match="2"):
+        main(["--", "./client.sh", "{bootstrap_controller}"])
+
+    assert remedy in capsys.readouterr().err

@@ -46,7 +46,7 @@ def warn_of_advisories(results: Iterable[Result]) -> Iterator[str]:
 def warn_of_omitted_advisories(names: Sequence[str]) -> Iterator[str]:
     """Yield a sentence if the trial has ended before these advisory cases."""
     if names:
-        yield f"{', '.join(names)} did not run either"
+        yield f"{', '.join(names)} did not run, since every-fault ended early"
 
 
 def warn_of_late_reads(results: Iterable[Result], requests: Sequence[BaselineRequest]) -> Iterator[str]:

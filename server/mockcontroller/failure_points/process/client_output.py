@@ -9,8 +9,13 @@ _HEAD_LINE_COUNT = 4
 _MAX_TRACE_LINES = 12
 _MAX_OUTPUT_LINES = 40
 _MAX_QUOTED_LENGTH = 200
-_ERROR_LINE = re.compile(r"(?:Error|Exception)(?: \[\w+\])?(?::|$)|^panic: |\berror: |\[Errno \d+\]|not found$")
-"""How Python, Java, Node.js, Go and shells report what has ended a program."""
+_ERROR_LINE = re.compile(
+    r"""
+    (?: Error | Exception ) (?: \ \[\w+\] )? (?: : | $ )  # Python, Java and Node.js
+    | ^panic: | \berror: | \bFATAL\b | \[Errno\ \d+\] | not\ found$
+    """,
+    re.VERBOSE,
+)
 
 _CONTROL_CODE = re.compile(
     r"""
@@ -47,10 +52,12 @@ def label_output(output: str) -> list[str]:
 
 
 def find_error_line(output: str) -> str | None:
-    """Return the last line that looks like a fatal error, unless it is too long to be quoted in a sentence."""
-    errors = [line for line in _abridge_output(output) if not line[0].isspace() and _ERROR_LINE.search(line)]
+    """Return the only line, or the last that looks like a fatal error, unless it is too long for a sentence."""
+    lines = _abridge_output(output)
+    if len(lines) > 1:
+        lines = [line for line in lines if not line[0].isspace() and _ERROR_LINE.search(line)]
     # It is never cut, since a part of a password could not be redacted.
-    return errors[-1] if errors and len(errors[-1]) <= _MAX_QUOTED_LENGTH else None
+    return lines[-1] if lines and len(lines[-1]) <= _MAX_QUOTED_LENGTH else None
 
 
 def _abridge_output(output: str) -> list[str]:

@@ -110,7 +110,11 @@ class ClientProcess:
 def _explain_failed_start(program: str, error: OSError) -> str:
     problem = f"cannot run {program}: {error.strerror}"
     if os.path.isfile(program):  # noqa: PTH113 - Path.is_file raises for a name that is too long
-        return f"{problem}; a script needs its interpreter before it, and an executable a path such as ./NAME"
+        if os.sep not in program:
+            return f"{problem}; a script needs its interpreter before it, and an executable a path such as ./NAME"
+        if isinstance(error, PermissionError):
+            return f"{problem}; make it executable with chmod +x, or put its interpreter before it"
+        return f"{problem}; a script must begin with #! and the path of an installed interpreter, without a CR"
     if " " in program or "=" in program:
         return f"{problem}; no shell runs the command, so give each word as an argument, and set variables with env"
     return problem
@@ -119,4 +123,7 @@ def _explain_failed_start(program: str, error: OSError) -> str:
 def _read_tail(output: IO[bytes]) -> str:
     size = output.seek(0, os.SEEK_END)
     output.seek(max(0, size - OUTPUT_BYTES))
-    return output.read().decode("utf-8", "replace")
+    tail = output.read().decode("utf-8", "replace")
+    # A line that was cut may begin with a part of a password, which could not be redacted.
+    _, _, whole_lines = tail.partition("\n")
+    return whole_lines if size > OUTPUT_BYTES and whole_lines else tail

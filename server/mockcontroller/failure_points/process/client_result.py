@@ -34,7 +34,7 @@ def describe_exit(result: ClientResult) -> str:
 def format_failure(cause: str, result: ClientResult, advice: Iterable[str] = ()) -> str:
     """Return an error of several lines: the cause, the client's output, and a line for each piece of advice."""
     if result.exit and (error_line := find_error_line(result.output)):
-        cause += f": {error_line}"
+        cause += f"; it printed: {error_line}"
     return "\n".join([cause, *label_output(result.output), *format_hints(advice)])
 
 

@@ -20,6 +20,7 @@ from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
 from mockcontroller.failure_points.process.client_process import OUTPUT_BYTES, ClientProcess
 from mockcontroller.failure_points.process.client_result import ClientResult
 from mockcontroller.failure_points.process.placeholders import select_run_placeholders
+from mockcontroller.options.table import suggest_name
 
 if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
@@ -31,6 +32,7 @@ ADDRESSES = ("bootstrap_controller", "bootstrap_server")
 _PLACEHOLDER = re.compile(
     r"\{(?P<name>bootstrap_controller|bootstrap_server|client_properties|directory:(?P<voter_id>\d+))\}"
 )
+_POSSIBLE_PLACEHOLDER = re.compile(r"(?<!\$)\{([\w.-]+)\}")
 
 _DISCONNECT_TIMEOUT_S = 1.0
 
@@ -81,10 +83,11 @@ class Command:
         self._keeps_stdout = keeps_stdout
         placeholders = {match["name"] for argument in words for match in _PLACEHOLDER.finditer(argument)}
         if needs_address and placeholders.isdisjoint(ADDRESSES):
+            self.reject_misspelled_address()
             raise OptionError(
                 "the command must contain {bootstrap_controller} or {bootstrap_server}; otherwise it would run "
-                "repeatedly against some other cluster; with --service or --real-brokers, --broker-listen can give "
-                "its fixed address"
+                "repeatedly against some other cluster; with --service or --real-brokers before the two dashes, "
+                "--broker-listen can give its fixed address"
             )
         if not words:
             raise OptionError("the command is empty")
@@ -92,6 +95,12 @@ class Command:
         self.run_placeholders = {
             placeholder for word in words for placeholder in select_run_placeholders(word).findall(word)
         }
+
+    def reject_misspelled_address(self) -> None:
+        """For a command that lacks its address, raise `OptionError` if it seems to have misspelled the placeholder."""
+        for name in _POSSIBLE_PLACEHOLDER.findall(" ".join(self.words)):
+            if name not in ADDRESSES and (suggestion := suggest_name(name, ADDRESSES)):
+                raise OptionError(f"unknown placeholder {{{name}}}{suggestion}")
 
     def cluster(self, plan: Plan, _: trio.Nursery) -> AsyncMockCluster:
         """Create a cluster in this trio run, without starting it."""

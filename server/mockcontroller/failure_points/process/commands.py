@@ -32,6 +32,7 @@ def build_client(words: Sequence[str], options: Mapping[str, Any], *, keeps_stdo
 def check_broker_address(application: Command, options: Mapping[str, Any]) -> None:
     """Raise `OptionError` if nothing leads an application to the real brokers."""
     if not application.wants_broker and not has_fixed_address(options):
+        application.reject_misspelled_address()
         raise OptionError(
             "the application would not find the brokers: --broker-listen can give its fixed address, such as "
             "127.0.0.1:9092, or else the command must contain {bootstrap_server}"

@@ -39,6 +39,8 @@ class Redactor:
 
     def __init__(self, options: Mapping[str, Any], command: Sequence[str] = ()) -> None:
         secrets = {*_find_secrets_in_options(options), *_find_secrets_in_arguments(command)}
+        # An error indents and shortens the output that it quotes, so each line of a key must match by itself.
+        secrets |= {line.strip() for secret in secrets for line in secret.splitlines()}
         secrets.discard("")
         # Longest first, since one secret may begin with another.
         patterns = [_build_pattern(secret) for secret in sorted(secrets, key=len, reverse=True)]

@@ -78,6 +78,7 @@ def test_invalid_option_is_rejected(options, message):
     [
         (["produce", "{bootstrap_controller}"], {}, "must contain {bootstrap_server}"),
         (["produce", "{bootstrap_server}"], {"input": __file__}, "--input: the command must contain {input_topic}"),
+        (["serve", "{bootstrap_servers}"], {}, "unknown placeholder {bootstrap_servers} (did you mean"),
         (["serve"], {"service": True}, "--broker-listen can give its fixed address"),
         (["serve"], {"broker_listen": "127.0.0.1:0"}, "--broker-listen can give its fixed address"),
         ("produce {bootstrap_server}", {}, "a command as a list of strings"),
@@ -123,7 +124,7 @@ def test_service_keeps_the_brokers_of_its_scenario(tmp_path):
     assert mock_options(add_real_brokers({"scenario": str(scenario)}, {"service": True}))["real_brokers"] == 3
 
 
-def test_help_has_the_examples_then_its_own_options_and_then_only_the_names_of_the_mocks():
+def test_help_begins_with_examples_and_only_names_the_options_of_the_mock():
     text = build_parser().format_help()
 
     positions = [text.index(part) for part in ("examples:", "\n  --service", "\n  --fail-fast", "options of the mock")]

@@ -49,7 +49,7 @@ def _explain_missing_output(baseline: Baseline, sources: list[str]) -> str:
     ledger = baseline.first.ledger
     advice = list(advise_on_input(ledger, baseline.settings))
     if LINES not in sources:
-        problem = f"it commits no record to {', '.join(sources)}"
+        problem = f"it delivers no record to {', '.join(sources)}"
     elif baseline.outputs.has_command:
         problem = "--output-command prints no new line for a run"
         advice.append("remove old rows with --setup, and check --compare-pattern")
@@ -63,6 +63,7 @@ def _explain_missing_output(baseline: Baseline, sources: list[str]) -> str:
         )
     if ledger.other_topics:
         problem += f", but writes to {format_names('topic', ledger.other_topics)}"
+        advice.insert(0, "if that is its output, name it with --output-topic")
     else:
         problem += describe_input(ledger, baseline.settings)
 

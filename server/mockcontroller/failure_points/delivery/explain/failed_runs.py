@@ -50,7 +50,7 @@ def describe_input(ledger: Ledger, settings: DeliverySettings) -> str:
 
 
 def advise_on_input(ledger: Ledger, settings: DeliverySettings) -> Iterator[str]:
-    """Yield the ways to provide it."""
+    """Yield hints on how to provide the topics and records that the application may have lacked."""
     if ledger.missing_topics:
         yield "--input-topic creates a topic with input, and --output-topic or --topic an empty one"
     if _has_fetched_default_input(ledger, settings):

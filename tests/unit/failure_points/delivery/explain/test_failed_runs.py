@@ -24,7 +24,7 @@ def test_missing_module_is_not_blamed_on_the_address_or_the_timeout():
     output = f"Traceback (most recent call last):\n    import confluent_kafka\n{MISSING_MODULE}\n"
 
     assert explain(build_attempt(exit_code=1, output=output)) == [
-        f"without any fault it exits with 1 before any request: {MISSING_MODULE}",
+        f"without any fault it exits with 1 before any request; it printed: {MISSING_MODULE}",
         "its output:",
         "  Traceback (most recent call last):",
         "      import confluent_kafka",
@@ -69,6 +69,8 @@ def test_fatal_error_is_found_in_a_long_output(error, rest):
         (build_attempt("Fetch", exit_code=-11), "is killed by signal 11"),
         (build_attempt("ApiVersions", "SaslHandshake", exit_code=None), "SASL authentication"),
         (build_attempt(exit_code=None), f"no request to the brokers at {ADDRESS} in time"),
+        (build_attempt(exit_code=1, output="python: No module named a"), "No module named a"),
+        (build_attempt(exit_code=1, output="OSError: ignored\nFATAL no URL"), "FATAL no URL"),
         (build_attempt(exit_code=0), "may have used another cluster"),
         (build_attempt(exit_code=1, output="NoBrokersAvailable"), f"exits with 1 before any request to {ADDRESS}"),
     ],
