@@ -131,12 +131,12 @@ def _run_and_report(
     command = list(map(redactor.text, invocation.client.words))
     with interruption.defer(signal.SIGTERM):
         report = _run_trial(parser, invocation, interruption)
-        if report is None:
-            return EXIT_USAGE
-        rerun_commands = format_rerun_commands(report, list(map(redactor.text, own_arguments)), command)
-        report = redactor.report(report)._replace(commands=rerun_commands)
-        errors = invocation.reports.write_files(report, command)
-    # A reader such as a pager can stall this, so it comes last, and SIGTERM ends it.
+    # From here on SIGTERM ends the process, since a pager or a named pipe can stall a report.
+    if report is None:
+        return EXIT_USAGE
+    rerun_commands = format_rerun_commands(report, list(map(redactor.text, own_arguments)), command)
+    report = redactor.report(report)._replace(commands=rerun_commands)
+    errors = invocation.reports.write_files(report, command)
     errors += invocation.reports.print_report(report)
     if report.error is not None:
         errors.insert(0, report.error)

@@ -83,7 +83,7 @@ class _Parser(OneLineParser):
             lines += textwrap.wrap(
                 text, _BRIEF_WIDTH, initial_indent="  ", subsequent_indent="    ", break_on_hyphens=False
             )
-        lines += ["", "defaults that differ here:"]
+        lines += ["", "defaults that differ from the mock's:"]
         lines += [
             f"  {OPTIONS[name].flag}: {text}" for name, text in _DEFAULT_TEXTS.items() if name not in _APPLICATION_HELP
         ]

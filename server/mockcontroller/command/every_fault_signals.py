@@ -49,7 +49,7 @@ class Interruption:
 
     @contextmanager
     def defer(self, *numbers: int) -> Iterator[None]:
-        """Only record these signals outside `run`. A user or a closing terminal may repeat one during the reports."""
+        """Outside `run`, record these signals without acting on them, since a user or a terminal may repeat one."""
         with ExitStack() as stack:
             for number in numbers:
                 previous_handler = signal.signal(number, self._record)

@@ -154,7 +154,7 @@ async def aevery_fault(
     redactor = Redactor(cluster_options, [word for command in commands for word in command.words])
     try:
         report = await run_trial(client, cluster_options, settings, Monitor(), setup_client)
-    except BaselineFailedError as error:
+    except (BaselineFailedError, OptionError) as error:
         error.args = (redactor.text(str(error)),)
         raise
 

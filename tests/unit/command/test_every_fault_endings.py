@@ -107,7 +107,7 @@ def test_files_are_written_after_the_terminal_has_closed(tmp_path):
 
 
 @pytest.mark.usefixtures("default_hangup")
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGHUP])
 def test_signal_during_the_reports_discards_none(number, tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(every_fault_output, "write_junit", lambda *_, **__: signal.raise_signal(number))
 
@@ -116,6 +116,17 @@ def test_signal_during_the_reports_discards_none(number, tmp_path, monkeypatch, 
 
     assert "1 passed" in (tmp_path / "r.html").read_text("utf-8")
     assert capsys.readouterr().out.endswith("none wrong\n")
+
+
+def test_sigterm_ends_a_report_that_has_no_reader(tmp_path):
+    for name in ("r.xml", "r.html"):
+        os.mkfifo(name)
+    command = [*EVERY_FAULT, *RIGHT, "--junit-xml", "r.xml", "--html", "r.html", *build_client()]
+
+    with subprocess.Popen(command) as process:
+        assert "<testsuite" in (tmp_path / "r.xml").read_text("utf-8")
+        process.terminate()
+        assert process.wait(30) == -signal.SIGTERM
 
 
 def test_hangup_is_ignored_under_nohup():
@@ -175,17 +186,22 @@ def test_failed_first_run_prints_its_lines_without_passwords_and_leaves_no_empty
     assert list(tmp_path.iterdir()) == []
 
 
-@pytest.mark.parametrize("script", ['echo "$1"', 'echo "$1"; yes | head -c 19992'], ids=["whole", "cut"])
-def test_error_of_the_function_hides_each_line_of_a_key(script):
+@pytest.mark.parametrize("compare_output", [False, True])
+@pytest.mark.parametrize(
+    "script",
+    ['echo "$1"', 'echo "$1"; yes | head -c 19992', 'printf "%s %019992d" "$1" 0'],
+    ids=["whole", "cut", "cut line"],
+)
+def test_error_of_the_function_hides_each_line_of_a_key(script, compare_output):
     command = ["sh", "-c", f"{script}; exit 1", "{bootstrap_controller}", "ssl.keystore.key=BEGIN\nwonderland"]
 
     with pytest.raises(BaselineFailedError, match="its output") as raised:
-        every_fault(command)
+        every_fault(command, compare_output=compare_output)
 
     assert "land" not in str(raised.value)
 
 
-@pytest.mark.parametrize(("mode", "remedy"), [(0o644, "chmod +x"), (0o755, "without a CR")])
+@pytest.mark.parametrize(("mode", "remedy"), [(0o644, "chmod +x"), (0o755, "CRLF")])
 def test_script_that_cannot_start_gets_its_remedy(mode, remedy, tmp_path, capsys):
     script = tmp_path / "client.sh"
     script.write_bytes(b"#!/bin/sh\r\n")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -19,6 +20,8 @@ from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, has_descendant
 
 OUTPUT_BYTES = 20_000
 """How much of the end of a client's output is kept."""
+_CUT_TEXT = re.compile(r".{0,1000}(?=\n)|\S*")
+"""The rest of a line, or in a very long line the rest of a word."""
 _DESCENDANT_POLL_S = 0.05
 _LAST_GRACE_S = 3.0
 """This long before they are killed, descendants get SIGTERM in any case. A held write is released before that."""
@@ -55,7 +58,7 @@ class ClientProcess:
             exit_code = None if self.scope.cancelled_caught else process.returncode
             separate_stdout.seek(0)
             stdout_text = separate_stdout.read().decode("utf-8", "replace")
-            return ClientResult(exit_code, output=stdout_text[-OUTPUT_BYTES:] + _read_tail(output), value=stdout_text)
+            return ClientResult(exit_code, output=_read_tail(separate_stdout) + _read_tail(output), value=stdout_text)
 
     def terminate(self, grace_s: float) -> None:
         """Send SIGTERM, and kill the process if it still runs after that time."""
@@ -114,7 +117,7 @@ def _explain_failed_start(program: str, error: OSError) -> str:
             return f"{problem}; a script needs its interpreter before it, and an executable a path such as ./NAME"
         if isinstance(error, PermissionError):
             return f"{problem}; make it executable with chmod +x, or put its interpreter before it"
-        return f"{problem}; a script must begin with #! and the path of an installed interpreter, without a CR"
+        return f"{problem}; a script must begin with #! and an installed interpreter, and must not have CRLF line ends"
     if " " in program or "=" in program:
         return f"{problem}; no shell runs the command, so give each word as an argument, and set variables with env"
     return problem
@@ -122,8 +125,11 @@ def _explain_failed_start(program: str, error: OSError) -> str:
 
 def _read_tail(output: IO[bytes]) -> str:
     size = output.seek(0, os.SEEK_END)
-    output.seek(max(0, size - OUTPUT_BYTES))
-    tail = output.read().decode("utf-8", "replace")
-    # A line that was cut may begin with a part of a password, which could not be redacted.
-    _, _, whole_lines = tail.partition("\n")
-    return whole_lines if size > OUTPUT_BYTES and whole_lines else tail
+    output.seek(max(0, size - OUTPUT_BYTES - 1))
+    return decode_tail(output.read())
+
+
+def decode_tail(output: bytes) -> str:
+    """Return the end of an output. What was cut is dropped, since a part of a password could not be redacted."""
+    tail = output[-OUTPUT_BYTES:].decode("utf-8", "replace")
+    return _CUT_TEXT.sub("…", tail, count=1) if len(output) > OUTPUT_BYTES else tail

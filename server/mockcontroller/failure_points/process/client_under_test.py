@@ -17,7 +17,7 @@ from kafkaproto.event_loops import is_asyncio_running
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
-from mockcontroller.failure_points.process.client_process import OUTPUT_BYTES, ClientProcess
+from mockcontroller.failure_points.process.client_process import ClientProcess, decode_tail
 from mockcontroller.failure_points.process.client_result import ClientResult
 from mockcontroller.failure_points.process.placeholders import select_run_placeholders
 from mockcontroller.options.table import suggest_name
@@ -32,7 +32,7 @@ ADDRESSES = ("bootstrap_controller", "bootstrap_server")
 _PLACEHOLDER = re.compile(
     r"\{(?P<name>bootstrap_controller|bootstrap_server|client_properties|directory:(?P<voter_id>\d+))\}"
 )
-_POSSIBLE_PLACEHOLDER = re.compile(r"(?<!\$)\{([\w.-]+)\}")
+_POSSIBLE_PLACEHOLDER = re.compile(r"(?<!\$)\{((?i:boo)[\w.-]+)\}")
 
 _DISCONNECT_TIMEOUT_S = 1.0
 
@@ -184,7 +184,7 @@ class Function:
 
 def _describe_failure(error: BaseException) -> ClientResult:
     stack_trace = "".join(traceback.format_exception(error))
-    return ClientResult(exit=1, output=stack_trace[-OUTPUT_BYTES:])
+    return ClientResult(exit=1, output=decode_tail(stack_trace.encode("utf-8", "backslashreplace")))
 
 
 def _resolve_placeholder(cluster: AsyncMockCluster, match: re.Match[str]) -> str:
