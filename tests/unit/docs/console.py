@@ -135,6 +135,8 @@ class Session:
         match arguments:
             case [".", ".venv/bin/activate"]:
                 return ""
+            case ["kill", "$!"]:
+                return self._stop_job(max(self._jobs))
             case ["kill", job]:
                 return self._stop_job(int(job.removeprefix("%")))
             case ["echo", "$?"]:
