@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from mockcontroller.embedded.json_views import request_shape
 from mockcontroller.failure_points.cases.broker_apis import DELIVERY_APIS, READ_APIS
 from mockcontroller.failure_points.cases.points import number_requests
+from mockcontroller.failure_points.process.client_result import describe_exit
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.json_views import RequestShape
@@ -99,4 +100,4 @@ def _describe_end(attempt: Attempt) -> str:
         return "is killed"
     if attempt.stop is not None:
         return f"gets SIGTERM because {attempt.stop.reason.value}"
-    return "times out" if attempt.result.exit is None else f"exits with {attempt.result.exit}"
+    return describe_exit(attempt.result)
