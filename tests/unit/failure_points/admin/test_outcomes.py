@@ -19,7 +19,11 @@ from kafkaproto.client.errors import ClientError
 from kafkaproto.messages import AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse
 from kafkaproto.messages.alter_user_scram_credentials_request import ScramCredentialUpsertion
 from mockcontroller import AsyncMockCluster, MockCluster, aevery_fault, every_fault
+from mockcontroller.failure_points.admin.settings import AdminSettings
 from mockcontroller.failure_points.cases.outcomes import Outcome
+from mockcontroller.failure_points.every_fault import mock_options
+from mockcontroller.failure_points.modes import run_every_fault
+from mockcontroller.failure_points.process.client_under_test import Function
 from mockcontroller.failure_points.report.results import Report
 from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS, unregister, unregister_first
 
@@ -180,3 +184,14 @@ def test_pytest_failure_counts_as_a_failure_of_the_client() -> None:
     report = every_fault(unregister_or_fail, register=STALE_CONTROLLERS, faults="drop=after@UnregisterController")
     assert [result.outcome for result in report.wrong] == [Outcome.FALSE_FAILURE]
     assert "unregistration failed" in report.wrong[0].output
+
+
+async def test_released_runner_reports_its_progress_as_tuples(autojump_clock):
+    options = mock_options({"register": STALE_CONTROLLERS})
+    settings = AdminSettings(faults="drop=before@UnregisterController")
+    progress = []
+
+    report = await run_every_fault(Function(unregister_first), options, settings, report=progress.append)
+
+    assert collect_outcomes(report) == {"drop=before@UnregisterController#1": "same"}
+    assert progress == [(0, 1, 0), (1, 1, 0)]
