@@ -59,7 +59,7 @@ placeholders in the command:
   {client_properties}     a file for --command-config, with --tls auto
   {directory:ID}          the directory id of that voter
   {input_topic}           with --real-brokers, a new topic with 20 numbered records, or those of --input
-  {output_topic}          with --real-brokers, a new topic to judge; the default is to judge the printed lines
+  {output_topic}          with --real-brokers, a new topic to judge; without any other output, printed lines are judged
   {group}                 with --real-brokers, a new name for a group or a transactional id
   {work_dir}              with --real-brokers, a new directory, which lasts through the restarts of a run
 
