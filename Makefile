@@ -17,7 +17,8 @@ PLOTS   := $(VENV)/plots
 PUBLISH := $(VENV)/publish
 PUBLISHING := twine==7.0.0 zizmor==1.33.1 check-jsonschema==0.40.0
 KERBEROS := gssapi==1.12.0 decorator==5.3.2
-CODEC   := tests/golden tests/property --ignore tests/property/upgrades tests/unit/codec tests/unit/compiler tests/unit/records
+CODEC   := tests/golden tests/property --ignore tests/property/upgrades --ignore tests/property/delivery \
+	tests/unit/codec tests/unit/compiler tests/unit/records
 DEBIAN_PYTHON := /usr/bin/python3
 # What has differed on that Python: the text parsers, a SASL login with the settings of the guide, TLS errors and argparse.
 DEBIAN_TESTS := tests/unit/test_regular_expressions.py tests/unit/security tests/unit/user_files tests/unit/config \

@@ -246,6 +246,14 @@ FORMS = (
         page="docs/reference/delivery.md",
     ),
     Form(
+        name="fates-test",
+        area="every-fault",
+        summary="the verdicts on 10,000 simulated services whose losses are known",
+        command=f"{_SEEDED} {_SERIAL} tests/property/delivery",
+        defaults={"ROUNDS": "40"},
+        duration="3 minutes",
+    ),
+    Form(
         name="relay-test",
         area="every-fault",
         summary="all default cases on a correct relay, plain and transactional, also on a busy machine",

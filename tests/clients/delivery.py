@@ -24,6 +24,8 @@ SETUP_ERROR_EXIT_CODE = 2
 
 EXPECTED_OUTCOMES = {
     "kafka-python-2-unchecked": {"lost"},
+    # It ignores a rejected write, and exits with 0.
+    "java-default": {"lost"},
     "confluent-kafka-default": {"duplicated"},
     "sarama-default": {"duplicated"},
     "confluent-kafka-commit-first": {"lost"},
@@ -82,7 +84,7 @@ def list_surprises(trial: Trial) -> Iterator[str]:
 
 def _is_known_race(trial: Trial, case: dict[str, Any]) -> bool:
     """Whether this is the hang of Java's producer that docs/dev/client-tests.md describes."""
-    return (trial.name, case["fault"], case["outcome"]) == ("java-transactional", "rejected-write", "hung")
+    return (trial.name, case["outcome"]) == ("java-transactional", "hung") and case["fault"].startswith("rejected-")
 
 
 def _load_trials(directory: Path) -> Sequence[Trial]:

@@ -70,7 +70,7 @@ DEFECTS = (
     Defect("no-acks", PLAIN, "drop=before@Produce#1", Outcome.LOST),
     Defect("no-idempotence", IDEMPOTENT, "drop=after@Produce#1", Outcome.DUPLICATED),
     # A restart or a rebalance would reset the position.
-    Defect("abort-without-rewind", TRANSACTIONAL, "error=ILLEGAL_GENERATION@TxnOffsetCommit#1", Outcome.LOST),
+    Defect("abort-without-rewind", TRANSACTIONAL, "error=GROUP_AUTHORIZATION_FAILED@TxnOffsetCommit#1", Outcome.LOST),
     # The transaction commits, and the group then rejects the offsets.
     Defect("offsets-outside-transaction", TRANSACTIONAL, "rebalance@Produce#1", Outcome.DUPLICATED),
 )

@@ -32,3 +32,16 @@ def find_warning(report, text):
     warnings = [warning for warning in report.warnings if text in warning]
     assert len(warnings) == 1, report
     return warnings[0]
+
+
+def list_risks(report):
+    return {risk.code: risk for risk in report.risks}
+
+
+def write_orders(directory):
+    """Return a file for ``--input`` with 20 orders in compact JSON."""
+    path = directory / "orders.txt"
+    path.write_text(
+        "".join(f'{{"order":"A{7000 + number}","amount":{37 * number % 100}}}\n' for number in range(1, 21))
+    )
+    return path

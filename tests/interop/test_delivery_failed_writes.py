@@ -5,7 +5,9 @@ import json
 import pytest
 
 from mockcontroller import every_fault
+from mockcontroller.real_kafka.main_classes import main_class
 from tests.interop.delivery_commands import RELAY, build_command, find_warning, list_verdicts
+from tests.releases import NEWEST
 from tests.unit.command.every_fault_runs import run_every_fault
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
@@ -26,12 +28,11 @@ def test_unchecked_last_write_is_lost_and_an_exit_after_an_earlier_one_is_right(
     }, report
 
 
-def test_ignored_rejection_without_input_is_only_a_warning_by_default():
+def test_silent_producer_that_starts_over_loses_a_rejected_write():
     report = every_fault(UNCHECKED_PRODUCER, real_brokers=1)
 
-    assert not report.wrong, report
-    assert list_verdicts(report)[REJECTION] == "lost"
-    assert find_warning(report, "only --faults rejected-write makes that wrong").startswith(REJECTION)
+    assert [result.name for result in report.wrong] == [REJECTION, "rejected-batch@Produce#1"], report
+    assert find_warning(report, "starts over").startswith(REJECTION)
 
 
 def test_ignored_rejection_without_input_is_wrong_if_it_is_named():
@@ -115,3 +116,19 @@ def test_order_is_judged_within_each_key_of_an_input_file(tmp_path):
     assert process.returncode == 1, process.stderr
     # The second record is the last of its key, so only another key overtakes it.
     assert [case["outcome"] for case in json.loads(process.stdout)["cases"]] == ["reordered", "same"]
+
+
+def test_first_batch_that_a_later_one_overtakes_is_blamed_on_kafka(kafka_tools):
+    producer = kafka_tools(NEWEST).command(
+        main_class("kafka-console-producer", NEWEST),
+        *("--bootstrap-server", "{bootstrap_server}", "--topic", "{output_topic}"),
+        *("--max-partition-memory-bytes", "1", "--message-send-max-retries", "100000"),
+    )
+    command = ["sh", "-c", 'seq 20 | "$@"', "sh", *producer]
+    # The delay lets the client send its second batch before it learns of the error.
+    faults = "error=NOT_LEADER_OR_FOLLOWER delay=1@Produce#1"
+
+    (result,) = every_fault(command, real_brokers=1, num_partitions=1, faults=faults, timeout=30).results
+
+    assert (result.shown, result.delivery.cause.split(":")[0]) == ("hung 1/1", "KAFKA-15591")
+    assert any("OUT_OF_ORDER_SEQUENCE_NUMBER" in line for line in result.delivery.timeline)

@@ -68,7 +68,7 @@ def test_default_case_of_a_service_finds_the_defect(defect, list_default_service
     assert result.wrong == result.tries
     default_cases = list_default_service_cases()
     assert result.case in default_cases
-    assert len(default_cases) <= 15
+    assert len(default_cases) <= 16
 
 
 @pytest.mark.parametrize("mode", MODES, ids=lambda mode: mode.name)

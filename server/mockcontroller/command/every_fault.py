@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 EXIT_RIGHT = 0
 """The exit code if all cases passed."""
 EXIT_WRONG = 1
-"""The exit code if a case failed."""
+"""The exit code if a case failed, or there is a risk of ``--fail-on``."""
 EXIT_USAGE = USAGE
 
 _EXIT_SIGNAL_BASE = 128
@@ -142,6 +142,6 @@ def _run_and_report(
         errors.insert(0, report.error)
     for error in errors:
         print_failure(error)
-    if report.wrong:
+    if report.wrong or report.failing_risks:
         return EXIT_WRONG
     return EXIT_USAGE if errors else EXIT_RIGHT

@@ -10,6 +10,7 @@ from kafkaproto.tools.arguments import OneLineParser
 from mockcontroller.command.arguments import add_options
 from mockcontroller.command.process import PROGRAM
 from mockcontroller.failure_points.cases.fault_specs import DEFAULT_FAULTS
+from mockcontroller.failure_points.cases.risks import ALL_RISKS, RiskCode
 from mockcontroller.failure_points.delivery.faults.syntax import format_defaults, format_names_for_help
 from mockcontroller.failure_points.delivery.model.settings import RECORD_PARTS, SERVICE_BROKER_COUNT
 from mockcontroller.failure_points.every_fault import USABLE
@@ -65,7 +66,7 @@ placeholders in the command:
 
 exit codes:
   0      all cases passed
-  1      a case is wrong
+  1      a case is wrong, or there is a risk of --fail-on
   2      an option is invalid, the command fails without any fault, or a report cannot be written;
          with --real-brokers also: no fault triggered, or the cluster failed
   128+N  signal N interrupted it; the reports have the cases until then
@@ -184,6 +185,13 @@ def _add_output_options(parser: argparse.ArgumentParser) -> None:
         help="duplicates are wrong, unless they come from running a command again that reads no input",
     )
     group.add_argument(
+        "--fail-on",
+        metavar="CODE",
+        action="append",
+        help=f"exit with 1 if the report has this risk; one of {', '.join(RiskCode)}, or {ALL_RISKS}; repeatable; "
+        "default: none",
+    )
+    group.add_argument(
         "--ordered",
         action="store_true",
         help="a changed order within a key of an output topic is wrong, judged by each record's first occurrence",
@@ -231,7 +239,7 @@ def _add_case_options(parser: argparse.ArgumentParser) -> None:
         f"and with --service {format_names_for_help(needs_service=True)}; "
         "a service gets only a few default cases, unless this is 'all'; "
         f"default: {DEFAULT_FAULTS}, and at brokers stale-read, which only warns unless you name it; "
-        f"or with --real-brokers {format_defaults()}",
+        f"or with --real-brokers {format_defaults()}, and rejected-batch for each written topic",
     )
     group.add_argument("--fail-fast", action="store_true", help="end after the first wrong case")
     group.add_argument(

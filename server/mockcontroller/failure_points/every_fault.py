@@ -70,6 +70,7 @@ if TYPE_CHECKING:
         input_topic: str | Sequence[str]
         output_topic: str | Sequence[str]
         output_command: str | Sequence[str]
+        fail_on: str | Sequence[str]
 
 
 TYPICAL_IDS = (3000, 3001, 3002)
@@ -107,7 +108,7 @@ def every_fault(function: Callable[[Any], object] | Sequence[str], **options: Un
     In place of ``function`` or ``setup``, a list of arguments is a command, with the placeholders of the command line.
     ``real_brokers`` needs a command, and makes this judge its records. The command line's options for applications
     then apply, such as ``service``, ``input_topic``, ``output_command`` and ``exactly_once``. ``service`` implies
-    ``real_brokers=2``.
+    ``real_brokers=2``. The risks that ``fail_on`` names are the report's ``failing_risks``.
 
     Raises `OptionError`, a ValueError, for a bad option, and `BaselineFailedError` if the function fails without any
     fault. With real brokers it raises that too if no case is wrong, but no fault triggered or the cluster failed.

@@ -34,6 +34,8 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
         subtests = None
 
     def check_report(report: Report) -> Report:
+        from mockcontroller.options.faults import STALE_READ
+
         if subtests is not None:
             for result in report.results:
                 with subtests.test(result.name):
@@ -45,9 +47,14 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
             pytest.fail(f"{report}{report.error or ''}", pytrace=False)
         if report.error is not None:
             pytest.fail(report.error, pytrace=False)
+        if report.failing_risks:
+            pytest.fail("\n".join(map(str, report.failing_risks)), pytrace=False)
         # These come last, since a filter may turn the first one into an exception.
         for warning in report.warnings:
-            _warn(warning)
+            _warn(warning, may_raise=not warning.startswith(STALE_READ))
+        for risk in report.risks:
+            if risk.message not in report.warnings:
+                _warn(str(risk), may_raise=False)
         return report
 
     def run(function: Callable[[Any], object] | Sequence[str], **options: Any) -> Report:
@@ -63,15 +70,13 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
     return run if request.node.get_closest_marker("trio") is None else run_in_trio
 
 
-def _warn(text: str) -> None:
-    """Issue a warning at the test's line. That of ``stale-read`` never raises, so that suites which pass still do."""
-    from mockcontroller.options.faults import STALE_READ
-
+def _warn(text: str, *, may_raise: bool) -> None:
+    """Issue a warning at the test's line. A newer kind must not raise, so that suites which pass still do."""
     with warnings.catch_warnings():
         try:
             warnings.warn(text, stacklevel=4)
         except UserWarning:
-            if not text.startswith(STALE_READ):
+            if may_raise:
                 raise
             warnings.simplefilter("always")
             warnings.warn(text, stacklevel=4)

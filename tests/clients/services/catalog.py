@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from mockcontroller.failure_points.delivery.faults.rejected_write import RejectedWrite
+from mockcontroller.failure_points.delivery.faults.rejected_write import RejectedBatch, RejectedWrite
 from tests.clients.applications import CONFLUENT_KAFKA, FRANZ_GO, Library
 from tests.clients.installation import read_pinned_version
 from tests.releases import NEWEST
@@ -54,6 +54,8 @@ _JAVA_LOGGER = "org.slf4j:slf4j-simple:1.7.36"
 _SPRING_BOOT_VERSION = "4.2.0"
 _QUIX_VERSION = "3.28.1"
 _CONNECT_VERSION = "4.3.1"
+_FLINK_VERSION = "2.0.1"
+_BYTEWAX_VERSION = "0.21.1"
 _DATABASE = "{work_dir}/billing.db"
 _COMMIT_INTERVAL = "commit.interval.ms=5000"
 
@@ -89,6 +91,19 @@ _QUIX = Program(
     Library("Quix Streams", _QUIX_VERSION, "Python"), "services/quix_billing.py",
     packages=[f"quixstreams=={_QUIX_VERSION}"],
 )  # fmt: skip
+_FLINK = Program(
+    Library("Flink", _FLINK_VERSION, "Java"), "services/flink",
+    packages=[*(f"org.apache.flink:flink-{name}:{_FLINK_VERSION}"
+                for name in ("clients", "streaming-java", "connector-base")),
+              "org.apache.flink:flink-connector-kafka:4.0.1-2.0"],
+    arguments=["BillingJob", "{work_dir}"],
+    options=["--output-topic", "invoices", "--timeout", "120"],
+)  # fmt: skip
+_BYTEWAX = Program(
+    Library("Bytewax", _BYTEWAX_VERSION, "Python"), "services/bytewax_billing.py",
+    packages=[f"bytewax=={_BYTEWAX_VERSION}", _CONFLUENT_KAFKA],
+    arguments=["{work_dir}"],
+)  # fmt: skip
 _KAFKAJS = Program(Library("KafkaJS", read_pinned_version("kafkajs", "Node"), "Node"), "services/kafkajs_billing.mjs")
 _FRANZ_GO = Program(FRANZ_GO, "go/services/franz-billing")
 _SQLITE = Program(
@@ -120,6 +135,9 @@ SERVICES: Sequence[Service] = (
     Service("quix-exactly-once", _QUIX, "`exactly-once`", ["exactly-once"], exactly_once=True),
     Service("quix-no-acks", _QUIX, "`acks=0`", ["at-least-once", "acks=0", "enable.idempotence=false"],
             lossy_cases="*"),
+    Service("flink-exactly-once", _FLINK, "`EXACTLY_ONCE`", ["EXACTLY_ONCE"], exactly_once=True),
+    Service("flink-no-guarantee", _FLINK, "`NONE`", ["NONE"], lossy_cases="crash=*"),
+    Service("bytewax", _BYTEWAX, "`KafkaSink`", lossy_cases=f"{RejectedBatch.name}@*"),
     Service("kafkajs-await", _KAFKAJS, "waits for each send"),
     Service("kafkajs-no-await", _KAFKAJS, "does not wait for sends", ["--no-await"], lossy_cases="*"),
     Service("franz-go-sync", _FRANZ_GO, "auto-commit, `ProduceSync`"),

@@ -17,6 +17,8 @@ from tests.clients.services.installation import Installation
 
 _SERVICE_OPTIONS = ("--service", "--broker-listen", "127.0.0.1:9092", "--input-topic", "orders")
 _VERDICT_EXIT_CODES = (0, 1)
+_MAX_RISKS = 2
+"""More risks for a correct service would teach users to ignore them."""
 
 
 class Run(NamedTuple):
@@ -91,6 +93,9 @@ def list_surprises(service: Service, run: Run) -> Iterator[str]:
         return
     if bool(run.exit_code) != bool(run.wrong_cases):
         yield f"exit code {run.exit_code} with {len(run.wrong_cases)} wrong cases"
+    codes = [risk["code"] for risk in run.report["risks"]]
+    if not service.lossy_cases and len(codes) > _MAX_RISKS:
+        yield f"too many risks: {', '.join(codes)}"
     outcomes = {format_case(case): case["outcome"] for case in run.wrong_cases}
     lost_names = [name for name, outcome in outcomes.items() if outcome == "lost"]
     if service.lossy_cases and not any(fnmatchcase(name, service.lossy_cases) for name in lost_names):

@@ -17,7 +17,7 @@ from mockcontroller.failure_points.cases.points import Case, format_case
 from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
 from mockcontroller.failure_points.delivery.explain.failed_runs import check_run
 from mockcontroller.failure_points.delivery.explain.remarks import Remark
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
+from mockcontroller.failure_points.delivery.explain.run_reports import report_run, report_verdict
 from mockcontroller.failure_points.delivery.explain.summary import Summary
 from mockcontroller.failure_points.delivery.faults.syntax import check_shared_cluster
 from mockcontroller.failure_points.delivery.faults.table import list_faults
@@ -35,7 +35,13 @@ from mockcontroller.failure_points.delivery.subject.output_command import Output
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
 from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 from mockcontroller.failure_points.delivery.verdict.findings import compare_with_baseline
-from mockcontroller.failure_points.delivery.verdict.judge import may_skip_records, needs_rerun
+from mockcontroller.failure_points.delivery.verdict.judge import judge_run
+from mockcontroller.failure_points.delivery.verdict.reruns import (
+    has_repeated_output,
+    may_hide_loss,
+    may_skip_records,
+    needs_rerun,
+)
 from mockcontroller.failure_points.process.client_under_test import ClientUnderTest, Command
 from mockcontroller.failure_points.process.commands import check_broker_address, has_fixed_address
 from mockcontroller.failure_points.report.case_runs import CaseRuns, combine_runs
@@ -92,6 +98,8 @@ class Trial:
         self._summary = Summary(baseline)
         self._longer_reference: Baseline | None = None
         """A run without faults that has got further input."""
+        self._starts_over: bool | None = None
+        """Whether each process repeats all work, once a verdict has depended on that."""
 
     @classmethod
     async def begin(cls, runner: ApplicationRunner, settings: DeliverySettings) -> Trial:
@@ -151,15 +159,32 @@ class Trial:
         hold: Hold | None = Hold.UNTIL_COMMIT
         while hold is not None:
             ledger = await self._runner.run(list_faults(case), hold, is_undecided)
+            ledger = await self._discard_new_start(case, ledger)
             results.append(self._judge(case, ledger))
             if results[-1].right and may_skip_records(ledger):
                 results += await self._run_with_further_input(case, hold)
             hold = _choose_next_hold(case, hold, ledger) if results[-1].right else None
         return combine_runs(results)
 
+    async def _discard_new_start(self, case: Case, ledger: Ledger) -> Ledger:
+        """Return the ledger without its further run, if the application starts over and so would hide any loss."""
+        if ledger.before_rerun is None or not may_hide_loss(ledger, self._baseline):
+            return ledger
+        if self._starts_over is None:
+            # One that resumes also writes everything, if all its writes had failed. It does not after a complete run.
+            repetition = await self._runner.run((), Hold.NONE, lambda _: True)
+            self._starts_over = has_repeated_output(repetition, self._baseline)
+        if not self._starts_over:
+            return ledger
+        remark = Remark("a further run does not count, since the application starts over and repeats all its output")
+        self._summary.add_run(case, ledger, [remark])
+        return ledger.before_rerun
+
     async def _run_with_further_input(self, case: Case, hold: Hold) -> list[Result]:
         """Return a wrong result if the service loses records when input goes on, as it does in production."""
-        ledger = await self._runner.run(list_faults(case), hold, _may_resume, has_further_input=True)
+        ledger = await self._runner.run(
+            list_faults(case), hold, lambda ledger: ledger.has_caught_up, has_further_input=True
+        )
         if not ledger.has_caught_up:
             self._report_unchecked_commit(case, ledger, "the service did not finish further input either")
             return []
@@ -193,7 +218,9 @@ class Trial:
         self._summary.add_run(case, ledger, [Remark(f"{reason}, so a later commit was not checked")])
 
     def _judge(self, case: Case, ledger: Ledger) -> Result:
-        result, remarks = report_run(case, ledger, self._baseline)
+        verdict = judge_run(case, ledger, self._baseline)
+        result, remarks = report_verdict(case, verdict, self._baseline)
+        self._summary.risks.add_run(case, verdict)
         self._summary.add_run(case, ledger, remarks)
         return result
 
@@ -202,11 +229,6 @@ async def _run_without_faults(runner: ApplicationRunner, settings: DeliverySetti
     ledger = await runner.run()
     check_run(ledger, settings, runner.address)
     return ledger
-
-
-def _may_resume(ledger: Ledger) -> bool:
-    """Whether a service that is done has a reader without offsets, which a restart would give its records again."""
-    return ledger.has_caught_up and not ledger.has_committed_all
 
 
 def _choose_next_hold(case: Case, hold: Hold, ledger: Ledger) -> Hold | None:

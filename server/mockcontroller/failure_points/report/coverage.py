@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from kafkaupgrade.text.wording import format_count, format_names
@@ -23,6 +23,8 @@ class Coverage(NamedTuple):
     not_tried: Sequence[str]
     has_output_command: bool = False
     """Whether the lines of ``--output-command`` are judged."""
+    fates: Mapping[str, int] | None = None
+    """The number of inputs with each fate, without faults."""
 
     def describe(self) -> list[str]:
         """Return the lines with which a report ends."""
@@ -37,6 +39,9 @@ class Coverage(NamedTuple):
         else:
             parts.append(format_count(self.output, "printed line"))
         lines = [f"covered, counted without faults: {'; '.join(parts)}"]
+        if self.fates:
+            counts = ", ".join(f"{count} {fate}" for fate, count in self.fates.items())
+            lines.append(f"inputs without faults: {counts}")
         if self.other_topics:
             lines.append(f"not judged: {format_names('topic', self.other_topics, limit=len(self.other_topics))}")
         return [*lines, f"not tried: {'; '.join(self.not_tried)}"]

@@ -13,12 +13,12 @@ from mockcontroller.failure_points.report.results import Report, describe_result
 def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None:
     """Write the report as JUnit XML, with a test case for each case."""
     skipped = [result for result in report.results if not result.is_counted]
-    case_count = len(report.results) + len(report.not_run)
+    case_count = len(report.results) + len(report.not_run) + len(report.failing_risks)
     suite = ElementTree.Element(
         "testsuite",
         name=name,
         tests=str(case_count),
-        failures=str(len(report.wrong)),
+        failures=str(len(report.wrong) + len(report.failing_risks)),
         skipped=str(len(skipped) + len(report.not_run)),
         time=f"{report.seconds:.3f}",
     )
@@ -35,12 +35,15 @@ def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None
     for case_name in report.not_run:
         test_case = ElementTree.SubElement(suite, "testcase", classname=name, name=case_name)
         ElementTree.SubElement(test_case, "skipped", message="not run, since every-fault ended early")
+    for risk in report.failing_risks:
+        test_case = ElementTree.SubElement(suite, "testcase", classname=name, name=f"risk {risk.code}")
+        ElementTree.SubElement(test_case, "failure", type=risk.code, message=risk.message)
     if report.error is not None:
         # Without this, a CI server would show a run that proves nothing as passed.
         test_case = ElementTree.SubElement(suite, "testcase", classname=name, name="run")
         ElementTree.SubElement(test_case, "error", message=report.error)
         suite.attrib.update(tests=str(case_count + 1), errors="1")
-    if remarks := [*report.warnings, *report.coverage_lines]:
+    if remarks := [*report.other_warnings, *map(str, report.risks), *report.coverage_lines]:
         ElementTree.SubElement(suite, "system-out").text = _replace_unprintable("\n".join(remarks))
     for element in suite.iter():
         element.attrib = {key: _replace_unprintable(value) for key, value in element.attrib.items()}

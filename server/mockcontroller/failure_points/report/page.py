@@ -13,6 +13,7 @@ from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from kafkaupgrade.text.wording import format_count
 from mockcontroller.failure_points.cases.outcomes import DELIVERY_OUTCOMES, MEANINGS, SHARED_OUTCOMES, Outcome
 from mockcontroller.failure_points.process.client_output import label_last_lines, strip_control_codes
 from mockcontroller.failure_points.report.results import OFFLINE, OFFLINE_MEANING, describe_result
@@ -68,6 +69,9 @@ def write_page(report: Report, path: str | PathLike[str], title: str, commands: 
     counts["not run"] = len(report.not_run)
     labels = [*dict.fromkeys(_SEVERITIES.values()), "not run"]
     totals = ", ".join(f"{counts[label]} {label}" for label in labels if counts[label])
+    if report.risks:
+        totals += f", {format_count(len(report.risks), 'risk')}"
+    risks = "".join(f'<p class="{"bad" if risk.fails else "warning"}">{escape(str(risk))}</p>' for risk in report.risks)
     notes = "".join(f'<p class="warning">{escape(note)}</p>' for note in (report.error, *report.notes) if note)
     coverage = "".join(f"<p>{escape(line)}</p>" for line in report.coverage_lines)
     selection_style = "".join(
@@ -91,7 +95,7 @@ def write_page(report: Report, path: str | PathLike[str], title: str, commands: 
 <main>
   <p><code>{escape(title)}</code></p>
   <p>{len(report.results)} cases in {report.seconds:.1f} s: {totals}. Select a result for its details.</p>
-  {notes}{coverage}
+  {risks}{notes}{coverage}
   {"".join(_render_tables(report))}
   {_render_legend(report)}
   {cases}

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from rich.console import Console
 
     from mockcontroller.embedded.json_views import RequestShape
+    from mockcontroller.failure_points.cases.risks import Risk
     from mockcontroller.failure_points.report.coverage import Coverage
 
 WIDE = 1000
@@ -27,6 +28,17 @@ _MAX_SHOWN_ITEMS = 3
 
 OFFLINE = "offline"
 OFFLINE_MEANING = "the fault left a partition that the client uses without a replica"
+
+
+class LostInput(NamedTuple):
+    """An input record whose output is lost."""
+
+    topic: str
+    partition: int
+    offset: int
+    key: str | None
+    commit: str | None
+    """The request that has committed its offset, such as ``OffsetCommit#1``."""
 
 
 class Delivery(NamedTuple):
@@ -53,6 +65,9 @@ class Delivery(NamedTuple):
     """Whether the application left input unread, and so ran once more without faults."""
     stalled: bool = False
     """Whether a service stayed alive without progress, and so was restarted."""
+    fates: Mapping[str, int] | None = None
+    """The number of inputs with each fate. After a failure or hang, they have none yet."""
+    lost_inputs: Sequence[LostInput] = ()
 
 
 class Result(NamedTuple):
@@ -158,6 +173,7 @@ class Result(NamedTuple):
             form["offline"] = list(self.offline)
         if self.delivery is not None:
             form["delivery"] = {**self.delivery._asdict(), "examples": list(self.difference)}
+            form["delivery"]["lost_inputs"] = [record._asdict() for record in self.delivery.lost_inputs]
         return form
 
 
@@ -189,6 +205,8 @@ class Report(NamedTuple):
     """The default cases of ``stale-read``. They are not among ``results``, and a failure is only a warning."""
     not_run: Sequence[str] = ()
     """The names of the cases that have no result, since the trial has ended early."""
+    risks: Sequence[Risk] = ()
+    """With real brokers, what can be a loss, and only the user can judge."""
 
     @property
     def judged(self) -> list[str]:
@@ -208,9 +226,20 @@ class Report(NamedTuple):
         return [result for result in self.results if not result.right]
 
     @property
+    def failing_risks(self) -> list[Risk]:
+        """The risks that ``fail_on`` names. They fail the command and the pytest fixture, as a wrong case does."""
+        return [risk for risk in self.risks if risk.fails]
+
+    @property
+    def other_warnings(self) -> list[str]:
+        """The warnings that are no risks."""
+        messages = {risk.message for risk in self.risks}
+        return [warning for warning in self.warnings if warning not in messages]
+
+    @property
     def notes(self) -> list[str]:
         """Sentences about what was not judged."""
-        notes = list(self.warnings)
+        notes = self.other_warnings
         if not self.changes_state and not self.compares_output:
             notes.append("the client changes no state, so only the exit code was judged; see --compare-output")
         if not self.changes_state and self.compares_output and not self.has_output:
@@ -244,6 +273,7 @@ class Report(NamedTuple):
         }
         if self.record_count is not None:
             form["undisturbed"]["records"] = self.record_count
+            form["risks"] = [risk._asdict() for risk in self.risks]
         else:
             form["advisories"] = [result.as_json() for result in self.advisories]
         if self.coverage is not None:
@@ -269,7 +299,8 @@ class Report(NamedTuple):
         for result in self.wrong:
             console.print()
             console.print(Text(f"{result.name}: {describe_result(result)}", "red"), soft_wrap=True)
-            for line in (*result.difference[:_MAX_SHOWN_ITEMS], *label_last_lines(result.output)):
+            differences = result.difference[:_MAX_SHOWN_ITEMS] if result.delivery is None else result.difference
+            for line in (*differences, *label_last_lines(result.output)):
                 console.print(Text(f"  {line}", "dim"), soft_wrap=True)
             for line in result.explanation:
                 console.print(Text(f"  {line}"), soft_wrap=True)
@@ -277,10 +308,12 @@ class Report(NamedTuple):
                 console.print(Text(f"  {commands[result.name]}"), soft_wrap=True)
         for note in self.notes:
             console.print(Text(f"\n{note}", "yellow"), soft_wrap=True)
+        for risk in self.risks:
+            console.print(Text(f"\n{risk}", "red" if risk.fails else "bold yellow"), soft_wrap=True)
         console.print()
         for line in self.coverage_lines:
             console.print(Text(line), soft_wrap=True)
-        style = "bold red" if self.wrong or self.error else "bold green"
+        style = "bold red" if self.wrong or self.error or self.failing_risks else "bold green"
         console.print(Text(self._format_totals(), style), soft_wrap=True)
 
     def _format_totals(self) -> str:
@@ -295,6 +328,9 @@ class Report(NamedTuple):
             totals.append(format_count(warning_count, "warning"))
         if self.not_run:
             totals.append(f"{len(self.not_run)} not run")
+        if self.risks:
+            failures = f" ({len(self.failing_risks)} of --fail-on)" if self.failing_risks else ""
+            totals.append(format_count(len(self.risks), "risk") + failures)
         noun = "case" if len(self.results) == 1 else "cases"
         if self.record_count is not None:
             noun += f" with {format_count(self.record_count, 'output record')}"

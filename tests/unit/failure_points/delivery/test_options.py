@@ -59,7 +59,7 @@ CONSUMER = ["consume", "{bootstrap_server}", "{input_topic}"]
         ({"input": os.devnull}, "has no records, and no --setup fills {input_topic}"),
         ({"faults": "move"}, "--faults move: needs a second replica"),
         ({"faults": "kill@Produce"}, "broker-crash a broker"),
-        ({"faults": "crash=later"}, "expected crash, crash=before or crash=after"),
+        ({"faults": "crash=later"}, "expected crash, crash=before, crash=after or"),
         ({"faults": "move times=2"}, "move takes no parameters"),
         ({"faults": "broker_crash"}, "did you mean broker-crash"),
         ({"default_replication_factor": 2}, "must not be above --real-brokers"),

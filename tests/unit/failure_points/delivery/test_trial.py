@@ -108,7 +108,7 @@ def test_fail_fast_accounts_for_the_cases_after_the_wrong_one():
 
     assert (report.not_run, report.error) == ([CRASH], None)
     assert CRASH in report.coverage.not_tried
-    assert str(report).endswith(": 1 wrong, 1 not run\n")
+    assert str(report).endswith(": 1 wrong, 1 not run, 2 risks\n")
 
 
 def test_case_whose_repetitions_were_cut_short_has_not_passed():
@@ -178,3 +178,13 @@ def test_stalled_service_that_still_polls_is_also_tried_with_further_input(conti
 
     assert report.results[0].shown == shown
     assert any("later commit was not checked" in text for text in report.warnings) != is_checked
+
+
+@pytest.mark.parametrize(("repeated", "shown"), [("abc", "ok"), ("abcabc", "lost 3/3")])
+def test_further_run_that_writes_everything_counts_only_if_the_application_resumes(repeated, shown):
+    rescued = replace(COMPLETE, before_rerun=build_run(""))
+    after_complete_run = build_run(repeated, before_rerun=COMPLETE)
+
+    report, _ = run_trial(DROP, rescued, after_complete_run, rescued, rescued, repeat=3)
+
+    assert report.results[0].shown == shown

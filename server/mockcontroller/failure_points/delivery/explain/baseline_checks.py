@@ -9,6 +9,7 @@ from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.explain.failed_runs import advise_on_input, describe_input
 from mockcontroller.failure_points.delivery.model.ledger import LINES
 from mockcontroller.failure_points.delivery.model.output import OutputDifference, format_examples
+from mockcontroller.failure_points.delivery.verdict.findings import compare_with_baseline
 from mockcontroller.failure_points.delivery.verdict.last_values import find_obstacle
 from mockcontroller.failure_points.delivery.verdict.ordering import check_order_is_comparable
 from mockcontroller.failure_points.process.client_result import format_failure, format_hints
@@ -35,7 +36,8 @@ def check_baseline(baseline: Baseline) -> None:
         if obstacle := find_obstacle(first[topic]) or find_obstacle(second[topic]):
             raise BaselineFailedError(f"--compare last: in {topic}, {obstacle}")
     for source, difference in baseline.compare(baseline.second).items():
-        if any(difference):
+        # The two runs may have left different inputs to a later batch.
+        if any(difference) and any(compare_with_baseline(baseline.second, baseline).difference):
             raise BaselineFailedError(_explain_difference(baseline, source, difference))
     if not baseline.record_count:
         raise BaselineFailedError("--compare last: each key ends with a tombstone, so there is no value to judge")

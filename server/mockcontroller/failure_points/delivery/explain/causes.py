@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.delivery.faults.table import list_faults, sort_faults
+from mockcontroller.failure_points.delivery.model.ledger import Ledger, WriteState
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.cases.points import Case
-    from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.verdict.findings import Findings
 
 _GENERAL_CAUSES = {
@@ -28,6 +29,16 @@ def find_usual_cause(outcome: Outcome, case: Case, ledger: Ledger, findings: Fin
     """Return the usual cause of a wrong outcome."""
     if findings.unstored:
         return _explain_unstored(case, ledger)
+    if _has_overtaken_first_batch(ledger):
+        return (
+            "KAFKA-15591: the broker has stored a later batch as this producer's first, and so rejects each retry of "
+            "the earlier one; max.in.flight.requests.per.connection=1 avoids that"
+        )
+    if findings.has_unusual_delivery:
+        return (
+            "it commits records that it has only buffered, and so loses its last batch in every run, also without "
+            "faults; commit only what is written"
+        )
     if outcome is Outcome.LOST:
         # A record whose content has changed counts as both lost and unexpected.
         has_changed_records = findings.difference.unexpected.total() >= findings.difference.lost.total()
@@ -37,6 +48,22 @@ def find_usual_cause(outcome: Outcome, case: Case, ledger: Ledger, findings: Fin
     if outcome is Outcome.HUNG and ledger.stop is not None:
         return "an error has ended its consumer but not its process, or it blocks without a timeout; exit on errors"
     return _GENERAL_CAUSES[outcome]
+
+
+def _has_overtaken_first_batch(ledger: Ledger) -> bool:
+    """Whether a batch was rejected since its producer's first stored one in that partition has a higher sequence."""
+    first_sequences: dict[object, int] = {}
+    for write in ledger.writes:
+        if write.producer is None or not write.entries:
+            continue
+        stream = (write.producer, write.topic, write.entries[0].partition)
+        if write.state is not WriteState.UNACKNOWLEDGED:
+            first_sequences.setdefault(stream, write.sequence)
+        elif write.error_code == ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER and write.sequence < first_sequences.get(
+            stream, 0
+        ):
+            return True
+    return False
 
 
 def _explain_unstored(case: Case, ledger: Ledger) -> str:

@@ -44,8 +44,8 @@ def describe_input(ledger: Ledger, settings: DeliverySettings) -> str:
     phrases = []
     if ledger.missing_topics:
         phrases.append(f"asking for the missing {format_names('topic', sorted(ledger.missing_topics))}")
-    if _has_fetched_default_input(ledger, settings):
-        phrases.append(f"fetching the default --input, the numbers 1 to {NUMBERED_COUNT * len(ledger.input_topics)}")
+    if numbers := describe_default_input(ledger, settings):
+        phrases.append(f"fetching the default --input, {numbers}")
     return f" after {' and '.join(phrases)}" if phrases else ""
 
 
@@ -53,15 +53,18 @@ def advise_on_input(ledger: Ledger, settings: DeliverySettings) -> Iterator[str]
     """Yield hints on how to provide the topics and records that the application may have lacked."""
     if ledger.missing_topics:
         yield "--input-topic creates a topic with input, and --output-topic or --topic an empty one"
-    if _has_fetched_default_input(ledger, settings):
+    if describe_default_input(ledger, settings):
         yield "if it needs other records, give --input a file with one on each line"
         yield "for binary records or headers, let --setup produce them, and add --input /dev/null"
     if "ShareFetch" in ledger.apis and not ledger.fetched_inputs:
         yield "let --setup give its group the group config share.auto.offset.reset=earliest"
 
 
-def _has_fetched_default_input(ledger: Ledger, settings: DeliverySettings) -> bool:
-    return settings.input is None and any(ledger.fetched.get(topic) for topic in ledger.input_topics)
+def describe_default_input(ledger: Ledger, settings: DeliverySettings) -> str | None:
+    """Return a phrase for the default input, if the application has fetched that."""
+    if settings.input is not None or not any(ledger.fetched.get(topic) for topic in ledger.input_topics):
+        return None
+    return f"the numbers 1 to {NUMBERED_COUNT * len(ledger.input_topics)}"
 
 
 def _explain_missing_connection(result: ClientResult, address: str) -> str:

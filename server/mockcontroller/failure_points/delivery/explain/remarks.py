@@ -6,12 +6,12 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple
 
 from kafkaupgrade.text.wording import format_names
-from mockcontroller.failure_points.cases.outcomes import MEANINGS, Outcome
-from mockcontroller.failure_points.cases.points import Case
-from mockcontroller.failure_points.delivery.faults.rejected_write import RejectedWrite
+from mockcontroller.failure_points.cases.outcomes import Outcome
+from mockcontroller.failure_points.cases.points import Case, Point
 from mockcontroller.failure_points.delivery.faults.table import list_faults
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account, RecordState
+from mockcontroller.failure_points.delivery.verdict.fates import Fate
 from mockcontroller.failure_points.process.client_output import last_lines
 
 if TYPE_CHECKING:
@@ -36,10 +36,6 @@ def list_remarks(case: Case, verdict: Verdict, settings: DeliverySettings) -> It
 
 
 def _list_outcome_remarks(verdict: Verdict, settings: DeliverySettings) -> Iterator[Remark]:
-    if verdict.excused_outcome is not None:
-        option = f"--faults {RejectedWrite.name}"
-        advice = f"a command without input may have told its caller, so only {option} makes that wrong"
-        yield Remark(f"after a write that failed for good, {MEANINGS[verdict.excused_outcome]}", advice)
     if verdict.may_be_aggregation:
         yield Remark("the last values of all keys are right", "for an aggregation, use --compare last")
     if verdict.outcome is Outcome.DUPLICATED and settings.compares_last:
@@ -50,14 +46,18 @@ def _list_outcome_remarks(verdict: Verdict, settings: DeliverySettings) -> Itera
 
 def _list_run_remarks(case: Case, account: Account, findings: Findings) -> Iterator[Remark]:
     ledger = account.ledger
-    if ledger.before_rerun is not None and not ledger.has_stalled:
-        text = "the application ended early, with input unread, and ran once more before it was judged"
+    if ledger.before_rerun is not None and ledger.has_ended_early:
+        text = "the application ended early, with work left, and ran once more before it was judged"
         yield Remark(text, _describe_exit(ledger.before_rerun.result))
     failures = [attempt.result for attempt in ledger.attempts[:-1] if attempt.result.exit]
     if failures:
         texts = dict.fromkeys(fault.exit_remark for fault in list_faults(case) if fault.exit_remark)
         yield from (Remark(text, _describe_exit(failures[0])) for text in texts)
-    if findings.diverted_count:
+    if findings.fates.select_missing(Fate.NOT_COMMITTED):
+        yield Remark("missing records do not count as lost, since their inputs are not committed yet")
+    if findings.fates.select_missing(Fate.EXPIRED):
+        yield Remark("missing records do not count as lost, since their inputs expired before they were read")
+    if any(record.is_certain for record in findings.fates.select_missing(Fate.DEAD_LETTER)):
         topics = format_names("topic", findings.grown_topics)
         yield Remark(f"missing records do not count as lost, since their values or inputs are in {topics}")
     for topic in findings.incomplete_topics:
@@ -72,6 +72,9 @@ def _list_service_remarks(case: Case, ledger: Ledger) -> Iterator[Remark]:
     if ledger.has_stalled and ledger.faults.has_fatal_error:
         text = "after an error that clients do not retry, the service stayed alive without finishing, and was restarted"
         yield Remark(text, "in production, something must notice that and restart it")
+    if ledger.before_rerun is not None and ledger.before_rerun.has_committed_all and ledger.rerun_output_count > 0:
+        text = "the service had committed all input, and delivered missing records only after a restart"
+        yield Remark(text, "if it retries by itself, a longer --quiet-time shows that")
     if ledger.stop is not None and ledger.stop.reason is StopReason.UNCOMMITTED:
         text = "the service wrote its output, but its offsets left input unread"
         yield Remark(text, "whether it would go on with further input was not checked")
@@ -80,8 +83,8 @@ def _list_service_remarks(case: Case, ledger: Ledger) -> Iterator[Remark]:
     if any(attempt.stop is not None and attempt.stop.has_late_descendants for attempt in ledger.attempts):
         text = "processes of the command still ran long after SIGTERM, so their shutdown was not checked"
         yield Remark(text, "either they shut down slowly, or a script must pass the signal on or use exec")
-    for point in (injection.point for injection in case if injection.point.api == "Produce"):
-        topics = {write.topic for write in ledger.writes if write.nth == point.nth}
+    for point in (fault.locate(ledger) for fault in list_faults(case)):
+        topics = {write.topic for write in ledger.writes if Point("Produce", write.nth) == point}
         if topics and topics <= set(ledger.endless_topics):
             yield Remark(f"the fault hit a write to {format_names('topic', sorted(topics))}, and none of the output")
 

@@ -9,10 +9,12 @@ from kafkaupgrade.text.wording import format_count, format_names
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.points import NO_FAULT, Case, Injection, Point
 from mockcontroller.failure_points.delivery.explain.causes import find_usual_cause
+from mockcontroller.failure_points.delivery.explain.inputs import describe_lost_inputs, list_lost_inputs
 from mockcontroller.failure_points.delivery.explain.remarks import Remark, list_remarks
 from mockcontroller.failure_points.delivery.explain.timeline import describe_timeline, list_nearby_requests
 from mockcontroller.failure_points.delivery.model.output import format_examples
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account, RecordState
+from mockcontroller.failure_points.delivery.verdict.fates import Fate
 from mockcontroller.failure_points.delivery.verdict.judge import Verdict, judge_run
 from mockcontroller.failure_points.report.results import Delivery, Result
 
@@ -31,8 +33,12 @@ class RunReport(NamedTuple):
 
 def report_run(case: Case, ledger: Ledger, baseline: Baseline) -> RunReport:
     """Judge a run, and describe the verdict. A run without faults has an empty ``case``."""
-    verdict = judge_run(case, ledger, baseline)
-    result = _build_result(case or _locate_loss(verdict.account), verdict)
+    return report_verdict(case, judge_run(case, ledger, baseline), baseline)
+
+
+def report_verdict(case: Case, verdict: Verdict, baseline: Baseline) -> RunReport:
+    """Describe the verdict on a run."""
+    result = _build_result(case or _locate_loss(verdict.account), verdict, baseline)
     return RunReport(result, list(list_remarks(case, verdict, baseline.settings)))
 
 
@@ -42,27 +48,33 @@ def _locate_loss(account: Account) -> Case:
     return (Injection(NO_FAULT, Point("Produce", nth), words={}),)
 
 
-def _build_result(case: Case, verdict: Verdict) -> Result:
+def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
     outcome = verdict.outcome
     ledger = verdict.account.ledger
     findings = verdict.findings
     difference = findings.difference
+    # After a failure or a hang, a further run might deliver all that was not acknowledged.
+    is_complete = ledger.result.exit == 0 or (outcome is Outcome.LOST and not findings.unstored)
+    lost_inputs = list(list_lost_inputs(findings.fates, ledger)) if is_complete else []
     delivery = Delivery(
         lost=difference.lost.total(),
         duplicated=difference.duplicated.total(),
         unexpected=difference.unexpected.total(),
         restarts=len(ledger.attempts) - 1,
         seconds=round(ledger.seconds, 3),
-        timeline=describe_timeline(case, ledger),
+        timeline=describe_timeline(case, ledger, lost_inputs[0].commit if lost_inputs else None),
         cause=find_usual_cause(outcome, case, ledger.before_rerun or ledger, findings) if verdict.is_wrong else "",
         reordered=len(findings.order_changes),
         diverted=findings.diverted_count,
         triggered=ledger.all_triggered,
-        ended_early=ledger.before_rerun is not None and not ledger.has_stalled,
+        ended_early=ledger.has_ended_early,
         stalled=ledger.has_stalled,
+        fates=findings.fates.count_inputs() if is_complete else None,
+        lost_inputs=lost_inputs,
     )
-    # The restart of a stalled service does not show why it has stalled.
-    described = (ledger.before_rerun or ledger) if ledger.has_stalled and outcome is Outcome.HUNG else ledger
+    # A further run does not show why the application has stalled, or has lost a record.
+    has_earlier_cause = outcome is Outcome.LOST or (ledger.has_stalled and outcome is Outcome.HUNG)
+    described = (ledger.before_rerun or ledger) if has_earlier_cause else ledger
     return Result(
         case,
         outcome,
@@ -71,24 +83,34 @@ def _build_result(case: Case, verdict: Verdict) -> Result:
         exit=None if outcome is Outcome.HUNG else ledger.result.exit,
         output=described.result.output,
         requests=list_nearby_requests(case, ledger),
-        difference=[*_describe_findings(findings, is_complete=ledger.result.exit == 0), *ledger.faults.obstacles],
+        difference=[
+            *_describe_findings(findings, ledger, is_complete=is_complete),
+            *_describe_dead_letters(findings, baseline),
+            *ledger.faults.obstacles,
+        ],
         delivery=delivery,
     )
 
 
-def _describe_findings(findings: Findings, *, is_complete: bool) -> Iterator[str]:
+def _describe_findings(findings: Findings, ledger: Ledger, *, is_complete: bool) -> Iterator[str]:
     """Yield a line for each kind of finding. An incomplete run has lost only what was acknowledged."""
     if findings.unstored:
         yield f"{findings.unstored.total():,} lost although acknowledged: {format_examples(findings.unstored)}"
     others = findings.difference._replace(lost=findings.difference.lost - findings.unstored)
     yield from others.describe(is_complete=is_complete)
+    if is_complete:
+        yield from describe_lost_inputs(findings.fates, ledger)
     if findings.order_changes:
         yield f"{format_count(len(findings.order_changes), 'key')} reordered: {findings.order_changes[0]}"
-    grown_topics = format_names("topic", findings.grown_topics)
-    if findings.diverted_count:
-        yield f"{findings.diverted_count:,} written to {grown_topics} instead"
-    elif findings.grown_topics and others.lost:
-        yield (
-            f"neither these records nor their inputs were recognized in {grown_topics}; if they are there, use "
-            "distinctive values with --input"
-        )
+
+
+def _describe_dead_letters(findings: Findings, baseline: Baseline) -> Iterator[str]:
+    topics = format_names("topic", findings.grown_topics)
+    diverted = findings.fates.select_missing(Fate.DEAD_LETTER)
+    if any(not record.is_certain for record in diverted):
+        yield f"{findings.diverted_count:,} missing, and the dead letters in {topics} were not checked"
+    elif diverted:
+        yield f"{findings.diverted_count:,} written to {topics} instead"
+    elif findings.grown_topics and findings.fates.select_missing(Fate.LOST):
+        advice = "; if they are there, use distinctive values with --input" if baseline.settings.input is None else ""
+        yield f"neither these records nor their inputs were recognized in {topics}{advice}"

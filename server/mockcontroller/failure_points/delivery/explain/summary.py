@@ -12,16 +12,18 @@ from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.points import (
     ALL_FAULTS,
     Case,
-    Point,
     format_case,
     number_requests,
 )
+from mockcontroller.failure_points.cases.risks import RISKS_AMONG_WARNINGS
 from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
+from mockcontroller.failure_points.delivery.explain.risk_log import MAX_NAMED_CASES, RiskLog
 from mockcontroller.failure_points.delivery.explain.slow_settings import name_slow_settings
 from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, FaultCoverage
 from mockcontroller.failure_points.delivery.faults.table import FAULTS, list_faults
 from mockcontroller.failure_points.delivery.selection.case_selection import CaseSelection
 from mockcontroller.failure_points.delivery.selection.samples import APIS_WITH_LAST_REQUEST
+from mockcontroller.failure_points.delivery.verdict.findings import check_acknowledgements
 from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic
 from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
 from mockcontroller.failure_points.report.coverage import Coverage
@@ -32,8 +34,6 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
-_MAX_NAMED_CASES = 3
-
 
 class Summary:
     """The remarks and written topics of every run, also of those that no result describes."""
@@ -41,7 +41,8 @@ class Summary:
     def __init__(self, baseline: Baseline) -> None:
         self._baseline = baseline
         self._other_topics: set[str] = set()
-        self._hit_topics: dict[type[DeliveryFault], set[str]] = defaultdict(set)
+        self._usual_fates = check_acknowledgements(baseline.first, baseline).fates
+        self.risks = RiskLog(baseline, self._usual_fates)
         self._first_remarks: dict[str, Remark] = {}
         self._case_names: dict[str, list[str]] = defaultdict(list)
         """By the text of a remark, the cases that have it."""
@@ -49,9 +50,6 @@ class Summary:
     def add_run(self, case: Case, ledger: Ledger, remarks: Sequence[Remark]) -> None:
         """Add a run, which has an empty ``case`` if it had no fault."""
         self._other_topics.update(ledger.other_topics)
-        for fault in list_faults(case):
-            writes = [write for write in ledger.writes if Point("Produce", write.nth) == fault.point]
-            self._hit_topics[type(fault)].update(write.topic for write in writes)
         for remark in remarks:
             self._first_remarks.setdefault(remark.text, remark)
             self._case_names[remark.text].append(format_case(case) or "a run without faults")
@@ -71,13 +69,18 @@ class Summary:
             other_topics=sorted(self._other_topics),
             not_tried=list(self._list_untried(results, selection)),
             has_output_command=ledger.outputs.has_command,
+            fates=self._usual_fates.count_inputs(),
         )
+        risks = self.risks.list_risks()
+        warnings = [*list_baseline_warnings(self._baseline), *selection.warnings, *self._list_warnings(results)]
+        warnings += [risk.message for risk in risks if risk.code in RISKS_AMONG_WARNINGS]
         return Report(
             points=list(number_requests(ledger.requests)),
             results=results,
             seconds=0.0,
             record_count=coverage.output,
-            warnings=[*list_baseline_warnings(self._baseline), *selection.warnings, *self._list_warnings(results)],
+            warnings=warnings,
+            risks=risks,
             error=error,
             coverage=coverage,
         )
@@ -91,7 +94,7 @@ class Summary:
                 f"acknowledged and abandoned writes; to judge a topic, let {OUTPUT_TOPIC} or --output-topic name it"
             )
         for text, remark in self._first_remarks.items():
-            names = format_list(list(dict.fromkeys(self._case_names[text])), _MAX_NAMED_CASES)
+            names = format_list(list(dict.fromkeys(self._case_names[text])), MAX_NAMED_CASES)
             yield f"{names}: {text}" + (f"; {remark.detail}" if remark.detail else "")
         clean_seconds = max(ledger.seconds for ledger in self._baseline.ledgers)
         has_hung = any(result.outcome is Outcome.HUNG for result in results)
@@ -105,7 +108,7 @@ class Summary:
             return
         counted_names = {result.name for result in results if result.is_counted}
         if missed_names := [name for name in map(format_case, selection.cases) if name not in counted_names]:
-            yield format_list(missed_names, _MAX_NAMED_CASES)
+            yield format_list(missed_names, MAX_NAMED_CASES)
         if selection.omitted_count:
             yield f"{format_count(selection.omitted_count, 'further case')} (--faults {ALL_FAULTS})"
         coverages = self._measure_coverage(selection)
@@ -137,7 +140,7 @@ class Summary:
         coverages = {}
         for fault_class in FAULTS:
             own_faults = [fault for fault in faults if type(fault) is fault_class]
-            coverages[fault_class] = FaultCoverage(self._baseline, own_faults, self._hit_topics[fault_class])
+            coverages[fault_class] = FaultCoverage(self._baseline, own_faults)
         return coverages
 
     def _list_unreached_requests(self) -> Iterator[str]:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, ClassVar, NamedTuple, Self
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.cases.broker_apis import DELIVERY_APIS
 from mockcontroller.failure_points.cases.fault_specs import select_point
-from mockcontroller.failure_points.cases.points import BaselineRequest, Injection
+from mockcontroller.failure_points.cases.points import BaselineRequest, Injection, Point
 from mockcontroller.options.fault_values import parse_seconds
 
 if TYPE_CHECKING:
@@ -53,8 +53,6 @@ class FaultCoverage(NamedTuple):
     baseline: Baseline
     faults: Sequence[DeliveryFault]
     """Those of the selected cases."""
-    hit_topics: Collection[str]
-    """The topics of the Produce requests that they were injected at."""
 
 
 class DeliveryFault(Injection):
@@ -82,6 +80,12 @@ class DeliveryFault(Injection):
     def recognizes(cls, fault: str) -> bool:
         """Whether an entry of ``--faults``, without its request, means this class."""
         return cls._remove_delay(fault) in (cls.name, *cls.variants)
+
+    @classmethod
+    def list_forms(cls) -> list[str]:
+        """Return what an entry may look like, for the error about an invalid one."""
+        delayed_forms = [] if cls.delayed_form is None else [f"{cls.delayed_form} delay=SECONDS"]
+        return [cls.name, *cls.variants, *delayed_forms]
 
     @classmethod
     def read_delay(cls, fault: str) -> float | None:
@@ -131,6 +135,10 @@ class DeliveryFault(Injection):
         for variant in cls.variants if cls.variants and fault == cls.name else [fault]:
             yield cls(variant, request.point, words)
 
+    def locate(self, ledger: Ledger) -> Point | None:
+        """Return its request as the timeline of a run numbers it, if that is known."""
+        return self.point
+
     def check(self, plan: Plan) -> None:
         """Raise `OptionError` if this cluster cannot have it."""
 
@@ -158,6 +166,11 @@ class DeliveryFault(Injection):
     @classmethod
     def list_service_entries(cls, apis: Collection[str]) -> Sequence[str]:
         """Return its further default entries for a service that uses these APIs."""
+        return []
+
+    @classmethod
+    def list_required_cases(cls, baseline: Baseline) -> Sequence[str]:
+        """Return the names of the default cases that this application gets beyond the limit for a service."""
         return []
 
     # How it is carried out

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class MockAction(DeliveryFault):
-    """Any action of the mock. Its subclasses are those among the defaults."""
+    """Any action of the mock. Its subclasses are those with rules of their own."""
 
     name = ""
     is_named_if_omitted = False
@@ -68,16 +68,7 @@ class BrokerErrors(MockAction):
     )
 
 
-class AbortableError(MockAction):
-    """At TxnOffsetCommit, this makes a producer abort, as a rebalance does. That finds an abort without a rewind."""
-
-    name = "error=ILLEGAL_GENERATION"
-    ranks = (Rank(90, "TxnOffsetCommit", Place.FIRST),)
-
-    @classmethod
-    def list_default_entries(cls) -> Sequence[str]:
-        return [f"{cls.name}@TxnOffsetCommit"]
-
+class _TransactionError(MockAction):
     @property
     def reaches_application(self) -> bool:
         return self.point.api == "TxnOffsetCommit"
@@ -85,3 +76,20 @@ class AbortableError(MockAction):
     def earns_restart(self, *, is_named: bool) -> bool:
         # An error that the user names is treated like any other error.
         return self.reaches_application and not is_named
+
+
+class AbortableError(_TransactionError):
+    """At TxnOffsetCommit, this makes a producer abort, as while an ACL is replaced. That finds a missing rewind."""
+
+    name = "error=GROUP_AUTHORIZATION_FAILED"
+    ranks = (Rank(90, "TxnOffsetCommit", Place.FIRST),)
+
+    @classmethod
+    def list_default_entries(cls) -> Sequence[str]:
+        return [f"{cls.name}@TxnOffsetCommit"]
+
+
+class GenerationError(_TransactionError):
+    """This is no default, since a broker returns it only with a rebalance, on which an application may rely."""
+
+    name = "error=ILLEGAL_GENERATION"

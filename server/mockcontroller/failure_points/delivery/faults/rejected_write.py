@@ -1,20 +1,26 @@
-"""The write that fails for good."""
+"""The writes that fail for good."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import TYPE_CHECKING
+import re
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, ClassVar
 
 import trio
 
-from kafkaupgrade.text.wording import format_names
-from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, FaultCoverage, Place, Rank
-from mockcontroller.failure_points.delivery.faults.mock_triggers import add_to_mock
+from mockcontroller.failure_points.cases.points import Point
+from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, Place, Rank
+from mockcontroller.failure_points.delivery.faults.mock_triggers import WatchedRequest, add_to_mock
+from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 from mockcontroller.failure_points.delivery.run.run_context import RunContext
 from mockcontroller.faults.fault import Fault
 
 if TYPE_CHECKING:
+    from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.failure_points.delivery.model.ledger import Ledger
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+
+_BATCH_FORM = re.compile(r"rejected-batch(?:\s+topic=(?P<topic>[\w.{}-]+))?")
 
 
 class RejectedWrite(DeliveryFault):
@@ -23,10 +29,10 @@ class RejectedWrite(DeliveryFault):
     name = "rejected-write"
     default_apis = only_apis = ("Produce",)
     is_default = True
-    ranks = (
+    is_named_if_omitted = False
+    ranks: ClassVar[Sequence[Rank]] = (
         Rank(30, "Produce", Place.FIRST),
         Rank(40, "Produce", Place.LAST),
-        Rank(100, "Produce", Place.FURTHER_TOPICS),
     )
 
     @property
@@ -48,9 +54,66 @@ class RejectedWrite(DeliveryFault):
             "without that commit, or write the record to another topic"
         )
 
+
+class RejectedBatch(RejectedWrite):
+    """One batch fails its validation, and the broker stores the rest of the request.
+
+    After an authorization error, librdkafka rejects the next send too, which can end an application before it commits.
+    This error leaves the producer usable. With ``topic=NAME``, only the Produce requests with that topic are counted.
+    """
+
+    name = "rejected-batch"
+    usage = "'rejected-batch [topic=NAME]'"
+    is_default = False
+    ranks = ()
+
     @classmethod
-    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[str]:
-        written_topics = {write.topic for write in coverage.baseline.first.ledger.writes}
-        judged_topics = written_topics.intersection(coverage.baseline.outputs.topics)
-        if topics := sorted(judged_topics.difference(coverage.hit_topics)):
-            yield f"{cls.name} for {format_names('topic', topics)}"
+    def recognizes(cls, fault: str) -> bool:
+        return _BATCH_FORM.fullmatch(fault) is not None
+
+    @classmethod
+    def list_forms(cls) -> list[str]:
+        return [cls.name, f"{cls.name} topic=NAME"]
+
+    @classmethod
+    def list_required_cases(cls, baseline: Baseline) -> Sequence[str]:
+        """Return a case for each topic, since an application may check the results of only some."""
+        first, second = ({write.topic for write in ledger.writes} for ledger in baseline.ledgers)
+        topics = (first & second).difference(*(ledger.side_topics for ledger in baseline.ledgers))
+        faults = [cls.name] if topics and len(first) == 1 else [f"{cls.name} topic={name}" for name in sorted(topics)]
+        return [f"{fault}@Produce#1" for fault in faults]
+
+    @property
+    def _topic(self) -> str | None:
+        match = _BATCH_FORM.fullmatch(self.fault)
+        assert match is not None
+        return match["topic"]
+
+    def locate(self, ledger: Ledger) -> Point | None:
+        numbers = sorted({write.nth for write in ledger.writes if self._topic in (None, write.topic)})
+        return Point("Produce", numbers[self.point.nth - 1]) if self.point.nth <= len(numbers) else None
+
+    def arm(self, run: RunContext, nursery: trio.Nursery) -> Fault:
+        topic = None if self._topic is None else run.workspace.expand(self._topic)
+        return add_to_mock(run, _InvalidBatch(self.words, run.traffic, topic))
+
+
+class _InvalidBatch(WatchedRequest):
+    """Fails the first batch of a request, or its first for a ``topic``."""
+
+    def __init__(self, words: Mapping[str, Any], traffic: Traffic, topic: str | None) -> None:
+        super().__init__({**words, "error": "INVALID_RECORD", "where": self._select_batch})
+        self._traffic = traffic
+        self._topic = topic
+
+    def hit(self) -> None:
+        self.parameters = {**self.parameters, "item": self._select_batch(self.request)}
+        super().hit()
+
+    def _select_batch(self, request: ReceivedRequest) -> dict[str, object] | None:
+        body: Any = request.body
+        for topic in body.topic_data:
+            name = self._traffic.find_name(topic)
+            if topic.partition_data and self._topic in (None, name):
+                return {"name": name, "partitionData": [{"index": topic.partition_data[0].index}]}
+        return None

@@ -54,11 +54,8 @@ class DeliverySpec(FaultSpec):
 
 def _describe_forms(fault_class: type[DeliveryFault]) -> str:
     """Return what to write in place of a fault with an invalid parameter."""
-    *other_forms, last_form = (fault_class.name, *fault_class.variants)
-    forms = f"{', '.join(other_forms)} or {last_form}" if other_forms else last_form
-    if fault_class.delayed_form is not None:
-        return f"expected {forms}{',' if other_forms else ''} or {fault_class.delayed_form} delay=SECONDS"
-    return f"expected {forms}" if other_forms else f"{forms} takes no parameters"
+    *other_forms, last_form = fault_class.list_forms()
+    return f"expected {', '.join(other_forms)} or {last_form}" if other_forms else f"{last_form} takes no parameters"
 
 
 def _iter_entries(text: str) -> Iterator[tuple[str, type[DeliveryFault]]]:

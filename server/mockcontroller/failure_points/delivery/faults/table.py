@@ -10,13 +10,14 @@ from mockcontroller.failure_points.delivery.faults.leader_changes import BrokerC
 from mockcontroller.failure_points.delivery.faults.mock_actions import (
     AbortableError,
     BrokerErrors,
+    GenerationError,
     LostRequest,
     LostResponse,
     MockAction,
 )
 from mockcontroller.failure_points.delivery.faults.no_fault import NoFault
 from mockcontroller.failure_points.delivery.faults.rebalance import Rebalance
-from mockcontroller.failure_points.delivery.faults.rejected_write import RejectedWrite
+from mockcontroller.failure_points.delivery.faults.rejected_write import RejectedBatch, RejectedWrite
 from mockcontroller.failure_points.delivery.faults.sigterm import Sigterm
 
 if TYPE_CHECKING:
@@ -31,9 +32,11 @@ FAULTS: Sequence[type[DeliveryFault]] = [
     BrokerCrash,
     Crash,
     RejectedWrite,
+    RejectedBatch,
     Sigterm,
     Rebalance,
     AbortableError,
+    GenerationError,
     NoFault,
 ]
 """The default cases at one request run in this order. In a pair, the usual cause of the earlier fault is given."""

@@ -1,6 +1,6 @@
-"""Prepares the coordinators for an attempt, and removes the sessions, transactions and groups that it leaves.
+"""Prepares the coordinators for an attempt, and removes the sessions and groups that it leaves.
 
-Kafka would end a session after 45 seconds by default, and a transaction after 60. Ending them only saves that wait.
+Kafka would end a session after 45 seconds by default. Ending it only saves that wait.
 """
 
 from __future__ import annotations
@@ -16,8 +16,6 @@ from kafkaproto.messages import (
     DeleteGroupsResponse,
     DescribeGroupsRequest,
     DescribeGroupsResponse,
-    DescribeTransactionsRequest,
-    DescribeTransactionsResponse,
     InitProducerIdRequest,
     InitProducerIdResponse,
     LeaveGroupRequest,
@@ -43,8 +41,6 @@ _ALREADY_GONE = (
     ErrorCode.FENCED_MEMBER_EPOCH,
 )
 _ANY_KEY = "every-fault"
-_TRANSACTION_TIMEOUT_MS = 1
-"""The timeout of a producer that only fences another one. No broker's maximum is lower."""
 
 
 async def prepare_coordinators(client: DirectClient) -> None:
@@ -58,13 +54,6 @@ async def prepare_coordinators(client: DirectClient) -> None:
     request = InitProducerIdRequest(transactional_id=None)
     for broker_id in client.cluster.real_brokers:
         await client.request(broker_id, request, InitProducerIdResponse)
-
-
-async def end_sessions(client: DirectClient, requests: Sequence[ReceivedRequest]) -> None:
-    """Remove the group members, and abort the open transactions, of the ended process that sent these requests."""
-    await remove_members(client, requests)
-    for transactional_id in _collect_ids(requests, {"InitProducerId"}, "transactional_id"):
-        await _abort_transaction(client, transactional_id)
 
 
 async def remove_members(client: DirectClient, requests: Sequence[ReceivedRequest]) -> bool:
@@ -133,13 +122,3 @@ async def _leave_by_heartbeat(client: DirectClient, heartbeat: Any) -> bool:
     # A broker that lacks this kind of group has no such member either.
     response = await client.request(coordinator_id, request, Message, [*_ALREADY_GONE, ErrorCode.UNSUPPORTED_VERSION])
     return not any(errors_of(response))
-
-
-async def _abort_transaction(client: DirectClient, transactional_id: str) -> None:
-    coordinator_id = await client.cluster.leadership.find_coordinator(transactional_id=transactional_id)
-    ask = partial(client.request, coordinator_id, accept=[ErrorCode.TRANSACTIONAL_ID_NOT_FOUND])
-    request = DescribeTransactionsRequest(transactional_ids=[transactional_id])
-    description = await ask(request, DescribeTransactionsResponse)
-    if description.transaction_states[0].transaction_state == "Ongoing":
-        fence = InitProducerIdRequest(transactional_id=transactional_id, transaction_timeout_ms=_TRANSACTION_TIMEOUT_MS)
-        await ask(fence, InitProducerIdResponse)

@@ -53,6 +53,7 @@ class PartitionLog(NamedTuple):
     records: list[Record]
     gaps: set[int]
     start_offset: int
+    has_open_transaction: bool = False
 
 
 class TopicReader:
@@ -78,11 +79,15 @@ class TopicReader:
             if await self.list_end_offsets(topics) == end_offsets:
                 return
 
-    async def read_committed(self, topic: Topic, since: EndOffsets) -> dict[int, PartitionLog]:
-        """Return each partition from the offsets ``since`` on, once it has no open transaction. Raises `BatchError`."""
+    async def read_committed(self, topic: Topic, since: EndOffsets, *, waits: bool) -> dict[int, PartitionLog]:
+        """Return each partition from the offsets ``since`` on. Raises `BatchError`.
+
+        With ``waits``, this waits for the end of any open transaction. Otherwise it reads only up to the first.
+        """
         logs = {}
         for (topic_id, index), end_offset in sorted((await self.list_end_offsets([topic])).items()):
-            logs[index] = await self._read_partition(topic, index, since.get((topic_id, index), 0), end_offset)
+            offset = since.get((topic_id, index), 0)
+            logs[index] = await self._read_partition(topic, index, offset, end_offset, waits=waits)
         return logs
 
     async def read_part(self, topic: Topic, index: int, offset: int) -> tuple[LogPart, int]:
@@ -96,7 +101,9 @@ class TopicReader:
             start_offset = (await self._list_offsets(topic, [index], _EARLIEST_TIMESTAMP))[index]
         return decode_committed(response, max(offset, start_offset)), start_offset
 
-    async def _read_partition(self, topic: Topic, index: int, offset: int, end_offset: int) -> PartitionLog:
+    async def _read_partition(
+        self, topic: Topic, index: int, offset: int, end_offset: int, *, waits: bool
+    ) -> PartitionLog:
         records: list[Record] = []
         gaps: set[int] = set()
         start_offset = 0
@@ -106,6 +113,8 @@ class TopicReader:
             start_offset = max(start_offset, later_start)
             if part.next_offset > offset:
                 deadline = trio.current_time() + TIMEOUT_S
+            elif not waits:
+                return PartitionLog(records, gaps, start_offset, has_open_transaction=True)
             elif trio.current_time() > deadline:
                 raise TimeoutError(
                     f"{topic.name}-{index} is not committed beyond offset {offset} after {TIMEOUT_S:g} s"

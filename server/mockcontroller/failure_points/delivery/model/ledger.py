@@ -8,10 +8,13 @@ from __future__ import annotations
 
 import enum
 from collections import Counter
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import takewhile
 from typing import TYPE_CHECKING, NamedTuple
+
+from mockcontroller.failure_points.cases.broker_apis import READ_APIS
 
 if TYPE_CHECKING:
     from decimal import Decimal
@@ -19,6 +22,7 @@ if TYPE_CHECKING:
 
     from kafkaproto.records import Header
     from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.cases.points import Point
     from mockcontroller.failure_points.process.client_result import ClientResult
 
 ACKS_ALL = -1
@@ -56,6 +60,18 @@ class Entry(NamedTuple):
         return self.key, self.value, self.headers
 
 
+class Input(NamedTuple):
+    """An input record."""
+
+    topic: str
+    entry: Entry
+
+    @property
+    def identity(self) -> object:
+        """What it has in each run. A setup may write it to another partition each time."""
+        return self.topic, self.entry.key, self.entry.value
+
+
 def count_texts(entries: Iterable[Entry]) -> Counter[str]:
     """Return how often each compared text occurs."""
     return Counter(entry.text for entry in entries)
@@ -80,6 +96,27 @@ class Write(NamedTuple):
     state: WriteState
     nth: int
     attempt: int
+    error_code: int = 0
+    producer: tuple[int, int] | None = None
+    """The id and the epoch of an idempotent producer."""
+    sequence: int = 0
+
+
+class Commit(NamedTuple):
+    """The ``offsets`` of one partition that a request has passed, so that its group does not get them again."""
+
+    point: Point
+    topic: str
+    partition: int
+    offsets: Container[int]
+
+
+class Intervention(NamedTuple):
+    """What the runner has done after that many requests of an attempt. ``text`` follows "the runner"."""
+
+    attempt: int
+    request_count: int
+    text: str
 
 
 class TopicLog(NamedTuple):
@@ -91,6 +128,8 @@ class TopicLog(NamedTuple):
     """The log start offset of each partition, which retention and DeleteRecords raise."""
     gaps: Collection[Position]
     """The positions inside the log that have neither a record nor a marker. Only compaction leaves those."""
+    has_open_transaction: bool = False
+    """Whether one hides the end of the log."""
 
 
 class Outputs(NamedTuple):
@@ -142,6 +181,8 @@ class ServiceStop(NamedTuple):
     """The number of its requests until it last read, wrote or committed anything."""
     quiet_s: float = 0.0
     """How long it had been idle at its stop."""
+    has_awaited_retry: bool = False
+    """Whether that was long enough for a usual retry."""
     startup_s: float = 0.0
     commit_wait_s: float = 0.0
     """How long it was idle with input that it had fetched and not committed."""
@@ -173,6 +214,8 @@ class FaultLog(NamedTuple):
     """Whether a commit has ended the hold before a crash."""
     has_fatal_error: bool = False
     """Whether the application has got an error that clients do not retry."""
+    has_clean_restart: bool = False
+    """Whether the last process was a restart that no fault has reached."""
 
 
 @dataclass(frozen=True)
@@ -206,7 +249,13 @@ class Ledger:
     notes: Sequence[str] = ()
     """Sentences about how the runner has adapted to the application."""
     before_rerun: Ledger | None = None
-    """If the application ran once more because it had ended early or stalled, the ledger until then."""
+    """If the application ran once more without faults, the ledger until then."""
+    commits: Sequence[Commit] = ()
+    """Those that took effect, in their order."""
+    interventions: Sequence[Intervention] = ()
+    has_setup: bool = False
+    latest_remedy: str | None = None
+    """If it starts at the latest offset, a clause on how the runner got the input to it."""
 
     @cached_property
     def requests(self) -> list[ReceivedRequest]:
@@ -257,7 +306,43 @@ class Ledger:
     @property
     def has_stalled(self) -> bool:
         """Whether a service stayed alive without finishing, and so ran once more."""
-        return self.before_rerun is not None and self.before_rerun.stop is not None
+        stop = None if self.before_rerun is None else self.before_rerun.stop
+        if stop is None or stop.reason is StopReason.COMMITTED:
+            return False
+        # Without offsets, only the restart shows that work was left.
+        return stop.reason is StopReason.STALLED or self.rerun_output_count > 0
+
+    @property
+    def has_ended_early(self) -> bool:
+        """Whether it has exited with work left, and so ran once more."""
+        earlier = self.before_rerun
+        if earlier is None or earlier.stop is not None:
+            return False
+        return earlier.has_unread_records or self.rerun_output_count > 0
+
+    @property
+    def output_count(self) -> int:
+        """The number of stored records and lines in the output."""
+        line_count = len(self.lines) if LINES in self.outputs.sources else 0
+        return line_count + sum(len(self.logs[topic].entries) for topic in self.logs.keys() & self.outputs.topics)
+
+    @property
+    def rerun_output_count(self) -> int:
+        """How many of those the further run has added."""
+        return 0 if self.before_rerun is None else self.output_count - self.before_rerun.output_count
+
+    @cached_property
+    def startup_write_count(self) -> int:
+        """The number of Produce requests before the first Fetch."""
+        first_requests = takewhile(lambda request: request.api not in READ_APIS, self.requests)
+        return sum(request.api == "Produce" for request in first_requests)
+
+    @cached_property
+    def side_topics(self) -> set[str]:
+        """The written topics that do not result from the input, such as a heartbeat or a notice at the start."""
+        later_topics = {write.topic for write in self.writes if write.nth > self.startup_write_count}
+        startup_topics = set(self.other_topics).difference(later_topics, self.fetched) if self.fetched_inputs else ()
+        return {*self.endless_topics, *startup_topics}
 
     @cached_property
     def other_topics(self) -> list[str]:
@@ -265,16 +350,28 @@ class Ledger:
         return sorted({write.topic for write in self.writes}.difference(self.outputs.topics))
 
     @cached_property
-    def inputs(self) -> list[tuple[str, Entry]]:
-        """The records of the input topics and of each topic that was only read, with their topics."""
+    def inputs(self) -> list[Input]:
+        """The records of the input topics and of each topic that was only read."""
         read_only_topics = set(self.fetched).difference(self.other_topics, self.outputs.topics)
         topics = sorted(self.logs.keys() & {*self.input_topics, *read_only_topics})
-        return [(topic, entry) for topic in topics for entry in self.logs[topic].entries]
+        return [Input(topic, entry) for topic in topics for entry in self.logs[topic].entries]
 
     @property
     def fetched_inputs(self) -> list[Entry]:
         """The input records that the application got."""
         return [entry for topic, entry in self.inputs if entry.position in self.fetched.get(topic, ())]
+
+    @cached_property
+    def uncommitted_inputs(self) -> list[Input]:
+        """The input records that its groups would get again."""
+        return [record for record in self.inputs if record.entry.position not in self.committed.get(record.topic, ())]
+
+    def find_commit(self, record: Input) -> Point | None:
+        """Return the first request that has committed an input record."""
+        for point, topic, partition, offsets in self.commits:
+            if (topic, partition) == (record.topic, record.entry.partition) and record.entry.offset in offsets:
+                return point
+        return None
 
     @property
     def has_unread_records(self) -> bool:

@@ -43,7 +43,7 @@ class OutputReader:
         parts = {"key": self._decode(record.key), "value": self._decode(record.value)}
         if self._compares_last:
             value_text, number = self._read_aggregate(record.value)
-            text = f"key={'null' if record.key is None else _quote_text(parts['key'])} value={value_text}"
+            text = f"key={'null' if record.key is None else quote_text(parts['key'])} value={value_text}"
         else:
             text = " ".join(f"{name}={self._quote(parts[name])}" for name in self._parts)
             number = None
@@ -82,18 +82,18 @@ class OutputReader:
         return None if data is None else self.restore_placeholders(data.decode("utf-8", "surrogateescape"))
 
     def _quote(self, part: str | None) -> str:
-        return "null" if part is None else self._select(part) or _quote_text(part)
+        return "null" if part is None else self._select(part) or quote_text(part)
 
     def _select(self, text: str) -> str | None:
         if self._pattern is None:
-            return _quote_text(text)
+            return quote_text(text)
         match = self._pattern.search(text)
         if match is None:
             return None
-        return " ".join(map(_quote_text, match.groups() or [match[0]]))
+        return " ".join(map(quote_text, match.groups() or [match[0]]))
 
 
-def _quote_text(text: str | None) -> str:
+def quote_text(text: str | None) -> str:
     r"""Quote as Python does, but show a byte that is not UTF-8 as ``\x85``.
 
     The quoted texts are compared, so the unprintable character of the same number becomes ``\u0085``.
@@ -103,7 +103,7 @@ def _quote_text(text: str | None) -> str:
 
 def _build_keyed_line(key: str, value: str) -> Entry:
     return Entry(
-        f"key={_quote_text(key)} value={_quote_text(value)}", key.encode(), value.encode(), number=parse_decimal(value)
+        f"key={quote_text(key)} value={quote_text(value)}", key.encode(), value.encode(), number=parse_decimal(value)
     )
 
 
@@ -125,11 +125,6 @@ class OutputDifference(NamedTuple):
             duplicated=Counter({text: number for text, number in surplus.items() if text in expected_counts}),
             unexpected=Counter({text: number for text, number in surplus.items() if text not in expected_counts}),
         )
-
-    @property
-    def is_surplus(self) -> bool:
-        """Whether the output is complete, and has further records."""
-        return bool(self.unexpected) and not self.lost
 
     def describe(self, *, is_complete: bool) -> list[str]:
         """Return a line for each kind of difference, with examples. An incomplete output has lost nothing yet."""

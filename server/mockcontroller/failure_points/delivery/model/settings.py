@@ -13,6 +13,7 @@ from kafkaproto.constants import COORDINATOR_TOPICS
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.cases.limits import DEFAULT_TIMEOUT_S
 from mockcontroller.failure_points.cases.points import ALL_FAULTS
+from mockcontroller.failure_points.cases.risks import ALL_RISKS, RiskCode
 from mockcontroller.options.configs import check_topic_name
 from mockcontroller.options.table import flag
 
@@ -25,7 +26,8 @@ NUMBERED_COUNT = 20
 SERVICE_BROKER_COUNT = 2
 """The default of ``--real-brokers`` for a service: the fewest between which a leader can move."""
 
-REPEATED_SETTINGS = ("input_topic", "output_topic")
+_TOPIC_SETTINGS = ("input_topic", "output_topic")
+REPEATED_SETTINGS = (*_TOPIC_SETTINGS, "fail_on")
 
 
 class DeliverySettings(NamedTuple):
@@ -62,6 +64,8 @@ class DeliverySettings(NamedTuple):
     """The fixed names of the topics that are judged."""
     output_command: str | Sequence[str] | None = None
     """The command that prints the output. A string is split as by a shell."""
+    fail_on: Sequence[str] | None = None
+    """The codes of the risks that fail the trial."""
 
     @property
     def named_faults(self) -> str | None:
@@ -78,12 +82,28 @@ class DeliverySettings(NamedTuple):
         """Whether last values are compared in lines too, whose key and value are the two groups of the pattern."""
         return self.compares_last and re.compile(self.compare_pattern or "").groups == 2
 
+    def fails_on(self, code: RiskCode) -> bool:
+        """Whether a risk fails the trial."""
+        return not {code, ALL_RISKS}.isdisjoint(self.fail_on or ())
+
     def check(self) -> None:
         """Raise `OptionError` if a setting that only applications have is invalid, or would have no effect."""
         self._check_comparison()
         self._check_keys()
         self._check_service()
         self._check_topics()
+        self._check_risks()
+
+    def _read_names(self, setting: str) -> Sequence[str]:
+        names = getattr(self, setting) or ()
+        if not isinstance(names, list | tuple) or not all(isinstance(name, str) for name in names):
+            raise OptionError(f"{flag(setting)}: expected a name or a list of names")
+        return names
+
+    def _check_risks(self) -> None:
+        for code in self._read_names("fail_on"):
+            if code not in (*RiskCode, ALL_RISKS):
+                raise OptionError(f"--fail-on {code}: expected one of {', '.join(RiskCode)}, or {ALL_RISKS}")
 
     def _check_comparison(self) -> None:
         if self.compare not in RECORD_PARTS:
@@ -120,12 +140,9 @@ class DeliverySettings(NamedTuple):
 
     def _check_topics(self) -> None:
         options_by_topic: dict[str, str] = {}
-        for setting in REPEATED_SETTINGS:
+        for setting in _TOPIC_SETTINGS:
             option = flag(setting)
-            names = getattr(self, setting) or ()
-            if not isinstance(names, list | tuple) or not all(isinstance(name, str) for name in names):
-                raise OptionError(f"{option}: expected a name or a list of names")
-            for name in names:
+            for name in self._read_names(setting):
                 if problem := check_topic_name(name):
                     raise OptionError(f"{option}: {problem}")
                 if name in COORDINATOR_TOPICS:

@@ -15,8 +15,10 @@ from typing import TYPE_CHECKING, Any
 
 from kafkaproto.records import BatchError, RecordBatch, iter_batches
 from mockcontroller.exchange.requests import FaultyResponse
-from mockcontroller.failure_points.delivery.model.ledger import NO_OFFSET, Partition, WriteState
+from mockcontroller.failure_points.cases.points import Point
+from mockcontroller.failure_points.delivery.model.ledger import NO_OFFSET, Commit, Partition, WriteState
 from mockcontroller.failure_points.delivery.observe.activity import Activity
+from mockcontroller.failure_points.delivery.observe.commits import CommitLog
 from mockcontroller.failure_points.delivery.observe.positions import Positions
 
 if TYPE_CHECKING:
@@ -47,6 +49,7 @@ class SentBatch:
     topic_id: UUID | None = None
     base_offset: int = NO_OFFSET
     state: WriteState = WriteState.UNACKNOWLEDGED
+    error_code: int = 0
 
 
 class Traffic:
@@ -63,12 +66,13 @@ class Traffic:
         self.share_lock_s = 0.0
         """How long a broker withholds a record that a share consumer has acquired."""
         self.positions = Positions()
+        self.commits = CommitLog()
         self.activity = Activity()
         """That of the newest process."""
         self._get_topics = get_topics
         self._attempt = -1
         self._running_attempt: int | None = None
-        self._produce_count = 0
+        self._request_counts: Counter[str] = Counter()
         self._acknowledged_count = 0
         self._committed_offsets: dict[Partition, int] = {}
         self._transactions: dict[_Producer, list[SentBatch]] = defaultdict(list)
@@ -101,6 +105,8 @@ class Traffic:
 
     def observe(self, context: RequestContext) -> Callable[[Reply | None], None]:
         """Record a request, and return the function that records its response."""
+        self._request_counts[context.api_name] += 1
+        point = Point(context.api_name, self._request_counts[context.api_name])
         record_response = self._record_request(context.api_name, context.request.body)
         self._record_positions(context.api_name, context.request.body, context.client.peer)
         attempt = self._attempt
@@ -111,7 +117,7 @@ class Traffic:
             activity.end_request(context.api_name)
             if reply is None:
                 return
-            self._record_share_state(context.api_name, context.request.body, reply.body)
+            self._record_broker_state(point, context.request.body, reply.body)
             is_dropped = isinstance(reply, FaultyResponse) and bool(reply.reason)
             if not is_dropped and attempt == self._running_attempt:
                 record_response(reply.body)
@@ -143,28 +149,28 @@ class Traffic:
             # Before version 8, the request has the fields of its only group.
             for group in getattr(request, "groups", None) or [request]:
                 for topic in group.topics or ():
-                    self.positions.groups[self._find_name(topic)].add(group.group_id)
+                    self.positions.groups[self.find_name(topic)].add(group.group_id)
         elif api in ("OffsetCommit", "TxnOffsetCommit"):
             for (topic, index), commit in self._iter_partitions(request.topics):
                 if self.positions.record_commit(request.group_id, (topic, index), commit.committed_offset):
                     self.activity.reads[topic] += 1
         elif api == "ShareFetch":
-            self.positions.shared_topics.update(map(self._find_name, request.topics))
+            self.positions.shared_topics.update(map(self.find_name, request.topics))
 
     def _list_fetch_offsets(self, request: Any) -> dict[Partition, int]:
         return {
-            (self._find_name(topic), partition.partition): partition.fetch_offset
+            (self.find_name(topic), partition.partition): partition.fetch_offset
             for topic in request.topics
             for partition in topic.partitions
         }
 
     def _record_batches(self, request: Any) -> dict[_WirePartition, SentBatch]:
-        self._produce_count += 1
+        nth = self._request_counts["Produce"]
         batches = {}
         for topic in request.topic_data:
             for partition in topic.partition_data:
                 data = partition.records or b""
-                batch = SentBatch(self._find_name(topic), partition.index, data, self._produce_count, self._attempt)
+                batch = SentBatch(self.find_name(topic), partition.index, data, nth, self._attempt)
                 batches[_identify(topic, partition.index)] = batch
                 self.sent.append(batch)
                 self.activity.writes[batch.topic] += 1
@@ -178,7 +184,10 @@ class Traffic:
         for topic in response.responses:
             for result in topic.partition_responses:
                 batch = batches.get(_identify(topic, result.index))
-                if batch is not None and not result.error_code:
+                if batch is None:
+                    continue
+                batch.error_code = result.error_code
+                if not result.error_code:
                     self._acknowledge(batch, result.base_offset)
 
     def _acknowledge(self, batch: SentBatch, base_offset: int) -> None:
@@ -215,18 +224,29 @@ class Traffic:
         self.positions.record_delivery(partition, offsets)
 
     def _record_commit(self, request: Any, response: Any) -> None:
+        self._committed_offsets.update(self._iter_accepted_offsets(request, response))
+
+    def _iter_accepted_offsets(self, request: Any, response: Any) -> Iterator[tuple[Partition, int]]:
         results = dict(self._iter_partitions(response.topics))
         for partition, commit in self._iter_partitions(request.topics):
             if partition in results and not results[partition].error_code:
-                self._committed_offsets[partition] = commit.committed_offset
+                yield partition, commit.committed_offset
 
-    def _record_share_state(self, api: str, request: Any, response: Any) -> None:
-        """Record locks and acknowledgements, which hold at the broker even if the application gets no response."""
-        if api == "ShareFetch":
-            self.share_lock_s = max(self.share_lock_s, response.acquisition_lock_timeout_ms / 1000)
-            self._record_share_acknowledgements(request, response, error_field="acknowledge_error_code")
-        elif api == "ShareAcknowledge":
-            self._record_share_acknowledgements(request, response, error_field="error_code")
+    def _record_broker_state(self, point: Point, request: Any, response: Any) -> None:
+        """Record commits and locks, which hold at the broker even if the application gets no response."""
+        match point.api:
+            case "OffsetCommit" | "TxnOffsetCommit":
+                producer = (request.producer_id, request.producer_epoch) if point.api == "TxnOffsetCommit" else None
+                for partition, offset in self._iter_accepted_offsets(request, response):
+                    self.commits.add(Commit(point, *partition, range(offset)), producer)
+            case "EndTxn" if not response.error_code:
+                producer = (request.producer_id, request.producer_epoch)
+                self.commits.end_transaction(producer, is_committed=request.committed)
+            case "ShareFetch":
+                self.share_lock_s = max(self.share_lock_s, response.acquisition_lock_timeout_ms / 1000)
+                self._record_share_acknowledgements(point, request, response, error_field="acknowledge_error_code")
+            case "ShareAcknowledge":
+                self._record_share_acknowledgements(point, request, response, error_field="error_code")
 
     def _record_share_fetch(self, response: Any) -> None:
         for partition, result in self._iter_partitions(response.responses):
@@ -234,22 +254,24 @@ class Traffic:
                 self.fetched[partition].add(offsets)
                 self._record_delivery(partition, offsets)
 
-    def _record_share_acknowledgements(self, request: Any, response: Any, error_field: str) -> None:
+    def _record_share_acknowledgements(self, point: Point, request: Any, response: Any, error_field: str) -> None:
         results = dict(self._iter_partitions(response.responses))
         for partition, requested in self._iter_partitions(request.topics):
             result = results.get(partition)
             if result is not None and not result.error_code and not getattr(result, error_field):
                 for batch in requested.acknowledgement_batches:
-                    self.share_acknowledged[partition].update(_list_finished_offsets(batch))
+                    offsets = _list_finished_offsets(batch)
+                    self.share_acknowledged[partition].update(offsets)
+                    self.commits.add(Commit(point, *partition, offsets))
                     self.activity.reads[partition[0]] += 1
 
     def _iter_partitions(self, topics: Any) -> Iterator[tuple[Partition, Any]]:
         for topic in topics:
-            name = self._find_name(topic)
+            name = self.find_name(topic)
             for partition in topic.partitions:
                 yield (name, partition.partition_index), partition
 
-    def _find_name(self, topic: Any) -> str:
+    def find_name(self, topic: Any) -> str:
         """Return the name of a message's topic, or else its id as text."""
         name: str = getattr(topic, "name", "") or getattr(topic, "topic", "")
         topic_id: Any = getattr(topic, "topic_id", "")

@@ -6,7 +6,7 @@ for their groups. If that does not help, as with a random group, the input is wr
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from kafkaupgrade.text.wording import format_names
@@ -45,14 +45,9 @@ class InputStart:
             self.subscriptions = set()
             self.is_late = True
 
-    def describe(self) -> Iterator[str]:
-        """Yield the warning about the remedy, if one is needed."""
-        risk = "the application starts at the latest offset, and so can skip records in production"
+    def describe_remedy(self) -> str | None:
+        """Return a clause on the remedy, if one is needed."""
         if self.subscriptions:
             groups = format_names("group", sorted({group for group, _ in self.subscriptions}))
-            yield (
-                f"{risk}, whenever a partition has no committed offset; no case shows that, since offset 0 was "
-                f"committed for {groups} before each run; set auto.offset.reset=earliest"
-            )
-        elif self.is_late:
-            yield f"{risk}; committed offsets do not change that, so the input was written after its first Fetch"
+            return f"offset 0 was committed for {groups} before each run"
+        return "the input was written after its first Fetch" if self.is_late else None

@@ -53,7 +53,7 @@ class LedgerBuilder:
         self._earlier_offsets = await self._topics.list_end_offsets(self._client.find_topics(topic_names))
 
     async def build(self, faults: FaultLog, before_rerun: Ledger | None = None) -> Ledger:
-        """Return the ledger after the attempts so far."""
+        """Return the ledger after the attempts so far. It lacks what their open transactions hide."""
         attempts = self._run.state.attempts
         requests = [request for attempt in attempts for request in attempt.requests]
         written_names = {batch.topic for batch in self._traffic.sent}
@@ -61,7 +61,7 @@ class LedgerBuilder:
             await self._topics.wait_until_quiet(self._client.find_topics(written_names), _UNACKNOWLEDGED_QUIET_S)
         logs = await self._read_logs(written_names)
         groups = set[str]().union(*self._traffic.positions.committing_groups.values())
-        offsets = await read_committed_offsets(self._client, groups)
+        offsets = await read_committed_offsets(self._client, groups, waits=not self._run.state.open_transactions)
         writes = [self._decode_write(batch) for batch in self._traffic.sent]
         rename = self._reader.restore_placeholders
         return Ledger(
@@ -79,6 +79,9 @@ class LedgerBuilder:
             has_refetched=self._traffic.positions.has_refetched(self._run.input_topics),
             missing_topics=set(map(rename, self._iter_missing_topics(requests))),
             before_rerun=before_rerun,
+            commits=[commit._replace(topic=rename(commit.topic)) for commit in self._traffic.commits.effective],
+            interventions=self._run.state.interventions,
+            has_setup=self._run.application.setup is not None,
             seconds=trio.current_time() - self._start_time,
         )
 
@@ -98,25 +101,34 @@ class LedgerBuilder:
         return logs
 
     async def _read_log(self, topic: Topic, since: EndOffsets) -> TopicLog:
-        partitions = (await self._topics.read_committed(topic, since)).items()
+        waits = not self._run.state.open_transactions
+        partitions = (await self._topics.read_committed(topic, since, waits=waits)).items()
         return TopicLog(
             topic.topic_id,
             entries=[self._reader.read_record(record, index) for index, log in partitions for record in log.records],
             start_offsets={index: log.start_offset for index, log in partitions},
             gaps={(index, offset) for index, log in partitions for offset in log.gaps},
+            has_open_transaction=any(log.has_open_transaction for _, log in partitions),
         )
 
     def _decode_write(self, sent: SentBatch) -> Write:
         entries: list[Entry] = []
+        producer = None
+        sequence = 0
         try:
             for batch in iter_batches(sent.data, legacy=True):
+                if batch.producer_id >= 0:
+                    producer = (batch.producer_id, batch.producer_epoch)
+                    sequence = batch.base_sequence
                 for record in batch:
                     record.offset = NO_OFFSET if sent.base_offset < 0 else sent.base_offset + len(entries)
                     entries.append(self._reader.read_record(record, sent.partition))
         except BatchError as error:
             self._unreadable[sent.topic] = str(error)
         topic = self._reader.restore_placeholders(sent.topic)
-        return Write(topic, sent.topic_id, entries, sent.state, sent.nth, sent.attempt)
+        return Write(
+            topic, sent.topic_id, entries, sent.state, sent.nth, sent.attempt, sent.error_code, producer, sequence
+        )
 
     def _collect_fetched(self) -> dict[str, set[Position]]:
         fetched = defaultdict(set)

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterator, Sequence
+from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, contextmanager
 from typing import TYPE_CHECKING, Protocol
 
 import trio
 
-from mockcontroller.failure_points.delivery.model.ledger import Attempt, FaultLog
+from mockcontroller.failure_points.delivery.model.ledger import Attempt, FaultLog, Intervention
 from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.delivery.kafka.transactions import Transaction
     from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 
 
@@ -40,6 +41,10 @@ class RunState:
         self._expects_further_input = expects_further_input
         self._processes: list[ApplicationProcess] = []
         self._attempts: list[Attempt] = []
+        self._interventions: list[Intervention] = []
+        self._open_transactions: frozenset[Transaction] = frozenset()
+        self._earlier_hit_count = 0
+        """The hits of the faults before the newest process."""
         self._cluster_lock = trio.Lock()
         self._busy_count = 0
         self._triggers: list[Trigger] = []
@@ -79,6 +84,7 @@ class RunState:
         """Yield a process to run during the block, which a fault or the timeout ends."""
         process = ApplicationProcess(timeout)
         self._processes.append(process)
+        self._earlier_hit_count = self._count_hits()
         self._traffic.begin_attempt()
         try:
             yield process
@@ -89,6 +95,26 @@ class RunState:
     def record_attempt(self, attempt: Attempt) -> None:
         """Add a process that has ended."""
         self._attempts.append(attempt)
+
+    @property
+    def interventions(self) -> Sequence[Intervention]:
+        """What the runner has done beside the faults."""
+        return tuple(self._interventions)
+
+    def record_intervention(self, text: str) -> None:
+        """Add a line to the timeline, after the newest request or the end of its process."""
+        is_between_attempts = len(self._processes) == len(self._attempts)
+        request_count = 0 if is_between_attempts else self._traffic.activity.request_count
+        self._interventions.append(Intervention(len(self._attempts), request_count, text))
+
+    @property
+    def open_transactions(self) -> frozenset[Transaction]:
+        """Those that ended processes have left, as of the last look."""
+        return self._open_transactions
+
+    def record_open_transactions(self, transactions: Iterable[Transaction]) -> None:
+        """Replace them."""
+        self._open_transactions = frozenset(transactions)
 
     def find_sender(self, request: ReceivedRequest) -> ApplicationProcess:
         """Return the process of a request that has just arrived. It is the newest, while only one runs at a time."""
@@ -143,7 +169,16 @@ class RunState:
             all_matched=all(trigger.hits for trigger in self._triggers),
             obstacles=[*self._reported.obstacles, *failures],
             has_fatal_error=any(trigger.hits for trigger in self._fatal_triggers),
+            has_clean_restart=len(self._processes) > 1 and self._count_hits() == self._earlier_hit_count,
         )
+
+    @property
+    def is_rerun(self) -> bool:
+        """Whether the application runs once more, after its faults were removed."""
+        return bool(self._attempts) and not self._triggers
+
+    def _count_hits(self) -> int:
+        return sum(trigger.hits for trigger in self._triggers)
 
     @contextmanager
     def track_faults(self) -> Iterator[None]:

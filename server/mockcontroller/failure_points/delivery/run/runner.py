@@ -16,6 +16,7 @@ from mockcontroller.failure_points.delivery.kafka.direct_client import POLL_S, D
 from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 from mockcontroller.failure_points.delivery.run.input_start import find_skipped_topics
 from mockcontroller.failure_points.delivery.run.ledger_builder import LedgerBuilder
+from mockcontroller.failure_points.delivery.run.open_transactions import abort_open_transactions
 from mockcontroller.failure_points.delivery.run.run_context import Hold, RunContext
 from mockcontroller.failure_points.delivery.run.run_fault import RunFault, count_restarts
 from mockcontroller.failure_points.delivery.run.run_state import RunState
@@ -103,8 +104,13 @@ class ApplicationRunner:
                     ledger = await self._try_run(run, faults, needs_rerun)
             await self._topics.delete()
         self._is_exploring = False
-        notes = [*self._application.describe(), *self._topics.start.describe(), *self._pace.describe()]
-        return replace(ledger, notes=notes, endless_topics=set(self._pace.endless_topics))
+        notes = [*self._application.describe(), *self._pace.describe()]
+        return replace(
+            ledger,
+            notes=notes,
+            endless_topics=set(self._pace.endless_topics),
+            latest_remedy=self._topics.start.describe_remedy(),
+        )
 
     async def _try_run(
         self, run: RunContext, faults: Sequence[RunFault], needs_rerun: Callable[[Ledger], bool]
@@ -113,6 +119,8 @@ class ApplicationRunner:
         builder = LedgerBuilder(run)
         is_input_withheld = any(fault.withholds_input for fault in faults)
         await self._topics.create(run.workspace)
+        if self._topics.start.subscriptions:
+            run.state.record_intervention("commits offset 0, since the application starts at the latest offset")
         if not is_input_withheld and not self._topics.start.is_late:
             await run.write_input()
         if self._application.has_setup_per_run:
@@ -129,15 +137,19 @@ class ApplicationRunner:
         if find_skipped_topics(run.traffic.positions, input_ends):
             self._topics.start.adapt(run.list_subscriptions())
             self._pace.reset()
+            await abort_open_transactions(run)
             return None
 
         ledger = await builder.build(fault_log)
-        if needs_rerun(ledger):
+        before_rerun = ledger if needs_rerun(ledger) else None
+        if before_rerun is not None:
             # Until then, a share group would not get the records that the ended process has acquired.
             await trio.sleep(run.traffic.share_lock_s)
             # Any input that a fault has not written is due now.
             await self._supervisor.supervise(run, (), partial(companion, writes_input=True))
-            ledger = await builder.build(fault_log, before_rerun=ledger)
+        if before_rerun is not None or run.state.open_transactions:
+            await abort_open_transactions(run)
+            ledger = await builder.build(fault_log, before_rerun)
         return ledger
 
     async def _accompany(
@@ -147,6 +159,7 @@ class ApplicationRunner:
         if writes_input and not run.state.has_input:
             await self._topics.wait_for_fetches(run.workspace, run.traffic.positions)
             with trio.CancelScope(shield=True):
+                run.state.record_intervention("writes the input")
                 await run.write_input()
         elif self._is_exploring:
             deadline = trio.current_time() + max(_CONNECT_TIMEOUT_S, _CONNECT_SHARE * self._settings.timeout)

@@ -12,9 +12,14 @@ import trio
 from kafkaproto.event_loops import unwrap_exception_group
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.delivery.kafka.coordinators import end_sessions, prepare_coordinators
+from mockcontroller.failure_points.delivery.kafka.coordinators import prepare_coordinators, remove_members
 from mockcontroller.failure_points.delivery.model.ledger import Attempt, FaultLog, ServiceStop, StopReason
 from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
+from mockcontroller.failure_points.delivery.run.open_transactions import (
+    abort_open_transactions,
+    abort_when_forgotten,
+    record_open_transactions,
+)
 from mockcontroller.failure_points.delivery.run.run_context import RunContext, list_application_requests
 from mockcontroller.failure_points.delivery.run.service.watch import ServiceWatch
 from mockcontroller.failure_points.process.client_result import ClientResult
@@ -80,7 +85,6 @@ class Supervisor:
         limit_s = math.inf if settings.service else settings.timeout + sum(fault.crash_delay_s for fault in faults)
         while True:
             process, attempt = await self._attempt(run, limit_s, companion)
-            run.state.record_attempt(attempt)
             # An error during the hold takes the place of the crash that would have followed.
             if attempt.has_crashed or process.was_deployed or (process.has_ended_in_hold and attempt.result.exit):
                 continue
@@ -107,9 +111,16 @@ class Supervisor:
         await run.state.wait_for_recovery()
         run.client.check_brokers()
         requests = self._list_requests()
-        await end_sessions(run.client, requests)
         # An application that connects only while it is being ended has not connected in time.
-        return process, Attempt(result, has_crashed, [] if process.was_aborted else requests, stop)
+        attempt = Attempt(result, has_crashed, [] if process.was_aborted else requests, stop)
+        run.state.record_attempt(attempt)
+        if await remove_members(run.client, requests):
+            run.state.record_intervention("ends its group session")
+        if result.exit == 0:
+            # It is done, and has not committed those of earlier processes.
+            await abort_open_transactions(run)
+        await record_open_transactions(run, requests)
+        return process, attempt
 
     async def _run_process(
         self, run: RunContext, limit_s: float, companion: Companion
@@ -119,6 +130,7 @@ class Supervisor:
             async with trio.open_nursery() as nursery:
                 with run.state.open_process(limit_s) as process:
                     nursery.start_soon(companion, process)
+                    nursery.start_soon(abort_when_forgotten, run, self._pace, process)
                     if run.application.settings.service:
                         watch = ServiceWatch(run, self._pace, process)
                         nursery.start_soon(watch.stop_when_done)

@@ -36,7 +36,12 @@ def select_command_cases(baseline: Baseline, plan: Plan, replica_count: int) -> 
     samples = sample_requests([ledger.requests for ledger in baseline.ledgers])
     samples += list_further_writes(samples, baseline.first.ledger)
     samples += list_other_points(baseline)
-    return select_cases(baseline.settings.named_faults, samples, plan, replica_count)
+    return select_cases(baseline.settings.named_faults, samples, plan, replica_count, list_required_cases(baseline))
+
+
+def list_required_cases(baseline: Baseline) -> list[str]:
+    """Return the names of the default cases that no limit removes."""
+    return [name for fault_class in FAULTS for name in fault_class.list_required_cases(baseline)]
 
 
 def select_cases(

@@ -6,7 +6,6 @@ The requests before the first Fetch are left to ``--faults all``, since no recor
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
@@ -16,7 +15,11 @@ from mockcontroller.failure_points.cases.points import (
 )
 from mockcontroller.failure_points.delivery.faults.delivery_fault import Place
 from mockcontroller.failure_points.delivery.faults.table import FAULTS
-from mockcontroller.failure_points.delivery.selection.case_selection import CaseSelection, select_cases
+from mockcontroller.failure_points.delivery.selection.case_selection import (
+    CaseSelection,
+    list_required_cases,
+    select_cases,
+)
 from mockcontroller.failure_points.delivery.selection.samples import (
     describe_write,
     list_further_writes,
@@ -41,12 +44,15 @@ def select_service_cases(baseline: Baseline, plan: Plan, replica_count: int) -> 
     further_writes = list_further_writes(samples, baseline.second.ledger)
     samples += list_other_points(baseline)
     entries = [entry for fault_class in FAULTS for entry in fault_class.list_service_entries(baseline.apis)]
+    required_names = list_required_cases(baseline)
+    entries += required_names
     selection = select_cases(settings.named_faults, [*samples, *further_writes], plan, replica_count, entries)
     if settings.faults is not None:
         return selection
     possible_names = set(map(format_case, selection.cases))
     preferred_names = dict.fromkeys(_name_preferred_cases(samples, further_writes))
     names = [name for name in preferred_names if name in possible_names][:MAX_DEFAULT_CASES]
+    names += required_names
     cases = [case for case in selection.cases if format_case(case) in names]
     return selection._replace(cases=cases, omitted_count=len(selection.cases) - len(cases))
 
@@ -61,8 +67,7 @@ def _list_busy_requests(ledger: Ledger) -> list[ReceivedRequest]:
 
 def _avoid_side_writes(samples: list[BaselineRequest], ledger: Ledger) -> list[BaselineRequest]:
     """Sample the Produce requests that result from input. A heartbeat or a message at the start shows no loss."""
-    first_requests = takewhile(lambda request: request.api not in READ_APIS, ledger.requests)
-    early_count = sum(request.api == "Produce" for request in first_requests)
+    early_count = ledger.startup_write_count
     result_topics = {*ledger.outputs.topics, *ledger.fetched}
     numbers = sorted({write.nth for write in ledger.writes if write.nth > early_count and write.topic in result_topics})
     if not numbers or (numbers[0] == 1 and not ledger.endless_topics):

@@ -40,9 +40,7 @@ class Account:
         # A broker stores a retried batch once, and acknowledges it with the same offset each time.
         self.records = list({(record.write.topic_id, record.entry): record for record in acknowledged}.values())
         self.retried_count = len(acknowledged) - len(self.records)
-        self.outputs = {
-            source: ledger.lines if source == LINES else self.list_entries(source) for source in ledger.outputs.sources
-        }
+        self.outputs = {source: self.list_entries(source) for source in ledger.outputs.sources}
         """The records or lines that are compared between runs, by their source."""
         self.output = [
             entry._replace(text=ledger.outputs.label(source, entry.text))
@@ -56,7 +54,9 @@ class Account:
         return [record for record in self.records if record.state in states]
 
     def list_entries(self, topic: str) -> list[Entry]:
-        """Return a topic's records in order. Cleaned ones count too, since the broker cleans at any time."""
+        """Return the lines, or a topic's records in order. Cleaned ones count, since the broker cleans at any time."""
+        if topic == LINES:
+            return list(self.ledger.lines)
         log = self.ledger.logs.get(topic)
         if log is None:
             return []
@@ -88,4 +88,6 @@ class Account:
         if is_before_start and entry.position not in self._positions[write.topic]:
             return RecordState.DELETED if "DeleteRecords" in self.ledger.apis else RecordState.CLEANED
         # Any position will do, since a restarted application may have sent the record again.
-        return RecordState.STORED if entry.content in self._contents[write.topic] else RecordState.LOST
+        if entry.content in self._contents[write.topic]:
+            return RecordState.STORED
+        return RecordState.UNREADABLE if log.has_open_transaction else RecordState.LOST

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
-from mockcontroller.failure_points.delivery.model.ledger import LINES, Entry, Ledger
+from mockcontroller.failure_points.delivery.model.ledger import LINES, Entry, Input, Ledger
+from mockcontroller.failure_points.delivery.model.links import Link, find_link
 from mockcontroller.failure_points.delivery.model.output import OutputDifference
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
 from mockcontroller.failure_points.delivery.verdict.last_values import (
@@ -16,6 +18,7 @@ from mockcontroller.failure_points.delivery.verdict.last_values import (
     list_last_values,
 )
 from mockcontroller.failure_points.delivery.verdict.output_choice import choose_outputs
+from mockcontroller.failure_points.delivery.verdict.traces import Route, Traces
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
@@ -36,6 +39,55 @@ class Baseline:
         self.has_output_topic = bool(self.outputs.topics)
         self.apis = first.apis | second.apis
         self.reads_input = bool(self.apis & READ_APIS)
+
+    @cached_property
+    def links(self) -> dict[str, Link | None]:
+        """The link of each output and other written topic. A last value results from many inputs, so it has none.
+
+        The outputs are those of one run and the inputs those of the other, since a mark must be the same in each run.
+        """
+        inputs = self.second.ledger.inputs
+        return {
+            source: None if self._compares_last(source) else find_link(inputs, self.first.list_entries(source))
+            for source in [*self.outputs.sources, *self.first.ledger.other_topics]
+        }
+
+    @cached_property
+    def traces(self) -> Traces:
+        """Those of the first run."""
+        return Traces(self.links, self.first.ledger.inputs, self.first.outputs)
+
+    @cached_property
+    def routes(self) -> set[Route]:
+        """The different routes of its inputs."""
+        return set(self.traces.routes.values())
+
+    @cached_property
+    def inputs_without_output(self) -> set[Input]:
+        """Its traceable inputs that lack an output."""
+        return set(self.traces.list_without_output(self.routes))
+
+    @cached_property
+    def waiting_inputs(self) -> set[Input]:
+        """The inputs that it leaves to a later process, as when they do not fill a batch.
+
+        An offset shows that only if the application commits any, and keeps its group.
+        """
+        first, second = self.ledgers
+        if set(first.groups).isdisjoint(second.groups) or not any(first.committed.values()):
+            return set()
+        are_links_certain = all(self.traces.indexes[source].is_certain for source in self.outputs.sources)
+        if self.inputs_without_output and not are_links_certain:
+            # A match by chance may have named the wrong ones.
+            return set(first.uncommitted_inputs)
+        delivered = self.traces.routes.keys() - self.inputs_without_output
+        return set(first.uncommitted_inputs) - delivered
+
+    def estimate_outputs(self, source: str, input_count: int) -> int:
+        """Return the most records that so many inputs can have in an output, if each other input has one too."""
+        processed_count = len(self.first.ledger.inputs) - len(self.waiting_inputs)
+        surplus = max(len(self.first.list_entries(source)) - processed_count, 0)
+        return input_count + surplus if input_count else 0
 
     @property
     def record_count(self) -> int:

@@ -6,12 +6,13 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
-from mockcontroller.failure_points.delivery.model.ledger import Entry, Ledger, WriteState, count_texts
+from mockcontroller.failure_points.delivery.model.ledger import Ledger, count_texts
 from mockcontroller.failure_points.delivery.model.output import OutputDifference
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account, RecordState
 from mockcontroller.failure_points.delivery.verdict.dead_letters import DeadLetters
+from mockcontroller.failure_points.delivery.verdict.fates import Fate, Fates, assign_fates
 from mockcontroller.failure_points.delivery.verdict.ordering import describe_order_changes
-from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic
+from mockcontroller.failure_points.delivery.verdict.other_topics import find_shortfalls
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
@@ -23,63 +24,97 @@ class Findings(NamedTuple):
     difference: OutputDifference
     unstored: Counter[str]
     """The lost records that were acknowledged."""
+    fates: Fates
     has_avoidable_duplicates: bool = False
     """False if restarts explain them, in an application without input, which cannot know what it has sent."""
     order_changes: tuple[str, ...] = ()
-    diverted_count: int = 0
-    """The number of missing records that have a dead letter."""
     grown_topics: tuple[str, ...] = ()
     """The topics in which dead letters were looked for."""
     incomplete_topics: tuple[str, ...] = ()
     """The topics beside the output that lack records, for no known reason. Their content may depend on restarts."""
+    has_unusual_delivery: bool = False
+    """Whether an unexpected record results from an input that is committed, but has no output, without faults."""
+
+    @property
+    def diverted_count(self) -> int:
+        """The number of missing records that have a dead letter, or may have one."""
+        counts = Counter(record.source for record in self.fates.select_missing(Fate.DEAD_LETTER))
+        return max(counts.values(), default=0)
 
 
-def find_unstored(account: Account) -> Findings:
-    """Return the findings that need no other run."""
-    lost_records = account.select(RecordState.LOST)
-    label = account.ledger.outputs.label
-    unstored = Counter(label(record.write.topic, record.entry.text) for record in lost_records)
-    return Findings(OutputDifference(lost=unstored, duplicated=Counter(), unexpected=Counter()), unstored)
+def check_acknowledgements(account: Account, baseline: Baseline) -> Findings:
+    """Return the findings of a run without faults, whose output is the reference."""
+    unstored = _find_unstored(account)
+    fates = assign_fates(account, baseline, {}, DeadLetters(account, account, topics=()))
+    return Findings(OutputDifference(lost=unstored, duplicated=Counter(), unexpected=Counter()), unstored, fates)
 
 
 def compare_with_baseline(account: Account, baseline: Baseline) -> Findings:
     """Return all findings of a run."""
     ledger = account.ledger
     differences = baseline.compare(account)
+    shortfalls = find_shortfalls(account, baseline)
     # A topic that gets dead letters without faults too may be among the outputs.
-    grown_outputs = [topic for topic in ledger.outputs.topics if differences[topic].is_surplus]
+    grown_outputs = [topic for topic in ledger.outputs.topics if differences[topic].unexpected]
     dead_letters = DeadLetters(account, baseline.first, [*ledger.other_topics, *grown_outputs])
-    lost = {}
-    diverted: Counter[str] = Counter()
-    for source, difference in differences.items():
-        found = dead_letters.find(source, difference.lost, baseline.first.outputs[source])
-        lost[source] = difference.lost - found
-        diverted |= found
+
+    missing = {source: difference.lost for source, difference in differences.items()}
+    missing.update((topic, shortfall.abandoned) for topic, shortfall in shortfalls.items())
+    fates = assign_fates(account, baseline, missing, dead_letters)
+    lost = Counter(ledger.outputs.label(record.source, record.text) for record in fates.select_missing(Fate.LOST))
     unexpected = {
-        source: difference.unexpected
+        source: _select_unexpected(source, difference.unexpected, account, baseline, dead_letters)
         for source, difference in differences.items()
-        if source not in dead_letters.topics or difference.unexpected.total() > diverted.total()
+        if difference.unexpected
     }
-
-    incomplete_topics = []
-    for topic in _list_comparable_other_topics(account, baseline):
-        shortfall = _find_shortfall(topic, account, baseline, dead_letters)
-        lost[topic] = shortfall.lost
-        diverted |= shortfall.diverted
-        if shortfall.has_unexplained:
-            incomplete_topics.append(topic)
-
-    unstored = find_unstored(account).unstored
+    unstored = _find_unstored(account)
     duplicated, has_avoidable_duplicates = _find_duplicates(account, baseline)
     return Findings(
-        OutputDifference(_merge(lost, ledger) | unstored, duplicated, _merge(unexpected, ledger)),
+        OutputDifference(lost | unstored, duplicated, _merge(unexpected, ledger)),
         unstored,
+        fates,
         has_avoidable_duplicates=has_avoidable_duplicates,
         order_changes=tuple(_list_order_changes(account, baseline)),
-        diverted_count=diverted.total(),
-        grown_topics=tuple(dead_letters.topics),
-        incomplete_topics=tuple(incomplete_topics),
+        grown_topics=dead_letters.topics,
+        incomplete_topics=tuple(topic for topic, shortfall in shortfalls.items() if shortfall.has_unexplained),
+        has_unusual_delivery=any(unexpected.values()) and _has_unusual_delivery(fates, baseline),
     )
+
+
+def _find_unstored(account: Account) -> Counter[str]:
+    label = account.ledger.outputs.label
+    return Counter(label(record.write.topic, record.entry.text) for record in account.select(RecordState.LOST))
+
+
+def _select_unexpected(
+    source: str, new_texts: Counter[str], account: Account, baseline: Baseline, dead_letters: DeadLetters
+) -> Counter[str]:
+    """Return an output's new texts, without dead letters and the results of inputs that usually still wait."""
+    ledger = account.ledger
+    entries = [entry for entry in account.outputs[source] if entry.text in new_texts]
+    if source in dead_letters.topics:
+        values = {entry.value for write in ledger.writes if write.topic != source for entry in write.entries}
+        values.update(entry.value for entry in [*baseline.first.output, *ledger.fetched_inputs])
+        letters = {letter.entry for value in values for letter in dead_letters.find(value) if letter.topic == source}
+        new_texts = new_texts - count_texts(letters)
+
+    index = baseline.traces.indexes[source]
+    if index.is_certain:
+        early = [entry for entry in entries if not baseline.waiting_inputs.isdisjoint(index.find_origins(entry))]
+        return new_texts - count_texts(early)
+    # A crash may follow the write of such a result, so its input need not be committed.
+    may_be_early = len(new_texts) <= baseline.estimate_outputs(source, len(baseline.waiting_inputs))
+    has_other_progress = len(ledger.attempts) > 1 or _list_left(ledger) != _list_left(baseline.first.ledger)
+    return Counter() if may_be_early and has_other_progress else new_texts
+
+
+def _list_left(ledger: Ledger) -> set[object]:
+    return {record.identity for record in ledger.uncommitted_inputs}
+
+
+def _has_unusual_delivery(fates: Fates, baseline: Baseline) -> bool:
+    usually_dropped = {record.identity for record in baseline.inputs_without_output - baseline.waiting_inputs}
+    return any(record.identity in usually_dropped for record in fates.select_inputs(Fate.DELIVERED))
 
 
 def _find_duplicates(account: Account, baseline: Baseline) -> tuple[Counter[str], bool]:
@@ -102,56 +137,6 @@ def _list_order_changes(account: Account, baseline: Baseline) -> Iterator[str]:
     for topic in outputs.topics if baseline.settings.ordered else ():
         for change in describe_order_changes(account.outputs[topic], baseline.first.outputs[topic]):
             yield outputs.label(topic, change)
-
-
-def _list_comparable_other_topics(account: Account, baseline: Baseline) -> list[str]:
-    """Return the topics beside the output in which a missing record means anything."""
-    purged_topics = {record.write.topic for record in account.select(RecordState.DELETED)}
-    topics = [topic for topic in baseline.first.ledger.other_topics if topic not in purged_topics]
-    if baseline.settings.compares_last:
-        # A changelog has the intermediate values, which differ between runs.
-        return [topic for topic in topics if not is_state_topic(topic)]
-    return topics
-
-
-class _Shortfall(NamedTuple):
-    lost: Counter[str]
-    diverted: Counter[str]
-    has_unexplained: bool
-
-
-def _find_shortfall(topic: str, account: Account, baseline: Baseline, dead_letters: DeadLetters) -> _Shortfall:
-    """Find what a topic beside the output lacks, of the records that both runs without faults have there.
-
-    Such a topic may hold statistics or state, which a restart changes. So a missing record is lost only if the
-    application tried to write it, and then reported success.
-    """
-    entries = account.list_entries(topic)
-    first = baseline.first.list_entries(topic)
-    second = baseline.second.list_entries(topic)
-    missing = (count_texts(first) & count_texts(second)) - count_texts(entries)
-    missing_count = max(missing.total(), min(len(first), len(second)) - len(entries))
-    abandoned = count_texts(account.list_abandoned(topic))
-    # After an aborted transaction, an application writes other records in place of the abandoned ones.
-    unstored = set() if "EndTxn" in account.ledger.apis else abandoned.keys() - count_texts(entries).keys()
-    if len(first) == len(second):
-        # Where the content varies between runs, as with a time, the number still shows that records are missing.
-        missing.update(sorted(unstored - missing.keys())[: missing_count - missing.total()])
-    diverted = dead_letters.find(topic, missing, first)
-    if baseline.settings.compares_last:
-        abandoned -= count_texts(_list_replaced(topic, account.ledger))
-    lost = (missing - diverted) & abandoned
-    has_unexplained = missing_count > lost.total() + diverted.total() or not unstored <= missing.keys()
-    return _Shortfall(lost, diverted, has_unexplained)
-
-
-def _list_replaced(topic: str, ledger: Ledger) -> Iterator[Entry]:
-    """Yield the written records whose key has a later acknowledged value, which makes up for them in a table."""
-    later_keys: set[bytes] = set()
-    for write in reversed([write for write in ledger.writes if write.topic == topic]):
-        yield from (entry for entry in write.entries if entry.key in later_keys)
-        if write.state is WriteState.ACKNOWLEDGED:
-            later_keys.update(entry.key for entry in write.entries if entry.key is not None)
 
 
 def _merge(texts_by_source: Mapping[str, Counter[str]], ledger: Ledger) -> Counter[str]:

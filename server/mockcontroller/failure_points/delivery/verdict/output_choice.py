@@ -31,7 +31,8 @@ def choose_outputs(first: Account, second: Account, settings: DeliverySettings) 
     anyway, and the check of the baseline tells the user how they differ.
     """
     has_command = first.ledger.outputs.has_command
-    written = sorted({*first.ledger.other_topics, *second.ledger.other_topics} - set(first.ledger.endless_topics))
+    side_topics = first.ledger.side_topics | second.ledger.side_topics
+    written = sorted({*first.ledger.other_topics, *second.ledger.other_topics} - side_topics)
     candidates = [topic for topic in written if _is_candidate(topic, first.ledger, settings)]
     if not candidates and not has_command:
         candidates = written

@@ -30,7 +30,7 @@ def test_input_is_written_late_only_if_offsets_do_not_help(runs, is_late):
         start.adapt({(group, "orders") for group in groups})
 
     assert start.is_late == is_late
-    assert "can skip records in production" in next(start.describe())
+    assert ("after its first Fetch" in start.describe_remedy()) == start.is_late
 
 
 @pytest.mark.parametrize(

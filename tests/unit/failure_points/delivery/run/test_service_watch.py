@@ -115,3 +115,19 @@ async def test_time_in_which_a_fault_keeps_the_service_waiting_is_no_stall(run, 
     async with watch_service(run) as wait:
         with run.state.keep_waiting():
             assert await wait(TIMEOUT_S + 5) is None
+
+
+@pytest.mark.parametrize("carries_inputs", [True, False])
+async def test_slow_topic_is_awaited_only_if_it_carries_the_inputs(tmp_path, carries_inputs, autojump_clock):
+    values = "abcdefghijkl"
+    run = SimulatedRun(tmp_path, values, timeout=TIMEOUT_S)
+    run.broker.create_topic("slow")
+    async with watch_service(run) as wait:
+        run.write(values)
+        run.commit(len(values))
+        for value in values:
+            run.write(value if carries_inputs else "x", "slow")
+            stop = await wait(4)
+
+        assert (stop is None) == carries_inputs
+        assert (await wait(2)).reason is StopReason.COMMITTED

@@ -112,7 +112,9 @@ def test_last_write_and_commit_get_the_faults_too(api):
 def test_transaction_gets_an_abortable_error():
     names, _ = select(None, ["Produce", "TxnOffsetCommit", "EndTxn"])
 
-    assert [name for name in names if "ILLEGAL_GENERATION" in name] == ["error=ILLEGAL_GENERATION@TxnOffsetCommit#1"]
+    assert [name for name in names if "GROUP_AUTHORIZATION_FAILED" in name] == [
+        "error=GROUP_AUTHORIZATION_FAILED@TxnOffsetCommit#1"
+    ]
 
 
 @pytest.mark.parametrize("api", ["ShareFetch", "ShareAcknowledge"])

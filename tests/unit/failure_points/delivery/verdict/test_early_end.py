@@ -4,7 +4,7 @@ import pytest
 
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.model.ledger import WriteState
-from mockcontroller.failure_points.delivery.verdict.judge import needs_rerun
+from mockcontroller.failure_points.delivery.verdict.reruns import may_hide_loss, needs_rerun
 from tests.unit.failure_points.delivery.runs import (
     RELAY,
     build_attempt,
@@ -24,13 +24,13 @@ FAILED = build_attempt("Produce", exit_code=1, output="UNKNOWN_MEMBER_ID\n")
     [
         pytest.param("a", 1, RELAY, True, id="missing and unread"),
         pytest.param("", 0, build_attempt("Metadata"), True, id="ended before it joined"),
-        pytest.param("a", 3, RELAY, False, id="all committed"),
+        pytest.param("a", 3, RELAY, True, id="all committed"),
         pytest.param("abc", 1, RELAY, False, id="nothing missing"),
         pytest.param("a", 1, FAILED, False, id="no restart left"),
         pytest.param("a", 1, build_attempt("Fetch", exit_code=None), False, id="hung"),
     ],
 )
-def test_application_runs_again_if_records_are_missing_and_unread(records, committed_count, attempt, expected):
+def test_application_runs_again_if_records_are_missing(records, committed_count, attempt, expected):
     run = build_run(records, attempt, inputs="abc", committed_count=committed_count)
 
     assert needs_rerun(CASE, run, BASELINE) == expected
@@ -38,14 +38,16 @@ def test_application_runs_again_if_records_are_missing_and_unread(records, commi
 
 @pytest.mark.parametrize(
     ("apis", "has_failed_write", "expected"),
-    [(["Fetch"], False, False), (["JoinGroup", "Fetch"], False, True), (["JoinGroup", "Fetch"], True, False)],
+    [(["Fetch"], False, True), (["JoinGroup", "Fetch"], False, False), (["JoinGroup", "Fetch"], True, True)],
 )
-def test_application_that_never_commits_is_not_excused_for_a_failed_write(apis, has_failed_write, expected):
+def test_new_start_may_hide_a_loss_unless_a_group_member_has_only_ended_early(apis, has_failed_write, expected):
     options = {"inputs": "abc", "committed_count": 0}
     writes = [build_write("b", WriteState.UNACKNOWLEDGED)] * has_failed_write
     baseline = build_baseline(build_run("abc", build_attempt(*apis), **options))
 
-    assert needs_rerun(CASE, build_run("a", build_attempt(*apis), writes=writes, **options), baseline) == expected
+    earlier = build_run("a", build_attempt(*apis), writes=writes, **options)
+    assert may_hide_loss(build_run("aabc", before_rerun=earlier), baseline) == expected
+    assert not may_hide_loss(build_run("abc", before_rerun=earlier), baseline)
 
 
 @pytest.mark.parametrize(
@@ -83,13 +85,11 @@ def test_exit_at_a_rebalance_is_mentioned():
     assert remark.detail == "it exited with 1, and its last output was: UNKNOWN_MEMBER_ID"
 
 
-def test_application_with_a_new_group_in_each_process_is_not_excused_for_a_failed_write():
-    options = {"inputs": "abc", "committed_count": 2}
-    first, second = (build_run("abc", groups={group}, **options) for group in "xy")
-    run = build_run("bc", writes=[build_write("a", WriteState.UNACKNOWLEDGED)], **options)
-
-    assert needs_rerun(CASE, run, build_baseline(first, build_run("abc", groups={"x", "y"}, **options)))
-    assert not needs_rerun(CASE, run, build_baseline(first, second))
+@pytest.mark.parametrize("exit_code", [1, None])
+def test_loss_of_a_finished_application_stands_if_it_cannot_run_again(exit_code):
+    further = build_attempt("Fetch", exit_code=exit_code)
+    run = build_run("ab", RELAY, further, inputs="abc", before_rerun=build_run("ab", inputs="abc"))
+    assert report_run(CASE, run, BASELINE).result.shown == "lost 1/1"
 
 
 @pytest.mark.parametrize("exit_code", [1, None])

@@ -2,8 +2,10 @@
 
 import pytest
 
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.model.ledger import FaultLog, WriteState
+from mockcontroller.failure_points.delivery.verdict.judge import judge_run
 from tests.unit.failure_points.delivery.runs import (
     CRASHED,
     PRODUCER,
@@ -106,17 +108,37 @@ def test_wrong_run_counts_although_its_fault_did_not_trigger(records, exit_code,
 
 
 @pytest.mark.parametrize(
-    ("attempt", "faults", "is_right"),
-    [(PRODUCER, None, True), (PRODUCER, "rejected-write", False), (RELAY, None, False)],
+    ("api", "output", "has_setup", "settings", "is_risk"),
+    [
+        pytest.param("Produce", "12:00:09 sent 3", False, {}, False, id="only the time differs"),
+        pytest.param("Produce", "12:00:09 sent 2", True, {}, True, id="another count"),
+        pytest.param("Produce", "failed", False, {"faults": "rejected-write"}, False, id="named"),
+        pytest.param("Fetch", "failed", False, {}, False, id="with input"),
+        pytest.param("Produce", "", False, {"service": True}, True, id="service"),
+        pytest.param("Produce", "failed", True, {"service": True}, False, id="outbox"),
+    ],
 )
-def test_rejected_write_is_only_a_warning_for_a_command_without_input_unless_it_is_named(attempt, faults, is_right):
-    run = build_run("bc", attempt, writes=[build_write("a", WriteState.UNACKNOWLEDGED)])
-    baseline = build_baseline(build_run("abc", attempt), faults=faults)
+def test_rejected_write_is_only_a_risk_if_a_caller_may_know(api, output, has_setup, settings, is_risk):
+    failed = build_write("a", WriteState.UNACKNOWLEDGED)
+    run = build_run("bc", build_attempt(api, output=output), writes=[failed], has_setup=has_setup)
+    usual = [build_run("abc", build_attempt(api, output=f"11:59:0{second} sent 3")) for second in (1, 5)]
 
-    result, remarks = report_run(build_case("rejected-write@Produce#1"), run, baseline)
+    verdict = judge_run(build_case("rejected-write@Produce#1"), run, build_baseline(*usual, **settings))
 
-    assert (result.outcome.value, result.right) == ("lost", is_right)
-    assert ["--faults rejected-write" in remark.detail for remark in remarks] == [True] * is_right
+    assert (verdict.outcome.value, verdict.is_wrong, bool(verdict.excused_outcome)) == ("lost", not is_risk, is_risk)
+
+
+@pytest.mark.parametrize(("stored_sequence", "is_named"), [(2, True), (0, False)])
+def test_overtaken_first_batch_is_named_as_the_defect_of_kafka(stored_sequence, is_named):
+    stored = build_write("b")._replace(producer=(1, 0), sequence=stored_sequence)
+    error = ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+    rejected = build_write("a", WriteState.UNACKNOWLEDGED)._replace(producer=(1, 0), sequence=1, error_code=error)
+    attempt = build_attempt(*["Produce"] * 9, build_request("Produce", error.name), exit_code=None)
+
+    delivery = judge(build_run("b", attempt, writes=[stored, rejected])).delivery
+
+    assert ("KAFKA-15591" in delivery.cause) == is_named
+    assert f"Produce#10 at broker 1: {error.name}" in delivery.timeline
 
 
 def test_rejected_write_does_not_excuse_the_loss_of_an_acknowledged_record():

@@ -42,10 +42,10 @@ def judge_rejection(topics, *, usual_topics=None, attempts=(), outputs=OUTPUTS):
     ],
 )
 def test_record_in_another_topic_is_not_lost(letters):
-    result, (remark,) = judge_rejection({"dead": letters})
+    result, _ = judge_rejection({"dead": letters})
 
     assert (result.shown, result.delivery.diverted) == ("ok", 2)
-    assert "topic dead" in remark.text
+    assert "topic dead" in result.difference[0]
 
 
 @pytest.mark.parametrize(
@@ -69,7 +69,7 @@ def test_other_records_in_another_topic_hide_no_loss(letters, options, lost_coun
     ("output_keys", "letter", "is_right"),
     [
         ("1234", "4", True),
-        ("1234", "cannot write 4", True),
+        ("1234", "cannot write 4", False),
         ("1234", '{"attempts": 1}', False),
         ("1234", '{"attempts": "1"}', False),
         ("1234", "3", False),
@@ -79,7 +79,7 @@ def test_other_records_in_another_topic_hide_no_loss(letters, options, lost_coun
         ("1111", '{"attempts": 1}', False),
     ],
 )
-def test_number_inside_a_text_stands_only_for_the_input_with_the_missing_key(output_keys, letter, is_right):
+def test_default_number_is_a_dead_letter_only_as_a_whole_value_or_field(output_keys, letter, is_right):
     def build_keyed_log(values, keys):
         log = build_log(values)
         return log._replace(entries=[entry._replace(key=keys[entry.offset].encode()) for entry in log.entries])

@@ -10,7 +10,7 @@ from mockcontroller.failure_points.delivery.explain.run_reports import report_ru
 from mockcontroller.failure_points.delivery.explain.slow_settings import name_slow_settings
 from mockcontroller.failure_points.delivery.model.ledger import FaultLog, Outputs, ServiceStop, StopReason
 from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
-from mockcontroller.failure_points.delivery.verdict.judge import needs_rerun
+from mockcontroller.failure_points.delivery.verdict.reruns import needs_rerun
 from mockcontroller.node.plan import Plan
 from tests.clients.relay_defects import DEFECTS
 from tests.unit.failure_points.delivery.runs import (
@@ -81,7 +81,7 @@ def test_stall_is_wrong_unless_the_error_was_fatal(records, last, has_fatal_erro
         (StopReason.STALLED, "abc", True),
         (StopReason.QUIET, "ab", True),
         (StopReason.QUIET, "abc", False),
-        (StopReason.COMMITTED, "ab", False),
+        (StopReason.COMMITTED, "ab", True),
     ],
 )
 def test_service_is_restarted_if_it_may_not_have_finished(reason, records, is_restarted):
@@ -115,14 +115,15 @@ def test_faults_skip_a_write_that_only_announces_the_start():
     assert list(map(format_case, cases)) == ["sigterm@Produce#2", "sigterm@Produce#3"]
 
 
-def test_each_judged_topic_gets_a_rejected_write_and_a_crash():
+def test_each_judged_topic_gets_a_rejected_batch_and_a_crash():
     topics = ["invoices", "payments", "audit"]
     writes = [build_write("a", topic=topic, nth=nth) for nth, topic in enumerate(topics * 4, start=1)]
     run = build_run("", build_attempt("Fetch", *["Produce"] * 12), writes=writes, outputs=Outputs(topics))
 
     cases, *_ = select_service_cases(build_baseline(run, service=True), PLAN, replica_count=2)
 
-    expected = {f"{fault}@Produce#{nth}" for fault in ("rejected-write", "crash=before") for nth in (1, 2, 12)}
+    expected = {f"crash=before@Produce#{nth}" for nth in (1, 2, 12)}
+    expected.update(f"rejected-batch topic={topic}@Produce#1" for topic in topics)
     assert expected <= set(map(format_case, cases))
 
 
@@ -140,3 +141,25 @@ def test_pass_names_the_topics_that_gave_no_input():
     (warning,) = list_baseline_warnings(build_baseline(run, service=True))
 
     assert "empty or missing topics refunds, returns" in warning
+
+
+@pytest.mark.parametrize("has_awaited_retry", [False, True])
+def test_restart_after_a_crash_suffices_only_if_it_has_had_the_time_to_deliver(has_awaited_retry):
+    restart = RELAY._replace(stop=ServiceStop(StopReason.COMMITTED, has_awaited_retry=has_awaited_retry))
+    run = build_run("aab", RELAY, restart, inputs="abc", faults=FaultLog(has_clean_restart=True))
+    assert needs_rerun(DROP, run, BASELINE) != has_awaited_retry
+
+
+@pytest.mark.parametrize(
+    ("outputs", "judged"), [(Outputs(is_undecided=True), ["invoices"]), (Outputs(["status"]), ["status"])]
+)
+def test_notice_at_the_start_is_judged_only_if_it_is_named(outputs, judged):
+    run = build_run(
+        "",
+        build_attempt("Produce", "Fetch", "Produce"),
+        inputs="a",
+        topics={"status": "s", "invoices": "a"},
+        outputs=outputs,
+    )
+    run.writes[1] = run.writes[1]._replace(nth=2)
+    assert build_baseline(run, service=True).outputs.topics == judged

@@ -11,7 +11,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
-from kafkaproto.records import BatchError
+from kafkaproto.records import BatchError, Record
 from mockcontroller.failure_points.delivery.kafka.group_offsets import read_committed_offsets
 from mockcontroller.failure_points.delivery.kafka.topic_reader import TopicReader
 
@@ -44,8 +44,9 @@ class TopicBacklog(NamedTuple):
 
 @dataclass
 class _Cursor:
-    """The offsets of a partition's committed records, as far as it was read."""
+    """A partition's committed records, as far as it was read."""
 
+    records: list[Record] = field(default_factory=list)
     offsets: list[int] = field(default_factory=list)
     next_offset: int = 0
 
@@ -72,6 +73,13 @@ class BacklogReader:
         groups = {group for name in names for group in self._traffic.positions.groups.get(name, ())}
         offsets = {group: await read_committed_offsets(self._client, [group], waits=False) for group in groups}
         return {topic.name: self._measure_topic(topic, offsets) for topic in self._client.find_topics(names)}
+
+    def list_records(self, name: str) -> list[tuple[Record, int]]:
+        """Return the records of a topic with their partitions, as of the last `catch_up`."""
+        partitions = [
+            (topic.topic_id, index) for topic in self._client.find_topics([name]) for index in topic.partitions
+        ]
+        return [(record, index) for topic_id, index in partitions for record in self._cursors[topic_id, index].records]
 
     def _measure_topic(self, topic: Topic, offsets_by_group: Mapping[str, Mapping[Partition, int]]) -> TopicBacklog:
         positions = self._traffic.positions
@@ -109,6 +117,7 @@ class BacklogReader:
                 break
             if part.next_offset == cursor.next_offset:
                 return False
+            cursor.records += part.records
             cursor.offsets.extend(record.offset for record in part.records)
             cursor.next_offset = part.next_offset
         return True

@@ -41,7 +41,7 @@ class Status(NamedTuple):
     idle_s: float
     """The time since it has last read, written or committed anything."""
     stuck_s: float
-    """The time since it has last advanced in its input. Writes do not count, since a loop can write for ever."""
+    """The time since it has last advanced in its input. A write counts only for a new input, as a loop has none."""
     output_count: int
     input_count: int = 0
     is_ready: bool = True
@@ -51,6 +51,10 @@ class Status(NamedTuple):
     has_failed_write: bool = False
     has_fatal_error: bool = False
     """Whether it has got an error that clients do not retry."""
+    is_rerun: bool = False
+    """Whether it runs once more to deliver missing records. Duplicates may hide those in ``output_count``."""
+    has_lagging_topic: bool = False
+    """Whether a topic has the results of only some inputs."""
 
     @property
     def is_fetched(self) -> bool:
@@ -94,6 +98,11 @@ class Pace:
         self._longest_pause_s = max(self._longest_pause_s, longest_pause_s)
         self._longest_idle_s = max(self._longest_idle_s, longest_idle_s)
 
+    @property
+    def retry_idle_s(self) -> float:
+        """The idle time after which neither a timer nor a retry is expected."""
+        return max(self._longest_idle_s, self._settings.quiet_time or 0) + RETRY_WAIT_S
+
     def is_caught_up(self, status: Status) -> bool:
         """Whether only the quiet time separates the service from its stop."""
         return status.is_fetched and not self._list_uncommitted(status)
@@ -113,7 +122,7 @@ class Pace:
             needed_idle_s = min(_FIRST_QUIET_S, timeout / 2) if is_overdue else _FIRST_COMMIT_WAIT_S
             if status.idle_s >= needed_idle_s and status.is_fetched and self._may_lack_offsets(status):
                 return StopReason.QUIET
-        elif status.idle_s >= (_QUIET_S if is_overdue else self._longest_idle_s + RETRY_WAIT_S):
+        elif status.idle_s >= (_QUIET_S if is_overdue else self.retry_idle_s):
             if status.has_fatal_error:
                 # This stall is not wrong, so it need not last for the whole timeout.
                 return StopReason.STALLED
@@ -178,14 +187,15 @@ class Pace:
             return self._choose_first_quiet_s(status)
         seconds = self._get_usual_quiet_s(has_offsets=has_offsets)
         if status.output_count >= self._output_count:
-            return seconds
+            return seconds + RETRY_WAIT_S if status.is_rerun else seconds
         # Output is missing, which a timer may still deliver. Without offsets, nothing else would show that.
         if not has_offsets and not status.has_fatal_error:
             return seconds + 2 * RETRY_WAIT_S
         return seconds + RETRY_WAIT_S
 
     def _choose_first_quiet_s(self, status: Status) -> float:
-        seems_complete = self._has_offsets(status) and status.output_count >= status.input_count
+        has_full_output = status.output_count >= status.input_count and not status.has_lagging_topic
+        seems_complete = self._has_offsets(status) and has_full_output
         return self._settings.quiet_time or (_FIRST_QUIET_S if seems_complete else _DOUBTFUL_QUIET_S)
 
     def _get_usual_quiet_s(self, *, has_offsets: bool) -> float:

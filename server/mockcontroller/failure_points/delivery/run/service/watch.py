@@ -11,6 +11,7 @@ from mockcontroller.failure_points.delivery.model.ledger import ServiceStop, Sto
 from mockcontroller.failure_points.delivery.run.service.backlog import BacklogReader
 from mockcontroller.failure_points.delivery.run.service.clock import ActivityClock
 from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S, SHUTDOWN_TIMEOUT_S, Pace, Status
+from mockcontroller.failure_points.delivery.run.service.throughput import Throughput
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
@@ -19,6 +20,8 @@ if TYPE_CHECKING:
 _POLL_S = 0.05
 _STATUS_INTERVAL_S = 0.25
 _LINES_INTERVAL_S = 1.0
+_TRACING_DELAY_S = 2.0
+"""Tracing takes time, so it begins only this long after the last advance in the input."""
 _ENDLESS_S = 20.0
 """A topic is endless if it is still written this long after all other activity has ended."""
 _ENDLESS_WRITES = 4
@@ -31,6 +34,7 @@ _LINES = "compared lines"
 _POLLS = "all fetches"
 _FAULT = "busy fault"
 _INPUT = "position in the input"
+_RESULTS = "inputs with a result"
 
 
 class ServiceWatch:
@@ -43,6 +47,7 @@ class ServiceWatch:
         self._state = run.state
         self._activity = run.traffic.activity
         self._backlog = BacklogReader(run.client, run.traffic)
+        self._throughput = Throughput(run, self._backlog)
         self._clock = ActivityClock(trio.current_time())
         self._endless_topics = set(map(run.workspace.expand, pace.endless_topics))
         self._is_baseline = not run.has_faults and not run.state.expects_further_input
@@ -94,6 +99,7 @@ class ServiceWatch:
             _CONNECTION: activity.request_count > 0,
             _READS: sum(activity.reads[topic] for topic in self._read_topics),
             _INPUT: sum(self._run.traffic.positions.advances[topic] for topic in self._run.input_topics),
+            _RESULTS: self._throughput.input_counts.total(),
             _POLLS: activity.poll_count,
             **activity.writes,
         }
@@ -123,6 +129,7 @@ class ServiceWatch:
 
     async def _write_further_input(self) -> None:
         self._state.record_further_input()
+        self._state.record_intervention("writes a copy of each input partition's first record")
         async with self._state.keep_cluster():
             for topic in self._run.input_topics:
                 await TopicAccess(self._run.client).repeat_first_records(topic)
@@ -138,6 +145,8 @@ class ServiceWatch:
             start_time = trio.current_time()
             is_stable = await self._backlog.catch_up(read_topics | self._written_topics)
             backlog = await self._backlog.measure(read_topics)
+        if start_time - self._clock.get_last_change([_INPUT]) > _TRACING_DELAY_S:
+            self._throughput.update(self._written_topics - run.input_topics)
         self._update_clock()
         written_counts = run.traffic.written_counts
         written_count = sum(written_counts[topic] for topic in written_counts.keys() - self._endless_topics)
@@ -146,13 +155,15 @@ class ServiceWatch:
         return Status(
             {run.workspace.restore(topic): topic_backlog for topic, topic_backlog in backlog.items()},
             idle_s=start_time - self._clock.get_last_change(self._sources),
-            stuck_s=start_time - self._clock.get_last_change([_INPUT, _FAULT]),
+            stuck_s=start_time - self._clock.get_last_change([_INPUT, _RESULTS, _FAULT]),
             output_count=self._line_count + written_count,
             input_count=sum(backlog[topic].record_count for topic in run.input_topics & backlog.keys()),
             is_ready=has_connected and has_input,
             has_pending_write=self._activity.pending_count > 0 or not is_stable,
             has_failed_write=self._activity.unacknowledged_count > 0,
             has_fatal_error=self._state.fault_log.has_fatal_error,
+            is_rerun=self._state.is_rerun,
+            has_lagging_topic=bool(self._throughput.lagging_topics),
         )
 
     async def _read_lines(self) -> None:
@@ -171,7 +182,8 @@ class ServiceWatch:
         # A single late write is rather the flush at a commit.
         is_repeated = all(self._clock.count_busy_seconds(topic) >= _ENDLESS_WRITES for topic in recent)
         # A slow service commits after its last write, which shows that those writes were not endless.
-        if _READS in recent:
+        # A topic that gets the results of further inputs is no heartbeat either, however slow it is.
+        if _READS in recent or self._clock.get_last_change([_RESULTS]) > horizon:
             self._endless_topics = set(map(self._run.workspace.expand, self._pace.endless_topics))
         elif recent <= candidates and has_other_output and is_repeated:
             self._endless_topics |= recent
@@ -201,6 +213,7 @@ class ServiceWatch:
             reason,
             busy_request_count=self._busy_request_count,
             quiet_s=status.idle_s,
+            has_awaited_retry=status.idle_s >= RETRY_WAIT_S,
             startup_s=self._clock.get_last_change([_CONNECTION]) - self._clock.start_time,
             commit_wait_s=commit_wait_s,
         )

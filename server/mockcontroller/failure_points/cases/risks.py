@@ -1,0 +1,40 @@
+"""A risk is something that a trial has seen, that can be a loss, and that only the user can judge."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Sequence
+from typing import NamedTuple
+
+ALL_RISKS = "all"
+
+
+class RiskCode(enum.StrEnum):
+    """The values of ``--fail-on``, in the order of a report. docs/reference/delivery.md explains them."""
+
+    NO_OUTPUT = "no-output"
+    UNCHECKED_DEAD_LETTER = "unchecked-dead-letter"
+    FAILED_WRITE = "failed-write"
+    LATEST = "latest"
+    UNREACHED_OUTPUT = "unreached-output"
+    DEFAULT_INPUT = "default-input"
+
+
+RISKS_AMONG_WARNINGS = (RiskCode.FAILED_WRITE, RiskCode.LATEST)
+"""Released programs find these among a report's warnings, so their messages are there too."""
+
+
+class Risk(NamedTuple):
+    """All that a trial has seen of one risk."""
+
+    code: RiskCode
+    message: str
+    cases: Sequence[str] = ()
+    """The cases that have shown it. The runs without faults are not listed."""
+    inputs: Sequence[str] = ()
+    """A description of each input record that it is about."""
+    fails: bool = False
+    """Whether ``--fail-on`` names it."""
+
+    def __str__(self) -> str:
+        return f"risk {self.code}: {self.message}"

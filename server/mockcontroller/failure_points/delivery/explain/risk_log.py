@@ -1,0 +1,160 @@
+"""Collects the risks that the runs of a trial show, and puts each into words."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from kafkaupgrade.text.wording import format_count, format_list, format_names
+from mockcontroller.failure_points.cases.outcomes import MEANINGS, Outcome
+from mockcontroller.failure_points.cases.points import Case, format_case
+from mockcontroller.failure_points.cases.risks import Risk, RiskCode
+from mockcontroller.failure_points.delivery.explain.failed_runs import describe_default_input
+from mockcontroller.failure_points.delivery.explain.inputs import MAX_NAMED_INPUTS, describe_record
+from mockcontroller.failure_points.delivery.model.ledger import LINES, Input
+from mockcontroller.failure_points.delivery.verdict.fates import Fate, Fates
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+    from mockcontroller.failure_points.delivery.verdict.judge import Verdict
+
+MAX_NAMED_CASES = 3
+
+
+class RiskLog:
+    """The risks of one trial. ``usual_fates`` are those of a run without faults."""
+
+    def __init__(self, baseline: Baseline, usual_fates: Fates) -> None:
+        self._baseline = baseline
+        self._usual_fates = usual_fates
+        self._case_names: dict[RiskCode, list[str]] = defaultdict(list)
+        records = usual_fates.select_inputs(Fate.NO_OUTPUT, Fate.NOT_COMMITTED)
+        self._usually_without_output = {record.identity: record for record in records}
+        self._newly_without_output: dict[object, Input] = {}
+        self._unchecked_topics: set[str] = set()
+        self._excused_outcomes: set[Outcome] = set()
+
+    def add_run(self, case: Case, verdict: Verdict) -> None:
+        """Add a run. A wrong one needs no risk beside its verdict."""
+        if verdict.is_wrong or not case:
+            return
+        fates = verdict.findings.fates
+        if verdict.excused_outcome is not None:
+            self._excused_outcomes.add(verdict.excused_outcome)
+            self._add_case(RiskCode.FAILED_WRITE, case)
+        if any(not record.is_certain for record in fates.select_missing(Fate.DEAD_LETTER)):
+            self._unchecked_topics.update(verdict.findings.grown_topics)
+            self._add_case(RiskCode.UNCHECKED_DEAD_LETTER, case)
+        for record in fates.select_inputs(Fate.NO_OUTPUT):
+            if record.identity not in self._usually_without_output:
+                self._newly_without_output[record.identity] = record
+                self._add_case(RiskCode.NO_OUTPUT, case)
+
+    def list_risks(self) -> list[Risk]:
+        """Return a risk for each code that applies."""
+        without_output = [*self._usually_without_output.values(), *self._newly_without_output.values()]
+        return [
+            Risk(
+                code,
+                message,
+                cases=list(self._case_names[code]),
+                inputs=list(map(describe_record, without_output)) if code is RiskCode.NO_OUTPUT else [],
+                fails=self._baseline.settings.fails_on(code),
+            )
+            for code, message in self._iter_messages()
+        ]
+
+    def _add_case(self, code: RiskCode, case: Case) -> None:
+        if format_case(case) not in self._case_names[code]:
+            self._case_names[code].append(format_case(case))
+
+    def _format_cases(self, code: RiskCode) -> str:
+        return format_list(self._case_names[code], MAX_NAMED_CASES)
+
+    def _iter_messages(self) -> Iterator[tuple[RiskCode, str]]:
+        messages = {
+            RiskCode.NO_OUTPUT: self._describe_missing_output(),
+            RiskCode.UNCHECKED_DEAD_LETTER: self._describe_dead_letters(),
+            RiskCode.FAILED_WRITE: self._describe_failed_writes(),
+            RiskCode.LATEST: _describe_latest(self._baseline),
+            RiskCode.UNREACHED_OUTPUT: _describe_unreached_output(self._baseline),
+            RiskCode.DEFAULT_INPUT: _describe_default_input(self._baseline),
+        }
+        return ((code, message) for code, message in messages.items() if message is not None)
+
+    def _describe_missing_output(self) -> str | None:
+        clauses = []
+        if self._usually_without_output:
+            clauses.append(f"without any fault, {_list_inputs(self._usually_without_output)}")
+        elif self._has_untraceable_shortfall():
+            records = format_count(self._baseline.record_count, "output record")
+            inputs = format_count(len(self._usual_fates.inputs), "input")
+            clauses.append(f"without any fault, {inputs} give {records}, and cannot all be traced there")
+        if self._newly_without_output:
+            clauses.append(f"at {self._format_cases(RiskCode.NO_OUTPUT)}, {_list_inputs(self._newly_without_output)}")
+        if not clauses:
+            return None
+        if waiting_count := len(self._baseline.waiting_inputs):
+            clauses.append(f"it leaves {format_count(waiting_count, 'input')} uncommitted, as for an incomplete batch")
+        return "; ".join(
+            [*clauses, "no case can show the loss of an input without output, so check that this is intended"]
+        )
+
+    def _has_untraceable_shortfall(self) -> bool:
+        """Whether the number of outputs, or the offsets, suggest that inputs which cannot be named have no output."""
+        baseline = self._baseline
+        if not self._usual_fates.select_inputs(Fate.NOT_TRACEABLE):
+            return False
+        has_fewer_outputs = baseline.record_count < len(self._usual_fates.inputs)
+        return bool(baseline.waiting_inputs) or (has_fewer_outputs and not baseline.settings.compares_last)
+
+    def _describe_dead_letters(self) -> str | None:
+        if not self._unchecked_topics:
+            return None
+        return (
+            f"{self._format_cases(RiskCode.UNCHECKED_DEAD_LETTER)}: records are missing, and it was not checked that "
+            f"the dead letters in {format_names('topic', sorted(self._unchecked_topics))} are theirs; that needs an "
+            "--input with an id that reappears in the output"
+        )
+
+    def _describe_failed_writes(self) -> str | None:
+        if not self._excused_outcomes:
+            return None
+        effects = ", or ".join(sorted(MEANINGS[outcome] for outcome in self._excused_outcomes))
+        return (
+            f"{self._format_cases(RiskCode.FAILED_WRITE)}: after a write that failed for good, {effects}; the "
+            "application has no input and may have told its caller, so check that the caller sends the record again"
+        )
+
+
+def _list_inputs(records: dict[object, Input]) -> str:
+    names = format_list(list(map(describe_record, records.values())), MAX_NAMED_INPUTS)
+    return f"an output is missing for {format_count(len(records), 'input')}: {names}"
+
+
+def _describe_latest(baseline: Baseline) -> str | None:
+    remedy = baseline.second.ledger.latest_remedy
+    if remedy is None:
+        return None
+    return (
+        "the application starts at the latest offset, and so can skip records in production whenever a partition has "
+        f"no committed offset; for this trial, {remedy}; set auto.offset.reset=earliest"
+    )
+
+
+def _describe_unreached_output(baseline: Baseline) -> str | None:
+    if LINES not in baseline.outputs.sources or not (baseline.reads_input or baseline.outputs.has_command):
+        return None
+    output = "the file or database of --output-command" if baseline.outputs.has_command else "the printed lines"
+    return f"no fault reached {output}; check that a slow or failed write there prevents the commit"
+
+
+def _describe_default_input(baseline: Baseline) -> str | None:
+    numbers = describe_default_input(baseline.first.ledger, baseline.settings)
+    if numbers is None:
+        return None
+    return (
+        f"the input was {numbers}, so an application that rejects those was tested only on its path for errors; "
+        "--input gives it real records"
+    )

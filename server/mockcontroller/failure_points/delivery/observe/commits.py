@@ -1,0 +1,28 @@
+"""The commits that have taken effect, so that a loss can name the one that has passed its input."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.ledger import Commit
+
+
+class CommitLog:
+    """The commits that the brokers have accepted, whether or not the application has got the response."""
+
+    def __init__(self) -> None:
+        self.effective: list[Commit] = []
+        self._pending: dict[tuple[int, int], list[Commit]] = defaultdict(list)
+
+    def add(self, commit: Commit, producer: tuple[int, int] | None = None) -> None:
+        """Add a commit. That of a transactional ``producer``, which is an id and an epoch, has no effect yet."""
+        commits = self.effective if producer is None else self._pending[producer]
+        commits.append(commit)
+
+    def end_transaction(self, producer: tuple[int, int], *, is_committed: bool) -> None:
+        """Apply or discard the commits of a producer."""
+        commits = self._pending.pop(producer, [])
+        if is_committed:
+            self.effective += commits

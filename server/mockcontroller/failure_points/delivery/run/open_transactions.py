@@ -1,0 +1,89 @@
+"""Keeps the transactions of an ended process open for as long as a later process may commit them.
+
+A sink with two-phase commit, as Flink's, does that after its restart. A transaction that the new process has forgotten
+is aborted, since it would block the application and the runner until its timeout.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+import trio
+
+from mockcontroller.failure_points.delivery.kafka.transactions import fence_producer, find_open_transactions
+from mockcontroller.failure_points.delivery.run.run_context import RunContext, list_application_requests
+from mockcontroller.failure_points.delivery.run.service.clock import ActivityClock
+
+if TYPE_CHECKING:
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
+    from mockcontroller.failure_points.delivery.run.service.pace import Pace
+
+_POLL_S = 0.25
+_WORK = "reads and writes"
+_INPUT = "position in the input"
+
+
+async def record_open_transactions(run: RunContext, requests: Sequence[ReceivedRequest]) -> None:
+    """Note which transactions are open, after the end of the process that sent these requests."""
+    ids = {getattr(request.body, "transactional_id", None) for request in requests}
+    ids.update(transaction.transactional_id for transaction in run.state.open_transactions)
+    run.state.record_open_transactions(await find_open_transactions(run.client, filter(None, ids)))
+
+
+async def abort_open_transactions(run: RunContext) -> None:
+    """Abort those of the noted transactions that are still open."""
+    async with run.state.keep_cluster():
+        # A cancellation must not leave an abort out of the timeline.
+        with trio.CancelScope(shield=True):
+            await _forget_ended(run)
+            for transaction in sorted(run.state.open_transactions):
+                run.state.record_intervention("aborts a transaction that an ended process has left open")
+                await fence_producer(run.client, transaction.transactional_id)
+            run.state.record_open_transactions(set())
+
+
+async def abort_when_forgotten(run: RunContext, pace: Pace, process: ApplicationProcess) -> None:
+    """Abort them once a new process has nothing else to do. They may block it, so its time counts only from then."""
+    if not run.state.open_transactions:
+        return
+    with run.state.keep_waiting():
+        process.suspend_timeout()
+        await _wait_until_idle(run, pace)
+        await abort_open_transactions(run)
+        process.restart_timeout()
+
+
+async def _wait_until_idle(run: RunContext, pace: Pace) -> None:
+    """Return once no noted transaction is open, the process is idle, or it has not read on for ``--timeout``."""
+    endless_topics = set(map(run.workspace.expand, pace.endless_topics))
+    activity = run.traffic.activity
+    clock = ActivityClock(trio.current_time())
+    while run.state.open_transactions:
+        await trio.sleep(_POLL_S)
+        async with run.state.keep_cluster():
+            await _forget_ended(run)
+        now = trio.current_time()
+        write_count = sum(count for topic, count in activity.writes.items() if topic not in endless_topics)
+        has_started = _has_started(run)
+        work = (has_started, activity.reads.total(), write_count)
+        clock.update({_WORK: work, _INPUT: run.traffic.positions.advances.total()}, now)
+        is_idle = has_started and now - clock.get_last_change([_WORK]) >= pace.retry_idle_s
+        if is_idle or now - clock.get_last_change([_INPUT]) >= run.application.settings.timeout:
+            return
+
+
+async def _forget_ended(run: RunContext) -> None:
+    noted = run.state.open_transactions
+    still_open = await find_open_transactions(run.client, [transaction.transactional_id for transaction in noted])
+    run.state.record_open_transactions(noted & still_open)
+
+
+def _has_started(run: RunContext) -> bool:
+    """Whether the process is past its recovery: it polls for input, or waits for the offsets of a transaction."""
+    activity = run.traffic.activity
+    if not run.traffic.fetched:
+        return activity.request_count > 0
+    completions = filter(None, (request.completion for request in list_application_requests(run.mock)))
+    return activity.poll_count > 0 or any("UNSTABLE_OFFSET_COMMIT" in (each.outcome or "") for each in completions)

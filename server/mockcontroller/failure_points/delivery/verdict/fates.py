@@ -1,0 +1,230 @@
+"""Gives each input of a run its fate. A missing record is lost unless a fate here accounts for it.
+
+What is missing follows from the comparison with a run without faults, and never from a link. So a link that matches by
+chance cannot make up a loss.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from mockcontroller.failure_points.delivery.verdict.traces import Traces
+from mockcontroller.failure_points.delivery.verdict.value_search import ValueSearch
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.ledger import Entry, Input, Ledger
+    from mockcontroller.failure_points.delivery.model.links import InputIndex
+    from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+    from mockcontroller.failure_points.delivery.verdict.dead_letters import DeadLetter, DeadLetters
+
+
+class Fate(enum.Enum):
+    """What became of an input. If its outputs differ in that, the last of these counts."""
+
+    DELIVERED = "delivered"
+    NO_OUTPUT = "no-output"
+    """It has no output, and the run without faults does not show that it should."""
+    DEAD_LETTER = "dead-letter"
+    NOT_COMMITTED = "not-committed"
+    EXPIRED = "expired"
+    NOT_TRACEABLE = "not-traceable"
+    LOST = "lost"
+
+
+class MissingRecord(NamedTuple):
+    """A record that an output has only without faults."""
+
+    source: str
+    text: str
+    origins: tuple[Input, ...] = ()
+    """The inputs that it seems to result from."""
+    fate: Fate = Fate.LOST
+    is_certain: bool = False
+    """Whether its own input or value has that fate, and not only one that may be its own."""
+
+
+class Fates(NamedTuple):
+    """The fates of a run's inputs, and of its missing records."""
+
+    inputs: Mapping[Input, Fate]
+    missing: Sequence[MissingRecord]
+
+    def select_inputs(self, *fates: Fate) -> list[Input]:
+        """Return the inputs with these fates."""
+        return [record for record, fate in self.inputs.items() if fate in fates]
+
+    def select_missing(self, fate: Fate) -> list[MissingRecord]:
+        """Return the missing records with this fate."""
+        return [record for record in self.missing if record.fate is fate]
+
+    def count_inputs(self) -> dict[str, int]:
+        """Return the number of inputs for each fate that occurs, by its name."""
+        counts = Counter(self.inputs.values())
+        return {fate.value: counts[fate] for fate in Fate if counts[fate]}
+
+
+def assign_fates(
+    account: Account, baseline: Baseline, missing_texts: Mapping[str, Counter[str]], dead_letters: DeadLetters
+) -> Fates:
+    """Return the fates in a run whose outputs lack ``missing_texts``."""
+    ledger = account.ledger
+    removed = _list_removed_inputs(ledger, baseline)
+    inputs = [*ledger.inputs, *removed]
+    traces = Traces(baseline.links, inputs, account.outputs)
+    unprocessed = dict.fromkeys(_list_waiting_inputs(ledger, baseline), Fate.NOT_COMMITTED)
+    unprocessed.update((record, Fate.EXPIRED) for record in removed if _has_expired(record, ledger))
+
+    fates = {record: Fate.DELIVERED if record in traces.routes else Fate.NOT_TRACEABLE for record in inputs}
+    without_output = traces.list_without_output(baseline.routes)
+    fates.update((record, unprocessed.get(record, Fate.NO_OUTPUT)) for record in without_output)
+    fates.update(dict.fromkeys(_select_rejected_inputs(without_output, account), Fate.DEAD_LETTER))
+
+    missing: list[MissingRecord] = []
+    for source, texts in missing_texts.items():
+        if texts:
+            search = _RecordSearch(source, account, baseline, dead_letters, unprocessed)
+            missing += search.account_for(texts, traces.indexes[source], inputs)
+    for record in sorted(missing, key=lambda record: list(Fate).index(record.fate)):
+        is_known = len(record.origins) == 1 and (record.is_certain or record.fate is Fate.LOST)
+        fates.update(dict.fromkeys(record.origins, record.fate if is_known else Fate.NOT_TRACEABLE))
+    return Fates(fates, missing)
+
+
+def _list_removed_inputs(ledger: Ledger, baseline: Baseline) -> list[Input]:
+    """Return the inputs of the run without faults that are before the start of this run's logs."""
+    return [
+        record
+        for record in baseline.first.ledger.inputs
+        if record.topic in ledger.logs
+        and record.entry.offset < ledger.logs[record.topic].start_offsets.get(record.entry.partition, 0)
+    ]
+
+
+def _has_expired(removed: Input, ledger: Ledger) -> bool:
+    """Whether the application had no chance to read it, and has not deleted it itself."""
+    return removed.entry.position not in ledger.fetched.get(removed.topic, ()) and "DeleteRecords" not in ledger.apis
+
+
+def _list_waiting_inputs(ledger: Ledger, baseline: Baseline) -> list[Input]:
+    """Return the uncommitted inputs, if they may only wait for further input.
+
+    Any other uncommitted input must be delivered by a further run. That holds if the application leaves none without
+    faults, or if it now leaves as many as it has processed there, since those are enough to fill its batch.
+    """
+    usual_count = len(baseline.first.ledger.uncommitted_inputs)
+    processed_count = len(baseline.first.ledger.inputs) - usual_count
+    count = len(ledger.uncommitted_inputs)
+    may_wait = bool(baseline.waiting_inputs) and (count <= usual_count or count < processed_count)
+    return ledger.uncommitted_inputs if may_wait else []
+
+
+def _select_rejected_inputs(without_output: Sequence[Input], account: Account) -> Iterator[Input]:
+    """Yield those that a topic beside the output contains. One with more records than that is rather an audit log."""
+    for topic in account.ledger.other_topics:
+        entries = account.list_entries(topic)
+        if len(entries) <= len(without_output):
+            search = ValueSearch(entries)
+            yield from (record for record in without_output if search.contains(record.entry.value or b""))
+
+
+class _Whereabouts(NamedTuple):
+    fate: Fate
+    is_certain: bool
+
+
+class _RecordSearch:
+    """Looks for the missing records of one output. A dead letter restores a value only once."""
+
+    def __init__(
+        self,
+        source: str,
+        account: Account,
+        baseline: Baseline,
+        dead_letters: DeadLetters,
+        unprocessed: Mapping[Input, Fate],
+    ) -> None:
+        self._source = source
+        self._account = account
+        self._baseline = baseline
+        self._dead_letters = dead_letters
+        self._unprocessed = unprocessed
+        self._claimed_counts: Counter[bytes | None] = Counter()
+        self._input_whereabouts: dict[Input, _Whereabouts | None] = {}
+        self._input_values = {record.entry.value for record in account.ledger.inputs}
+        self._expected = _group_by_text(baseline.first.list_entries(source))
+        writes = [write for write in account.ledger.writes if write.topic == source]
+        self._sent = _group_by_text([entry for write in writes for entry in write.entries])
+
+    def account_for(self, texts: Counter[str], index: InputIndex, inputs: Sequence[Input]) -> list[MissingRecord]:
+        """Return each missing record with its fate."""
+        records = list(map(self._locate_record, self._list_missing(texts, index)))
+        settled = [record for record in records if record.is_certain or record.fate is not Fate.LOST]
+        unlinked = [record for record in records if not record.is_certain and record.fate is Fate.LOST]
+        if not unlinked:
+            return settled
+
+        # Any input may be theirs, unless it has an output or accounts for another missing one.
+        excluded = {record.origins[0] for record in settled if len(record.origins) == 1}
+        if index.is_certain:
+            origins = map(index.find_origins, self._account.list_entries(self._source))
+            excluded.update(records[0] for records in origins if len(records) == 1)
+        usually_waiting = {record.identity for record in self._baseline.waiting_inputs}
+        candidates = [record for record in inputs if record not in excluded and record.identity not in usually_waiting]
+        fates = [whereabouts.fate for whereabouts in map(self._locate_input, candidates) if whereabouts]
+        if len(unlinked) > self._baseline.estimate_outputs(self._source, len(fates)):
+            return records
+        fate = Fate.DEAD_LETTER if Fate.DEAD_LETTER in fates else fates[0]
+        return [*settled, *(record._replace(fate=fate) for record in unlinked)]
+
+    def _list_missing(self, texts: Counter[str], index: InputIndex) -> Iterator[MissingRecord]:
+        """Yield the records as lost. Of several with the same text, their origins tell which are missing."""
+        stored = _group_by_text(self._account.list_entries(self._source))
+        for text, count in texts.items():
+            absent = Counter(map(index.find_origins, self._expected[text] or self._sent[text]))
+            absent -= Counter(map(index.find_origins, stored[text]))
+            absent_origins = absent.elements()
+            for _ in range(count):
+                origins = next(absent_origins, ())
+                yield MissingRecord(self._source, text, origins, is_certain=index.is_certain and len(origins) == 1)
+
+    def _locate_record(self, record: MissingRecord) -> MissingRecord:
+        whereabouts = self._locate_input(record.origins[0]) if len(record.origins) == 1 else None
+        whereabouts = whereabouts or self._locate_output(record.text)
+        if whereabouts is None:
+            return record
+        return record._replace(fate=whereabouts.fate, is_certain=whereabouts.is_certain)
+
+    def _locate_input(self, record: Input) -> _Whereabouts | None:
+        if record not in self._input_whereabouts:
+            whereabouts = None
+            if letter := self._claim(record.entry.value):
+                whereabouts = _Whereabouts(Fate.DEAD_LETTER, letter.is_certain)
+            elif record in self._unprocessed:
+                whereabouts = _Whereabouts(self._unprocessed[record], is_certain=True)
+            self._input_whereabouts[record] = whereabouts
+        return self._input_whereabouts[record]
+
+    def _locate_output(self, text: str) -> _Whereabouts | None:
+        # A value may vary outside its compared part, so this run's own writes are searched for too.
+        for value in dict.fromkeys(entry.value for entry in [*self._expected[text], *self._sent[text]]):
+            if letter := self._claim(value):
+                # The dead letter may be that of another input, which equals this output.
+                return _Whereabouts(Fate.DEAD_LETTER, letter.is_certain and value not in self._input_values)
+        return None
+
+    def _claim(self, value: bytes | None) -> DeadLetter | None:
+        letters = [letter for letter in self._dead_letters.find(value) if letter.topic != self._source]
+        position = self._claimed_counts[value]
+        self._claimed_counts[value] += 1
+        return letters[position] if position < len(letters) else None
+
+
+def _group_by_text(entries: Sequence[Entry]) -> defaultdict[str, list[Entry]]:
+    groups = defaultdict(list)
+    for entry in entries:
+        groups[entry.text].append(entry)
+    return groups

@@ -1,0 +1,117 @@
+"""The risks of a trial, and how each report shows them."""
+
+import json
+import warnings
+from xml.etree import ElementTree
+
+import pytest
+
+from kafkaproto.kraft.controller_rules.options import OptionError
+from mockcontroller.failure_points.cases.risks import RiskCode
+from mockcontroller.failure_points.delivery.explain.summary import Summary
+from mockcontroller.failure_points.delivery.model.ledger import Outputs
+from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
+from mockcontroller.failure_points.delivery.selection.case_selection import CaseSelection
+from mockcontroller.failure_points.report.junit import write_junit
+from mockcontroller.failure_points.report.page import write_page
+from mockcontroller.failure_points.report.redaction import Redactor
+from tests.unit.docs.console import ROOT
+from tests.unit.failure_points.delivery.runs import build_baseline, build_run
+
+FILTER = build_run("ab", inputs=["a", "b", "<b>wonderland"])
+
+
+def build_report(run, **settings):
+    summary = Summary(build_baseline(run, **{"input": "orders.txt", **settings}))
+    return summary.build_report([], CaseSelection([], []))._replace(error=None)
+
+
+def write_topics(**topics):
+    return build_run("", inputs="abc", topics=topics, outputs=Outputs(list(topics)))
+
+
+@pytest.mark.parametrize(
+    ("run", "codes"),
+    [
+        pytest.param(build_run("abc", inputs="abc"), [], id="relay"),
+        pytest.param(build_run("xyz", inputs="abc"), [], id="untraceable relay"),
+        pytest.param(write_topics(small="ab", large="c"), [], id="router"),
+        pytest.param(build_run("ab", inputs="abc", topics={"errors": "c"}), [], id="invalid input in a dead letter"),
+        pytest.param(FILTER, ["no-output"], id="filter"),
+        pytest.param(build_run("xy", inputs="abc"), ["no-output"], id="untraceable filter"),
+        pytest.param(write_topics(audit="abc", invoices="ab"), ["no-output"], id="one of two outputs"),
+        pytest.param(build_run("ab", inputs="abc", topics={"audit": "abc"}), ["no-output"], id="only in an audit log"),
+        pytest.param(build_run("abc", inputs="abc", prints=True), ["unreached-output"], id="printed lines"),
+        pytest.param(build_run("abc", inputs="abc", latest_remedy="it waited"), ["latest"], id="latest"),
+    ],
+)
+def test_run_without_faults_shows_its_risks(run, codes):
+    assert [risk.code for risk in build_report(run).risks] == codes
+
+
+@pytest.mark.parametrize(
+    ("fail_on", "codes"),
+    [(None, []), (["latest"], []), (["latest", "no-output"], ["no-output"]), (["all"], ["no-output", "default-input"])],
+)
+def test_only_the_named_risks_fail(fail_on, codes):
+    assert [risk.code for risk in build_report(FILTER, input=None, fail_on=fail_on).failing_risks] == codes
+
+
+@pytest.mark.parametrize("value", [["lost"], [""], [1], True])
+def test_invalid_code_is_rejected(value):
+    with pytest.raises(OptionError, match=r"--fail-on.*: expected"):
+        DeliverySettings(fail_on=value).check()
+
+
+def test_each_report_has_the_risks(tmp_path):
+    report = build_report(FILTER, input=None, fail_on=["no-output"])
+    write_junit(report, tmp_path / "junit.xml", "relay")
+    write_page(report, tmp_path / "page.html", "relay", {})
+
+    assert str(report).endswith(": none wrong, 2 risks (1 of --fail-on)\n")
+    risks = json.loads(json.dumps(report.as_json()))["risks"]
+    assert [(risk["code"], risk["fails"]) for risk in risks] == [("no-output", True), ("default-input", False)]
+    suite = ElementTree.parse(tmp_path / "junit.xml").getroot()
+    assert (suite.get("tests"), suite.get("failures"), suite.find("testcase/failure").get("type")) == (
+        "1",
+        "1",
+        "no-output",
+    )
+    assert "risk default-input: " in suite.find("system-out").text
+    assert "&lt;b&gt;wonderland" in (tmp_path / "page.html").read_text("utf-8")
+
+
+def test_released_warning_stays_among_the_warnings_and_is_printed_once():
+    report = build_report(build_run("abc", inputs="abc", latest_remedy="it waited"))
+    (warning,) = report.warnings
+    assert str(report).count(warning) == 1
+
+
+def test_password_in_a_named_input_is_hidden():
+    report = Redactor({}, ["--password=wonderland"]).report(build_report(FILTER))
+    assert "wonderland" not in json.dumps(report.as_json())
+
+
+@pytest.fixture
+def run_fixture(every_fault, monkeypatch):
+    async def run_trial(_client, _options, settings, *_):
+        return build_report(FILTER, fail_on=settings.fail_on)
+
+    monkeypatch.setattr("mockcontroller.failure_points.every_fault.run_trial", run_trial)
+    return lambda **options: every_fault(["true", "{bootstrap_server}"], real_brokers=1, **options)
+
+
+def test_fixture_only_warns_of_a_risk_even_if_warnings_are_errors(run_fixture):
+    with warnings.catch_warnings(record=True, action="error") as issued:
+        run_fixture()
+    assert [str(warning.message).split(":")[0] for warning in issued] == ["risk no-output"]
+
+
+def test_fixture_fails_on_a_named_risk(run_fixture):
+    with pytest.raises(pytest.fail.Exception, match="risk no-output"):
+        run_fixture(fail_on="no-output")
+
+
+@pytest.mark.parametrize("code", RiskCode)
+def test_reference_explains_each_risk(code):
+    assert f"| `{code}` |" in (ROOT / "docs/reference/delivery.md").read_text("utf-8")
