@@ -37,8 +37,8 @@ from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 from mockcontroller.failure_points.delivery.verdict.findings import compare_with_baseline
 from mockcontroller.failure_points.delivery.verdict.judge import judge_run
 from mockcontroller.failure_points.delivery.verdict.reruns import (
-    has_repeated_output,
-    may_hide_loss,
+    list_rewritten_losses,
+    list_rewritten_outputs,
     may_skip_records,
     needs_rerun,
 )
@@ -98,8 +98,8 @@ class Trial:
         self._summary = Summary(baseline)
         self._longer_reference: Baseline | None = None
         """A run without faults that has got further input."""
-        self._starts_over: bool | None = None
-        """Whether each process repeats all work, once a verdict has depended on that."""
+        self._repeated_outputs: set[str] | None = None
+        """The outputs that each process writes anew, once a verdict has depended on that."""
 
     @classmethod
     async def begin(cls, runner: ApplicationRunner, settings: DeliverySettings) -> Trial:
@@ -168,13 +168,14 @@ class Trial:
 
     async def _discard_new_start(self, case: Case, ledger: Ledger) -> Ledger:
         """Return the ledger without its further run, if the application starts over and so would hide any loss."""
-        if ledger.before_rerun is None or not may_hide_loss(ledger, self._baseline):
+        rewritten = list_rewritten_losses(ledger, self._baseline)
+        if ledger.before_rerun is None or not rewritten:
             return ledger
-        if self._starts_over is None:
+        if self._repeated_outputs is None:
             # One that resumes also writes everything, if all its writes had failed. It does not after a complete run.
             repetition = await self._runner.run((), Hold.NONE, lambda _: True)
-            self._starts_over = has_repeated_output(repetition, self._baseline)
-        if not self._starts_over:
+            self._repeated_outputs = list_rewritten_outputs(repetition, self._baseline)
+        if rewritten.isdisjoint(self._repeated_outputs):
             return ledger
         remark = Remark("a further run does not count, since the application starts over and repeats all its output")
         self._summary.add_run(case, ledger, [remark])

@@ -123,7 +123,7 @@ def _hardly_depends_on_input(account: Account) -> bool:
     # A banner may be long, but it does not quote the input.
     lines = ValueSearch(account.output)
     searched = inputs[:_SEARCHED_INPUT_COUNT]
-    visible_count = sum(lines.mentions(entry.value) or lines.mentions(entry.key) for entry in searched)
+    visible_count = sum(lines.contains(entry.value) or lines.contains(entry.key) for entry in searched)
     return visible_count < _MIN_VISIBLE_SHARE * len(searched)
 
 

@@ -27,7 +27,7 @@ class RiskLog:
 
     def __init__(self, baseline: Baseline, usual_fates: Fates) -> None:
         self._baseline = baseline
-        self._usual_fates = usual_fates
+        self._work = baseline.list_work(baseline.first.ledger)
         self._case_names: dict[RiskCode, list[str]] = defaultdict(list)
         records = usual_fates.select_inputs(Fate.NO_OUTPUT, Fate.NOT_COMMITTED)
         self._usually_without_output = {record.identity: record for record in records}
@@ -46,7 +46,10 @@ class RiskLog:
         if any(not record.is_certain for record in fates.select_missing(Fate.DEAD_LETTER)):
             self._unchecked_topics.update(verdict.findings.grown_topics)
             self._add_case(RiskCode.UNCHECKED_DEAD_LETTER, case)
-        for record in fates.select_inputs(Fate.NO_OUTPUT):
+        doubtful = fates.select_inputs(Fate.NO_OUTPUT)
+        if self._baseline.has_less_backlog_than(verdict.account.ledger):
+            doubtful += fates.select_inputs(Fate.NOT_COMMITTED)
+        for record in doubtful:
             if record.identity not in self._usually_without_output:
                 self._newly_without_output[record.identity] = record
                 self._add_case(RiskCode.NO_OUTPUT, case)
@@ -89,7 +92,7 @@ class RiskLog:
             clauses.append(f"without any fault, {_list_inputs(self._usually_without_output)}")
         elif self._has_untraceable_shortfall():
             records = format_count(self._baseline.record_count, "output record")
-            inputs = format_count(len(self._usual_fates.inputs), "input")
+            inputs = format_count(len(self._work), "input")
             clauses.append(f"without any fault, {inputs} give {records}, and cannot all be traced there")
         if self._newly_without_output:
             clauses.append(f"at {self._format_cases(RiskCode.NO_OUTPUT)}, {_list_inputs(self._newly_without_output)}")
@@ -104,9 +107,9 @@ class RiskLog:
     def _has_untraceable_shortfall(self) -> bool:
         """Whether the number of outputs, or the offsets, suggest that inputs which cannot be named have no output."""
         baseline = self._baseline
-        if not self._usual_fates.select_inputs(Fate.NOT_TRACEABLE):
+        if len(baseline.traces.routes) == len(self._work):
             return False
-        has_fewer_outputs = baseline.record_count < len(self._usual_fates.inputs)
+        has_fewer_outputs = baseline.record_count < len(self._work)
         return bool(baseline.waiting_inputs) or (has_fewer_outputs and not baseline.settings.compares_last)
 
     def _describe_dead_letters(self) -> str | None:

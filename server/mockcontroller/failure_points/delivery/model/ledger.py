@@ -361,10 +361,9 @@ class Ledger:
         """The input records that the application got."""
         return [entry for topic, entry in self.inputs if entry.position in self.fetched.get(topic, ())]
 
-    @cached_property
-    def uncommitted_inputs(self) -> list[Input]:
-        """The input records that its groups would get again."""
-        return [record for record in self.inputs if record.entry.position not in self.committed.get(record.topic, ())]
+    def is_committed(self, record: Input) -> bool:
+        """Whether its groups would not get an input record again."""
+        return record.entry.position in self.committed.get(record.topic, ())
 
     def find_commit(self, record: Input) -> Point | None:
         """Return the first request that has committed an input record."""

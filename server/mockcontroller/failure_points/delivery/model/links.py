@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from typing import NamedTuple
 
 from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
@@ -49,10 +49,18 @@ class InputIndex:
                     self._inputs_by_mark[mark].append(record)
                     self.marked.add(record)
 
-    def find_origins(self, output: Entry) -> tuple[Input, ...]:
-        """Return the inputs whose marks an output record has. A batch has several, and so has a repeated input."""
-        marks = [] if self._link is None else sorted(self._link.read_marks(output))
-        return tuple(dict.fromkeys(record for mark in marks for record in self._inputs_by_mark.get(mark, ())))
+    def find_marks(self, output: Entry) -> frozenset[str]:
+        """Return the marks that an output record has. A batch has several."""
+        texts = () if self._link is None else self._link.read_marks(output)
+        return frozenset(text for text in texts if text in self._inputs_by_mark)
+
+    def list_inputs(self, marks: Iterable[str]) -> tuple[Input, ...]:
+        """Return the inputs with these marks. Equal inputs share one."""
+        return tuple(dict.fromkeys(record for mark in sorted(marks) for record in self._inputs_by_mark[mark]))
+
+    def find_origins(self, *outputs: Entry) -> tuple[Input, ...]:
+        """Return the inputs whose marks these records have."""
+        return self.list_inputs(set[str]().union(*map(self.find_marks, outputs)))
 
 
 class _Match(NamedTuple):

@@ -20,6 +20,7 @@ class ApplicationProcess(ClientProcess):
         self.ended = trio.Event()
         """Set by the run's state, once no response can reach the process."""
         self._timeout = timeout
+        self._suspension_count = 0
         self._has_crashed = False
         self._was_deployed = False
         self._was_aborted = False
@@ -73,10 +74,14 @@ class ApplicationProcess(ClientProcess):
             self.terminate(hold_s + SHUTDOWN_TIMEOUT_S)
 
     def suspend_timeout(self) -> None:
-        """Let it run without a limit until `restart_timeout`."""
+        """Let it run without a limit until as many calls of `restart_timeout`."""
+        self._suspension_count += 1
         self.scope.deadline = math.inf
 
     def restart_timeout(self) -> None:
         """Give it the whole time again, for its work or its shutdown."""
+        self._suspension_count = max(self._suspension_count - 1, 0)
+        if self._suspension_count:
+            return
         seconds = SHUTDOWN_TIMEOUT_S if self.is_terminating else self._timeout
         self.scope.deadline = trio.current_time() + seconds

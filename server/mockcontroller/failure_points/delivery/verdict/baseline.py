@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import cached_property
@@ -23,6 +25,9 @@ from mockcontroller.failure_points.delivery.verdict.traces import Route, Traces
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 
+_COMMIT_SAMPLE_SIZE = 2000
+"""The inputs that show the size of a batch. The commit of each takes a search."""
+
 
 class Baseline:
     """The accounts of both runs, and the settings that say what another run must have in common with them."""
@@ -41,12 +46,31 @@ class Baseline:
         self.reads_input = bool(self.apis & READ_APIS)
 
     @cached_property
+    def work_topics(self) -> set[str]:
+        """The input topics whose records give the output. One without commits beside others is a lookup table."""
+        ledger = self.first.ledger
+        topics = {record.topic for record in ledger.inputs}
+        return {topic for topic in topics if ledger.committed.get(topic)} or topics
+
+    def list_work(self, ledger: Ledger) -> list[Input]:
+        """Return the inputs of a run in those topics."""
+        return [record for record in ledger.inputs if record.topic in self.work_topics]
+
+    def list_uncommitted(self, ledger: Ledger) -> list[Input]:
+        """Return those of them that its groups would get again."""
+        return [record for record in self.list_work(ledger) if not ledger.is_committed(record)]
+
+    def has_less_backlog_than(self, ledger: Ledger) -> bool:
+        """Whether a run leaves more inputs uncommitted than the first."""
+        return len(self.list_uncommitted(ledger)) > len(self.list_uncommitted(self.first.ledger))
+
+    @cached_property
     def links(self) -> dict[str, Link | None]:
         """The link of each output and other written topic. A last value results from many inputs, so it has none.
 
         The outputs are those of one run and the inputs those of the other, since a mark must be the same in each run.
         """
-        inputs = self.second.ledger.inputs
+        inputs = self.list_work(self.second.ledger)
         return {
             source: None if self._compares_last(source) else find_link(inputs, self.first.list_entries(source))
             for source in [*self.outputs.sources, *self.first.ledger.other_topics]
@@ -55,7 +79,7 @@ class Baseline:
     @cached_property
     def traces(self) -> Traces:
         """Those of the first run."""
-        return Traces(self.links, self.first.ledger.inputs, self.first.outputs)
+        return Traces(self.links, self.list_work(self.first.ledger), self.first.outputs)
 
     @cached_property
     def routes(self) -> set[Route]:
@@ -74,28 +98,38 @@ class Baseline:
         An offset shows that only if the application commits any, and keeps its group.
         """
         first, second = self.ledgers
-        if set(first.groups).isdisjoint(second.groups) or not any(first.committed.values()):
+        if set(first.groups).isdisjoint(second.groups) or not any(map(first.is_committed, first.inputs)):
             return set()
         are_links_certain = all(self.traces.indexes[source].is_certain for source in self.outputs.sources)
         if self.inputs_without_output and not are_links_certain:
             # A match by chance may have named the wrong ones.
-            return set(first.uncommitted_inputs)
+            return set(self.list_uncommitted(first))
         delivered = self.traces.routes.keys() - self.inputs_without_output
-        return set(first.uncommitted_inputs) - delivered
+        return set(self.list_uncommitted(first)) - delivered
+
+    @cached_property
+    def max_waiting_count(self) -> int:
+        """How many inputs a run may leave like that: as many as this one, or too few for its largest commit."""
+        if not self.waiting_inputs:
+            return 0
+        ledger = self.first.ledger
+        batch_sizes = Counter(filter(None, map(ledger.find_commit, self.list_work(ledger)[:_COMMIT_SAMPLE_SIZE])))
+        return max(len(self.list_uncommitted(ledger)), max(batch_sizes.values(), default=0) - 1)
 
     def estimate_outputs(self, source: str, input_count: int) -> int:
-        """Return the most records that so many inputs can have in an output, if each other input has one too."""
-        processed_count = len(self.first.ledger.inputs) - len(self.waiting_inputs)
-        surplus = max(len(self.first.list_entries(source)) - processed_count, 0)
-        return input_count + surplus if input_count else 0
+        """Return how many records of an output so many inputs stand for, where no link shows that."""
+        processed_count = max(len(self.list_work(self.first.ledger)) - len(self.waiting_inputs), 1)
+        return input_count * math.ceil(self.count_records(source) / processed_count)
+
+    def count_records(self, source: str) -> int:
+        """Return the number of compared records in a topic, or that of the lines."""
+        entries = self.first.list_entries(source)
+        return len(list_last_values(entries) if self._compares_last(source) else entries)
 
     @property
     def record_count(self) -> int:
         """The number of compared records and lines."""
-        return sum(
-            len(list_last_values(entries) if self._compares_last(source) else entries)
-            for source, entries in self.first.outputs.items()
-        )
+        return sum(map(self.count_records, self.outputs.sources))
 
     def compare(self, account: Account) -> dict[str, OutputDifference]:
         """Return how each output of a run differs from that of the first."""

@@ -6,19 +6,20 @@ Such a caller still has the record, and can send it again.
 from __future__ import annotations
 
 import re
-from collections.abc import Collection
+from collections import defaultdict
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
-_COUNT = re.compile(r"[0-9]{1,2}")
-_NUMBER = re.compile(r"[a-f]{0,32}[0-9][0-9a-f]*")
+_TIME = re.compile(r"[0-9]{1,2}:[0-9]{2}(:[0-9]{2}([.,][0-9]+)?)?\b")
+_NUMBER = re.compile(r"\b[0-9a-f-]{32,36}\b|[0-9]+(?:\.[0-9]+)?")
+"""This includes a UUID."""
 
 
 def may_have_told_caller(ledger: Ledger, baseline: Baseline) -> bool:
-    """Whether anybody can have learnt of the failure. A service whose work comes from the setup has no caller."""
+    """Whether anybody can have learnt of the failure. A service with a setup is taken to get its work from that."""
     if baseline.settings.service:
         return not ledger.has_setup
     # What a further run prints, such as that nothing is left, is no response to the caller.
@@ -27,21 +28,20 @@ def may_have_told_caller(ledger: Ledger, baseline: Baseline) -> bool:
 
 
 def _has_new_line(ledger: Ledger, baseline: Baseline) -> bool:
-    """Whether it has printed anything unusual. A word that varies without faults too, such as a time, is usual."""
-    first, second = (usual.result.output for usual in baseline.ledgers)
-    varying_shapes = set(map(_mask_numbers, set(first.split()) ^ set(second.split())))
-    usual_lines = _read_lines(f"{first}\n{second}", varying_shapes)
-    return any(_read_lines(attempt.result.output, varying_shapes) - usual_lines for attempt in ledger.attempts)
+    """Whether it has printed anything unusual. A time is usual, and so is a number that varies without faults too."""
+    first, second = map(_read_numbers, baseline.ledgers)
+    return any(
+        first.get(place) == second.get(place) and not numbers <= first.get(place, set())
+        for place, numbers in _read_numbers(ledger).items()
+    )
 
 
-def _read_lines(output: str, varying_shapes: Collection[str]) -> set[str]:
-    def mask_if_varying(word: str) -> str:
-        shape = _mask_numbers(word)
-        # A small number may be the count of failures.
-        return shape if shape in varying_shapes and not _COUNT.fullmatch(word) else word
-
-    return {" ".join(map(mask_if_varying, line.split())) for line in output.splitlines() if line.strip()}
-
-
-def _mask_numbers(word: str) -> str:
-    return _NUMBER.sub("0", word)
+def _read_numbers(ledger: Ledger) -> dict[tuple[str, int], set[str]]:
+    """Return the printed numbers by the form of their line and their place in it. Place 0 stands for the line."""
+    numbers = defaultdict(set)
+    output = _TIME.sub("", "\n".join(attempt.result.output for attempt in ledger.attempts))
+    for line in filter(str.strip, output.splitlines()):
+        form = _NUMBER.sub("0", line)
+        for place, number in enumerate(["", *_NUMBER.findall(line)]):
+            numbers[form, place].add(number)
+    return numbers

@@ -6,6 +6,7 @@ A dead letter must contain the record that was to be written, or its input. A me
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.verdict.value_search import ValueSearch
@@ -13,10 +14,11 @@ from mockcontroller.failure_points.delivery.verdict.value_search import ValueSea
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Entry
     from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
 
 class DeadLetter(NamedTuple):
-    """A record that has a value. If it is not certain, a field only equals that value, perhaps by chance."""
+    """A record that has a value. If it is not certain, that may be chance."""
 
     topic: str
     entry: Entry
@@ -24,20 +26,21 @@ class DeadLetter(NamedTuple):
 
 
 class DeadLetters:
-    """What some ``topics`` of a run have gained over those of ``reference``, a run without faults."""
+    """What some ``topics`` of a run have gained over those of a run without faults."""
 
-    def __init__(self, account: Account, reference: Account, topics: Collection[str]) -> None:
-        self._gains: dict[str, list[tuple[Entry, ValueSearch]]] = {}
+    def __init__(self, account: Account, baseline: Baseline, topics: Collection[str]) -> None:
+        build_search = partial(ValueSearch, has_default_input=baseline.settings.input is None)
+        self._gains: dict[str, ValueSearch] = {}
         self._usual: dict[str, ValueSearch] = {}
         self._found: dict[bytes, list[DeadLetter]] = {}
         for topic in topics if account.ledger.has_failed_write else ():
             entries = account.list_entries(topic)
-            usual_entries = reference.list_entries(topic)
+            usual_entries = baseline.first.list_entries(topic)
             usual_contents = {entry.content for entry in usual_entries}
             gained = [entry for entry in entries if entry.content not in usual_contents]
             if gained and len(entries) > len(usual_entries):
-                self._gains[topic] = [(entry, ValueSearch([entry])) for entry in gained]
-                self._usual[topic] = ValueSearch(usual_entries)
+                self._gains[topic] = build_search(gained)
+                self._usual[topic] = build_search(usual_entries)
         self.topics = tuple(self._gains)
         """The topics that have new records, after a failed write."""
 
@@ -52,7 +55,5 @@ class DeadLetters:
     def _search(self, value: bytes) -> Iterator[DeadLetter]:
         for topic, gains in self._gains.items():
             # An audit topic has the value in any case, and nobody looks there for failures.
-            if not self._usual[topic].may_contain(value):
-                for entry, search in gains:
-                    if search.may_contain(value):
-                        yield DeadLetter(topic, entry, search.contains(value))
+            if not self._usual[topic].contains(value):
+                yield from (DeadLetter(topic, *hit) for hit in gains.find(value))

@@ -1,7 +1,7 @@
 """Gives each input of a run its fate. A missing record is lost unless a fate here accounts for it.
 
-What is missing follows from the comparison with a run without faults, and never from a link. So a link that matches by
-chance cannot make up a loss.
+What is missing follows from the comparison with a run without faults, and never from a link. A link that may match by
+chance can only excuse a record, and otherwise leaves it to the rule for outputs without a link.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ from __future__ import annotations
 import enum
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.verdict.traces import Traces
@@ -74,7 +75,8 @@ def assign_fates(
     ledger = account.ledger
     removed = _list_removed_inputs(ledger, baseline)
     inputs = [*ledger.inputs, *removed]
-    traces = Traces(baseline.links, inputs, account.outputs)
+    work = [record for record in inputs if record.topic in baseline.work_topics]
+    traces = Traces(baseline.links, work, account.outputs)
     unprocessed = dict.fromkeys(_list_waiting_inputs(ledger, baseline), Fate.NOT_COMMITTED)
     unprocessed.update((record, Fate.EXPIRED) for record in removed if _has_expired(record, ledger))
 
@@ -87,8 +89,9 @@ def assign_fates(
     for source, texts in missing_texts.items():
         if texts:
             search = _RecordSearch(source, account, baseline, dead_letters, unprocessed)
-            missing += search.account_for(texts, traces.indexes[source], inputs)
-    for record in sorted(missing, key=lambda record: list(Fate).index(record.fate)):
+            missing += search.account_for(texts, traces.indexes[source], work)
+    distinct = {(record.origins[:1], record.fate, record.is_certain): record for record in missing}.values()
+    for record in sorted(distinct, key=lambda record: list(Fate).index(record.fate)):
         is_known = len(record.origins) == 1 and (record.is_certain or record.fate is Fate.LOST)
         fates.update(dict.fromkeys(record.origins, record.fate if is_known else Fate.NOT_TRACEABLE))
     return Fates(fates, missing)
@@ -112,14 +115,10 @@ def _has_expired(removed: Input, ledger: Ledger) -> bool:
 def _list_waiting_inputs(ledger: Ledger, baseline: Baseline) -> list[Input]:
     """Return the uncommitted inputs, if they may only wait for further input.
 
-    Any other uncommitted input must be delivered by a further run. That holds if the application leaves none without
-    faults, or if it now leaves as many as it has processed there, since those are enough to fill its batch.
+    More of them than an incomplete batch explains must be delivered by a further run.
     """
-    usual_count = len(baseline.first.ledger.uncommitted_inputs)
-    processed_count = len(baseline.first.ledger.inputs) - usual_count
-    count = len(ledger.uncommitted_inputs)
-    may_wait = bool(baseline.waiting_inputs) and (count <= usual_count or count < processed_count)
-    return ledger.uncommitted_inputs if may_wait else []
+    uncommitted = baseline.list_uncommitted(ledger)
+    return uncommitted if len(uncommitted) <= baseline.max_waiting_count else []
 
 
 def _select_rejected_inputs(without_output: Sequence[Input], account: Account) -> Iterator[Input]:
@@ -128,7 +127,9 @@ def _select_rejected_inputs(without_output: Sequence[Input], account: Account) -
         entries = account.list_entries(topic)
         if len(entries) <= len(without_output):
             search = ValueSearch(entries)
-            yield from (record for record in without_output if search.contains(record.entry.value or b""))
+            yield from (
+                record for record in without_output if any(hit.is_certain for hit in search.find(record.entry.value))
+            )
 
 
 class _Whereabouts(NamedTuple):
@@ -167,11 +168,12 @@ class _RecordSearch:
         if not unlinked:
             return settled
 
-        # Any input may be theirs, unless it has an output or accounts for another missing one.
+        # Any input may be theirs, unless it has only other outputs, or accounts for another missing one.
         excluded = {record.origins[0] for record in settled if len(record.origins) == 1}
         if index.is_certain:
-            origins = map(index.find_origins, self._account.list_entries(self._source))
-            excluded.update(records[0] for records in origins if len(records) == 1)
+            stored_origins = set(index.find_origins(*self._account.list_entries(self._source)))
+            entries = [entry for text in {record.text for record in unlinked} for entry in self._expected[text]]
+            excluded.update(stored_origins.difference(index.find_origins(*entries)))
         usually_waiting = {record.identity for record in self._baseline.waiting_inputs}
         candidates = [record for record in inputs if record not in excluded and record.identity not in usually_waiting]
         fates = [whereabouts.fate for whereabouts in map(self._locate_input, candidates) if whereabouts]
@@ -184,9 +186,9 @@ class _RecordSearch:
         """Yield the records as lost. Of several with the same text, their origins tell which are missing."""
         stored = _group_by_text(self._account.list_entries(self._source))
         for text, count in texts.items():
-            absent = Counter(map(index.find_origins, self._expected[text] or self._sent[text]))
-            absent -= Counter(map(index.find_origins, stored[text]))
-            absent_origins = absent.elements()
+            absent = Counter(map(index.find_marks, self._expected[text] or self._sent[text]))
+            absent -= Counter(map(index.find_marks, stored[text]))
+            absent_origins = map(cache(index.list_inputs), absent.elements())
             for _ in range(count):
                 origins = next(absent_origins, ())
                 yield MissingRecord(self._source, text, origins, is_certain=index.is_certain and len(origins) == 1)

@@ -45,7 +45,7 @@ class Findings(NamedTuple):
 def check_acknowledgements(account: Account, baseline: Baseline) -> Findings:
     """Return the findings of a run without faults, whose output is the reference."""
     unstored = _find_unstored(account)
-    fates = assign_fates(account, baseline, {}, DeadLetters(account, account, topics=()))
+    fates = assign_fates(account, baseline, {}, DeadLetters(account, baseline, topics=()))
     return Findings(OutputDifference(lost=unstored, duplicated=Counter(), unexpected=Counter()), unstored, fates)
 
 
@@ -56,17 +56,16 @@ def compare_with_baseline(account: Account, baseline: Baseline) -> Findings:
     shortfalls = find_shortfalls(account, baseline)
     # A topic that gets dead letters without faults too may be among the outputs.
     grown_outputs = [topic for topic in ledger.outputs.topics if differences[topic].unexpected]
-    dead_letters = DeadLetters(account, baseline.first, [*ledger.other_topics, *grown_outputs])
+    dead_letters = DeadLetters(account, baseline, [*ledger.other_topics, *grown_outputs])
 
     missing = {source: difference.lost for source, difference in differences.items()}
     missing.update((topic, shortfall.abandoned) for topic, shortfall in shortfalls.items())
     fates = assign_fates(account, baseline, missing, dead_letters)
     lost = Counter(ledger.outputs.label(record.source, record.text) for record in fates.select_missing(Fate.LOST))
-    unexpected = {
-        source: _select_unexpected(source, difference.unexpected, account, baseline, dead_letters)
-        for source, difference in differences.items()
-        if difference.unexpected
-    }
+    unexpected = {}
+    for source, difference in differences.items():
+        new_texts = difference.unexpected - _count_dead_letters(source, account, baseline, fates, dead_letters)
+        unexpected[source] = new_texts - _count_early_results(source, new_texts, account, baseline)
     unstored = _find_unstored(account)
     duplicated, has_avoidable_duplicates = _find_duplicates(account, baseline)
     return Findings(
@@ -86,30 +85,35 @@ def _find_unstored(account: Account) -> Counter[str]:
     return Counter(label(record.write.topic, record.entry.text) for record in account.select(RecordState.LOST))
 
 
-def _select_unexpected(
-    source: str, new_texts: Counter[str], account: Account, baseline: Baseline, dead_letters: DeadLetters
+def _count_dead_letters(
+    source: str, account: Account, baseline: Baseline, fates: Fates, dead_letters: DeadLetters
 ) -> Counter[str]:
-    """Return an output's new texts, without dead letters and the results of inputs that usually still wait."""
+    """Return the dead letters in an output, if they restore records of another. A whole batch may be among them."""
+    diverted_sources = {record.source for record in fates.select_missing(Fate.DEAD_LETTER)} - {source}
+    if source not in dead_letters.topics or not diverted_sources:
+        return Counter()
     ledger = account.ledger
-    entries = [entry for entry in account.outputs[source] if entry.text in new_texts]
-    if source in dead_letters.topics:
-        values = {entry.value for write in ledger.writes if write.topic != source for entry in write.entries}
-        values.update(entry.value for entry in [*baseline.first.output, *ledger.fetched_inputs])
-        letters = {letter.entry for value in values for letter in dead_letters.find(value) if letter.topic == source}
-        new_texts = new_texts - count_texts(letters)
+    sent = [entry for write in ledger.writes if write.topic in diverted_sources for entry in write.entries]
+    values = {entry.value for entry in [*sent, *baseline.first.output, *ledger.fetched_inputs]}
+    letters = [letter for value in values for letter in dead_letters.find(value)]
+    return count_texts({letter.entry for letter in letters if letter.topic == source})
 
+
+def _count_early_results(source: str, new_texts: Counter[str], account: Account, baseline: Baseline) -> Counter[str]:
+    """Return those of an output's new texts that result from inputs which still wait without faults."""
+    if not new_texts or not baseline.waiting_inputs:
+        return Counter()
     index = baseline.traces.indexes[source]
     if index.is_certain:
-        early = [entry for entry in entries if not baseline.waiting_inputs.isdisjoint(index.find_origins(entry))]
-        return new_texts - count_texts(early)
-    # A crash may follow the write of such a result, so its input need not be committed.
-    may_be_early = len(new_texts) <= baseline.estimate_outputs(source, len(baseline.waiting_inputs))
-    has_other_progress = len(ledger.attempts) > 1 or _list_left(ledger) != _list_left(baseline.first.ledger)
-    return Counter() if may_be_early and has_other_progress else new_texts
-
-
-def _list_left(ledger: Ledger) -> set[object]:
-    return {record.identity for record in ledger.uncommitted_inputs}
+        entries = [entry for entry in account.outputs[source] if entry.text in new_texts]
+        return count_texts(
+            entry for entry in entries if baseline.waiting_inputs.intersection(index.find_origins(entry))
+        )
+    left = {record.identity for record in baseline.list_uncommitted(account.ledger)}
+    # A crash may follow the write of such a result, so after a restart its input need not be committed.
+    was_restarted = len(account.ledger.attempts) > 1
+    early_count = sum(was_restarted or record.identity not in left for record in baseline.waiting_inputs)
+    return new_texts if len(new_texts) <= baseline.estimate_outputs(source, early_count) else Counter()
 
 
 def _has_unusual_delivery(fates: Fates, baseline: Baseline) -> bool:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from mockcontroller.failure_points.cases.broker_apis import CONSUMER_APIS
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
+from mockcontroller.failure_points.delivery.verdict.fates import Fate
 from mockcontroller.failure_points.delivery.verdict.findings import compare_with_baseline
 from mockcontroller.failure_points.delivery.verdict.judge import has_endless_fault
 
@@ -27,8 +28,7 @@ def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
     if is_wrong_already or (exit_code == 0 and _has_had_its_restart(ledger, baseline)):
         return False
     findings = compare_with_baseline(Account(ledger), baseline)
-    leaves_more = len(ledger.uncommitted_inputs) > len(baseline.first.ledger.uncommitted_inputs)
-    return bool(findings.difference.lost) or (leaves_more and bool(findings.fates.missing))
+    return bool(findings.difference.lost) or (baseline.has_less_backlog_than(ledger) and bool(findings.fates.missing))
 
 
 def _has_had_its_restart(ledger: Ledger, baseline: Baseline) -> bool:
@@ -40,23 +40,30 @@ def _has_had_its_restart(ledger: Ledger, baseline: Baseline) -> bool:
     return ledger.faults.has_clean_restart and has_had_time and not has_work_left
 
 
-def may_hide_loss(ledger: Ledger, baseline: Baseline) -> bool:
-    """Whether the further run may have started over, after the application had taken its work for done."""
+def list_rewritten_losses(ledger: Ledger, baseline: Baseline) -> set[str]:
+    """Return the outputs that lacked records when the application was done, and that a further run wrote in full."""
     earlier = ledger.before_rerun
     if earlier is None or earlier.result.exit != 0:
-        return False
+        return set()
     # A JVM exits with 0 once an error has ended its last thread, and a service is then restarted in production too.
     has_died = baseline.settings.service and earlier.stop is None
-    has_left_input = earlier.has_unread_records and bool(baseline.apis & CONSUMER_APIS) and not earlier.has_failed_write
-    return not has_died and not has_left_input and has_repeated_output(ledger, baseline)
+    is_group_member = bool(baseline.apis & CONSUMER_APIS)
+    has_left_input = is_group_member and earlier.has_unread_records and not earlier.has_failed_write
+    if has_died or has_left_input:
+        return set()
+    lost = compare_with_baseline(Account(earlier), baseline).fates.select_missing(Fate.LOST)
+    return list_rewritten_outputs(ledger, baseline) & {record.source for record in lost}
 
 
-def has_repeated_output(ledger: Ledger, baseline: Baseline) -> bool:
-    """Whether the further run has written as much as a whole run. After a complete one, it has started over."""
-    if ledger.before_rerun is None:
-        return False
-    added_count = len(Account(ledger).output) - len(Account(ledger.before_rerun).output)
-    return added_count >= baseline.record_count
+def list_rewritten_outputs(ledger: Ledger, baseline: Baseline) -> set[str]:
+    """Return those to which the further run has written as much as a whole run does."""
+    before = Account(ledger.before_rerun or ledger)
+    after = Account(ledger)
+    return {
+        source
+        for source in baseline.links
+        if len(after.list_entries(source)) - len(before.list_entries(source)) >= baseline.count_records(source)
+    }
 
 
 def may_skip_records(ledger: Ledger) -> bool:

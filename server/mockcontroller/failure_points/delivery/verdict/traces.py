@@ -24,9 +24,10 @@ class Traces:
         found: dict[str, set[Input]] = {}
         has_unlinked_output = False
         for source, entries in outputs.items():
-            origins = list(map(self.indexes[source].find_origins, entries))
-            found[source] = {record for records in origins for record in records}
-            has_unlinked_output |= not all(origins)
+            index = self.indexes[source]
+            marks = list(map(index.find_marks, entries))
+            found[source] = set(index.list_inputs(set[str]().union(*marks)))
+            has_unlinked_output |= not all(marks)
 
         marked = {record for index in self.indexes.values() for record in index.marked}
         # The output of a join may repeat only one of its topics.

@@ -5,12 +5,14 @@ from __future__ import annotations
 import base64
 import json
 import re
-from collections.abc import Sequence
-from functools import cached_property
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
 
 from mockcontroller.failure_points.delivery.model.ledger import Entry
 from mockcontroller.failure_points.delivery.model.parts import (
     KEY,
+    VALUE,
     PartPath,
     decode_text,
     iter_nodes,
@@ -18,60 +20,97 @@ from mockcontroller.failure_points.delivery.model.parts import (
     parse_json,
 )
 
+_WORD = re.compile(rb"[0-9A-Za-z]+")
 _SMALL_NUMBER = re.compile(rb"[0-9]{1,3}")
 _BOOKKEEPING_NAME = re.compile("key|offset|partition|attempt|retr|count|code", re.IGNORECASE)
 """A field or header of such a name is about a record, and does not hold it."""
 
 
+class Hit(NamedTuple):
+    """A record that has a value. It is not certain if a small number may be there by chance."""
+
+    entry: Entry
+    is_certain: bool
+
+
 class ValueSearch:
-    """The values and header values of some records."""
+    """The values and header values of some records.
 
-    def __init__(self, entries: Sequence[Entry]) -> None:
-        self._entries = entries
-        self._values = {entry.value for entry in entries if entry.value}
-        header_values = {value for entry in entries for _, value in entry.headers if value}
-        self._text = b"\n".join([b"", *sorted(self._values | header_values), b""])
+    The default input equals its keys. So with ``has_default_input``, a number in a message is taken for the key.
+    """
 
-    def contains(self, value: bytes) -> bool:
-        """Whether a record contains the value. A small number inside a text may be a key, an offset or a count."""
-        if value in self._values or self.mentions(base64.b64encode(value)):
-            return True
-        if _SMALL_NUMBER.fullmatch(value):
-            return False
-        return any(map(self.mentions, _list_escaped_forms(value))) or self._has_json(decode_text(value))
+    def __init__(self, entries: Sequence[Entry], *, has_default_input: bool = False) -> None:
+        self._contents = list(map(_Content, entries))
+        self._has_default_input = has_default_input
+        self._indexes_by_word: dict[bytes, list[int]] = defaultdict(list)
+        for index, content in enumerate(self._contents):
+            for word in {*_WORD.findall(content.text), *_WORD.findall(_join_fields(content.nodes))}:
+                self._indexes_by_word[word].append(index)
 
-    def may_contain(self, value: bytes) -> bool:
-        """Whether a record contains the value, or has a JSON field or a header that equals it."""
-        return self.contains(value) or decode_text(value) in self._fields
+    def find(self, value: bytes | None) -> Iterator[Hit]:
+        """Yield the records that have the value: as it is, in a JSON string, in Base64, or as JSON of equal content."""
+        if not value:
+            return
+        text = decode_text(value)
+        encoded = base64.b64encode(value)
+        forms = _list_escaped_forms(value)
+        parsed = parse_json(text) or text
+        for content in self._select_candidates([encoded, *forms, _join_fields(iter_nodes(parsed, VALUE))]):
+            if content.entry.value == value or content.mentions(encoded):
+                yield Hit(content.entry, is_certain=True)
+            elif not _SMALL_NUMBER.fullmatch(value):
+                if any(map(content.mentions, forms)) or content.has_json(parsed):
+                    yield Hit(content.entry, is_certain=True)
+            elif content.has_field(text) or (content.mentions(value) and not self._has_default_input):
+                yield Hit(content.entry, is_certain=False)
 
-    def mentions(self, word: bytes | None) -> bool:
+    def contains(self, value: bytes | None) -> bool:
+        """Whether any record may have the value."""
+        return any(self.find(value))
+
+    def _select_candidates(self, forms: Sequence[bytes]) -> list[_Content]:
+        """Return the records with the rarest word of any form, since comparing each with each takes too long."""
+        indexes: set[int] = set()
+        for form in forms:
+            lists = [self._indexes_by_word.get(word, []) for word in _WORD.findall(form)]
+            if not lists:
+                return self._contents
+            shortest = min(lists, key=len)
+            indexes.update(shortest)
+        return [self._contents[index] for index in sorted(indexes)]
+
+
+class _Content:
+    """The value and the headers of one record."""
+
+    def __init__(self, entry: Entry) -> None:
+        self.entry = entry
+        self.text = b"\n".join([b"", entry.value or b"", *(value or b"" for _, value in entry.headers), b""])
+        self.nodes = [node for root, text in iter_texts(entry) if root != KEY for node in iter_nodes(text, root)]
+
+    def mentions(self, word: bytes) -> bool:
         """Whether the word occurs other than inside a longer one, as 1 does in 12."""
-        if not word:
-            return False
-        start = self._text.find(word)
+        start = self.text.find(word)
         while start >= 0:
             end = start + len(word)
-            if not self._text[start - 1 : start + 1].isalnum() and not self._text[end - 1 : end + 1].isalnum():
+            if not self.text[start - 1 : start + 1].isalnum() and not self.text[end - 1 : end + 1].isalnum():
                 return True
-            start = self._text.find(word, start + 1)
+            start = self.text.find(word, start + 1)
         return False
 
-    @cached_property
-    def _nodes(self) -> list[tuple[PartPath, object]]:
-        texts = [(root, text) for entry in self._entries for root, text in iter_texts(entry) if root != KEY]
-        return [node for root, text in texts for node in iter_nodes(text, root)]
+    def has_field(self, text: str) -> bool:
+        """Whether a JSON field or a header equals the text, and may hold a record."""
+        return any(node == text and not _BOOKKEEPING_NAME.search(str(path[-1])) for path, node in self.nodes)
 
-    @cached_property
-    def _fields(self) -> set[str]:
-        texts = ((str(path[-1]), node) for path, node in self._nodes if isinstance(node, str))
-        return {text for name, text in texts if not _BOOKKEEPING_NAME.search(name)}
-
-    def _has_json(self, text: str) -> bool:
-        """Whether a record has the same content. An object may have got further fields, such as the error."""
-        content = parse_json(text) or text
+    def has_json(self, content: object) -> bool:
+        """Whether a part has this content. An object may have got further fields, such as the error."""
         if isinstance(content, dict):
-            return any(isinstance(node, dict) and content.items() <= node.items() for _, node in self._nodes)
-        return any(node == content for _, node in self._nodes)
+            return any(isinstance(node, dict) and content.items() <= node.items() for _, node in self.nodes)
+        return any(node == content for _, node in self.nodes)
+
+
+def _join_fields(nodes: Iterable[tuple[PartPath, object]]) -> bytes:
+    return " ".join(node for _, node in nodes if isinstance(node, str)).encode("utf-8", "replace")
 
 
 def _list_escaped_forms(value: bytes) -> set[bytes]:

@@ -3,8 +3,9 @@
 import pytest
 
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.ledger import WriteState
-from mockcontroller.failure_points.delivery.verdict.reruns import may_hide_loss, needs_rerun
+from mockcontroller.failure_points.delivery.model.ledger import Outputs, WriteState
+from mockcontroller.failure_points.delivery.verdict.reruns import list_rewritten_losses, needs_rerun
+from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
 from tests.unit.failure_points.delivery.runs import (
     RELAY,
     build_attempt,
@@ -46,8 +47,8 @@ def test_new_start_may_hide_a_loss_unless_a_group_member_has_only_ended_early(ap
     baseline = build_baseline(build_run("abc", build_attempt(*apis), **options))
 
     earlier = build_run("a", build_attempt(*apis), writes=writes, **options)
-    assert may_hide_loss(build_run("aabc", before_rerun=earlier), baseline) == expected
-    assert not may_hide_loss(build_run("abc", before_rerun=earlier), baseline)
+    assert bool(list_rewritten_losses(build_run("aabc", before_rerun=earlier), baseline)) == expected
+    assert not list_rewritten_losses(build_run("abc", before_rerun=earlier), baseline)
 
 
 @pytest.mark.parametrize(
@@ -99,3 +100,11 @@ def test_further_run_that_fails_too_leaves_the_missing_records_unchecked(exit_co
     _, (remark,) = report_run(build_case("drop=before times=always@Produce#1"), run, BASELINE)
 
     assert "missing records were not checked" in remark.text
+
+
+def test_new_start_is_noticed_although_another_output_is_idempotent():
+    def build_upserting_run(records, **fields):
+        return build_run(records, topics={"table": "abc"}, outputs=Outputs([OUTPUT_TOPIC, "table"]), **fields)
+
+    run = build_upserting_run("bcabc", before_rerun=build_upserting_run("bc"))
+    assert list_rewritten_losses(run, build_baseline(build_upserting_run("abc"))) == {OUTPUT_TOPIC}

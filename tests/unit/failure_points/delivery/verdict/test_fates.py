@@ -115,3 +115,41 @@ def test_removed_input_has_expired_only_if_it_could_not_be_read(first_fetched, a
 def test_output_of_a_usually_dropped_input_shows_a_buffer():
     result = judge(build_run("abce", inputs="abcde"), build_run("abcd", inputs="abcde"))
     assert "loses its last batch in every run" in result.delivery.cause
+
+
+@pytest.mark.parametrize(("commit_offsets", "shown"), [([4], "ok"), ([1, 2, 3, 4], "lost 1/1")])
+def test_more_inputs_than_usual_may_wait_only_for_a_batch_of_that_size(commit_offsets, shown):
+    commits = [Commit(Point("OffsetCommit", offset), INPUT_TOPIC, 0, range(offset)) for offset in commit_offsets]
+    usual = build_run("abcd", inputs="abcde", committed_count=4, commits=commits)
+    assert judge(build_run("abc", inputs="abcde", committed_count=3), usual).shown == shown
+
+
+@pytest.mark.parametrize(("letters", "shown"), [([], "lost 1/1"), (ORDERS[:1], "ok")])
+def test_lookup_table_neither_waits_for_a_commit_nor_is_lost(letters, shown):
+    def build_enriching_run(customers, **fields):
+        run = build_run(customers, inputs=ORDERS, **fields)
+        run.logs["customers"] = build_log("vwxyz")
+        run.fetched["customers"] = [(0, offset) for offset in range(5)]
+        return run
+
+    run = build_enriching_run("xyz", topics={"errors": letters}, writes=[build_write("w", WriteState.UNACKNOWLEDGED)])
+    assert judge(run, build_enriching_run("wxyz")).shown == shown
+
+
+@pytest.mark.parametrize(
+    ("outputs", "missing_count", "shown"),
+    [
+        pytest.param("stuvwxyz", 2, "ok", id="its share of a fan-out"),
+        pytest.param("stuvwxyz", 3, "lost 1/1", id="more than that"),
+        pytest.param(["A0 A1", "A2 A3"], 1, "lost 1/1", id="input of a stored batch"),
+    ],
+)
+def test_unchecked_dead_letter_excuses_only_what_may_be_its_own(outputs, missing_count, shown):
+    failed = build_write(outputs[:missing_count], WriteState.UNACKNOWLEDGED)
+    run = build_run(outputs[missing_count:], inputs=ORDERS, topics={"errors": ORDERS[3:]}, writes=[failed])
+    assert judge(run, build_run(outputs, inputs=ORDERS)).shown == shown
+
+
+def test_input_in_the_output_is_unexpected_if_no_record_is_missing():
+    run = build_run([*INVOICES, ORDERS[0]], inputs=ORDERS, writes=[build_write(INVOICES, WriteState.UNACKNOWLEDGED)])
+    assert judge(run, build_run(INVOICES, inputs=ORDERS)).shown == "unexpected 1/1"

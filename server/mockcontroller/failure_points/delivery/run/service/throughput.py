@@ -4,14 +4,25 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
+from mockcontroller.failure_points.delivery.model.ledger import Entry, Input, Position
 from mockcontroller.failure_points.delivery.model.links import InputIndex, find_link
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
     from mockcontroller.failure_points.delivery.run.service.backlog import BacklogReader
+
+
+@dataclass
+class _TopicTrace:
+    index: InputIndex
+    input_count: int
+    sample_size: int
+    """The number of records from which its link was found."""
+    positions: set[Position] = field(default_factory=set)
+    origins: set[Input] = field(default_factory=set)
 
 
 class Throughput:
@@ -20,29 +31,35 @@ class Throughput:
     def __init__(self, run: RunContext, backlog: BacklogReader) -> None:
         self._run = run
         self._backlog = backlog
-        self._record_counts: Counter[str] = Counter()
+        self._traces: dict[str, _TopicTrace] = {}
         self.input_counts: Counter[str] = Counter()
-        """By topic, the number of inputs that it carries."""
-        self.lagging_topics: set[str] = set()
-        """The topics that certainly carry inputs, but not all of them."""
+        """By topic, the most inputs that it has been seen to carry."""
+
+    @property
+    def has_lagging_topic(self) -> bool:
+        """Whether a topic carries inputs, but not all of them."""
+        return any(0 < len(trace.origins) < trace.input_count for trace in self._traces.values())
 
     def update(self, topics: Collection[str]) -> None:
-        """Count again in those of these topics that have grown."""
+        """Trace the new records of these topics."""
         for topic in topics:
-            record_count = len(self._backlog.list_records(topic))
-            if record_count > self._record_counts[topic]:
-                self._record_counts[topic] = record_count
-                self._count_inputs(topic)
+            entries = self._read(topic, self._traces[topic].positions if topic in self._traces else ())
+            if entries:
+                self._add(topic, entries)
 
-    def _count_inputs(self, topic: str) -> None:
-        inputs = [Input(name, entry) for name in sorted(self._run.input_topics) for entry in self._read(name)]
-        outputs = self._read(topic)
-        index = InputIndex(find_link(inputs, outputs), inputs)
-        count = len({record for output in outputs for record in index.find_origins(output)})
-        self.input_counts[topic] = max(count, self.input_counts[topic])
-        self.lagging_topics.discard(topic)
-        if index.is_certain and count < len(inputs):
-            self.lagging_topics.add(topic)
+    def _add(self, topic: str, entries: list[Entry]) -> None:
+        trace = self._traces.get(topic)
+        # The search for a link reads all input while the proxies wait, so it is repeated only for twice the records.
+        if trace is None or len(trace.positions) + len(entries) >= 2 * trace.sample_size:
+            inputs = [Input(name, entry) for name in sorted(self._run.input_topics) for entry in self._read(name)]
+            entries = self._read(topic)
+            trace = _TopicTrace(InputIndex(find_link(inputs, entries), inputs), len(inputs), len(entries))
+            self._traces[topic] = trace
+        trace.positions.update(entry.position for entry in entries)
+        trace.origins.update(trace.index.find_origins(*entries))
+        self.input_counts[topic] = max(len(trace.origins), self.input_counts[topic])
 
-    def _read(self, topic: str) -> list[Entry]:
-        return [self._run.workspace.reader.read_record(*item) for item in self._backlog.list_records(topic)]
+    def _read(self, topic: str, known: Collection[Position] = ()) -> list[Entry]:
+        read_record = self._run.workspace.reader.read_record
+        records = self._backlog.list_records(topic)
+        return [read_record(record, index) for record, index in records if (index, record.offset) not in known]

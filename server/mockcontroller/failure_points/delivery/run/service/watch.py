@@ -163,7 +163,7 @@ class ServiceWatch:
             has_failed_write=self._activity.unacknowledged_count > 0,
             has_fatal_error=self._state.fault_log.has_fatal_error,
             is_rerun=self._state.is_rerun,
-            has_lagging_topic=bool(self._throughput.lagging_topics),
+            has_lagging_topic=self._throughput.has_lagging_topic,
         )
 
     async def _read_lines(self) -> None:
