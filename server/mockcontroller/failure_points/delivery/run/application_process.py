@@ -76,7 +76,7 @@ class ApplicationProcess(ClientProcess):
     def suspend_timeout(self) -> None:
         """Let it run without a limit until as many calls of `restart_timeout`."""
         self._suspension_count += 1
-        self.scope.deadline = math.inf
+        self.scope.relative_deadline = math.inf
 
     def restart_timeout(self) -> None:
         """Give it the whole time again, for its work or its shutdown."""
@@ -84,4 +84,4 @@ class ApplicationProcess(ClientProcess):
         if self._suspension_count:
             return
         seconds = SHUTDOWN_TIMEOUT_S if self.is_terminating else self._timeout
-        self.scope.deadline = trio.current_time() + seconds
+        self.scope.relative_deadline = seconds

@@ -13,6 +13,8 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
+_CLIENT_LOG_LINE = re.compile(r"%[0-7]\|[0-9.]+\|[A-Z]+\|.*")
+"""librdkafka prints these by itself, also in an application that never learns of the error."""
 _TIME = re.compile(r"[0-9]{1,2}:[0-9]{2}(:[0-9]{2}([.,][0-9]+)?)?\b")
 _NUMBER = re.compile(r"\b[0-9a-f-]{32,36}\b|[0-9]+(?:\.[0-9]+)?")
 """This includes a UUID."""
@@ -39,7 +41,8 @@ def _has_new_line(ledger: Ledger, baseline: Baseline) -> bool:
 def _read_numbers(ledger: Ledger) -> dict[tuple[str, int], set[str]]:
     """Return the printed numbers by the form of their line and their place in it. Place 0 stands for the line."""
     numbers = defaultdict(set)
-    output = _TIME.sub("", "\n".join(attempt.result.output for attempt in ledger.attempts))
+    output = "\n".join(attempt.result.output for attempt in ledger.attempts)
+    output = _TIME.sub("", _CLIENT_LOG_LINE.sub("", output))
     for line in filter(str.strip, output.splitlines()):
         form = _NUMBER.sub("0", line)
         for place, number in enumerate(["", *_NUMBER.findall(line)]):

@@ -1,0 +1,53 @@
+"""When the transaction of an ended process is aborted. The clock is virtual."""
+
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+import trio
+
+from mockcontroller.failure_points.delivery.kafka.transactions import Transaction
+from mockcontroller.failure_points.delivery.run import open_transactions
+from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S, Pace
+from tests.unit.failure_points.delivery.simulated_run import SimulatedRun
+
+TIMEOUT_S = 60
+INHERITED = Transaction("sink", producer_epoch=0, start_time_ms=1)
+
+
+@pytest.mark.parametrize(
+    ("open_transaction", "polls", "abort_times"),
+    [
+        pytest.param(INHERITED, True, [RETRY_WAIT_S], id="forgotten"),
+        pytest.param(INHERITED, False, [TIMEOUT_S], id="still recovering"),
+        pytest.param(INHERITED._replace(start_time_ms=2), True, [], id="replaced by its own"),
+    ],
+)
+async def test_transaction_is_aborted_only_once_the_new_process_is_idle(
+    open_transaction, polls, abort_times, tmp_path, monkeypatch, autojump_clock
+):
+    times = []
+
+    async def find(_client, _ids):
+        return {open_transaction}
+
+    async def fence(_client, _id):
+        times.append(trio.current_time())
+
+    monkeypatch.setattr(open_transactions, "find_open_transactions", find)
+    monkeypatch.setattr(open_transactions, "fence_producer", fence)
+    run = SimulatedRun(tmp_path, timeout=TIMEOUT_S)
+    with run.state.open_process(TIMEOUT_S):
+        run.fetch()
+    run.state.record_open_transactions([INHERITED])
+
+    with run.state.open_process(TIMEOUT_S) as process:
+        run.join()
+        if polls:
+            run.fetch()
+        context = replace(run.context, mock=SimpleNamespace(received=[]))
+        await open_transactions.abort_when_forgotten(context, Pace(run.settings), process)
+
+    assert times == pytest.approx(abort_times, abs=1)
+    assert len(run.state.interventions) == len(abort_times)
+    assert process.scope.relative_deadline == TIMEOUT_S
