@@ -58,6 +58,11 @@ class Injection(NamedTuple):
         return self.fault
 
     @property
+    def headings(self) -> tuple[str, str]:
+        """Those of its row and its column in a report's table."""
+        return str(self.point), self.fault
+
+    @property
     def reaches_application(self) -> bool:
         """Whether this is one of the faults for applications that their clients do not overcome by a retry."""
         return False

@@ -109,15 +109,15 @@ def write_page(report: Report, path: str | PathLike[str], title: str, commands: 
 def _render_tables(report: Report) -> Iterator[str]:
     """Yield the table of the cases with one fault, and that of the cases with two."""
     links = {result.name: _render_link(case_index, result) for case_index, result in enumerate(report.results)}
-    singles = [result.case[0] for result in report.results if len(result.case) == 1]
-    faults = list(dict.fromkeys(single.fault for single in singles))
+    singles = {result.case[0].headings: links[result.name] for result in report.results if len(result.case) == 1}
+    faults = list(dict.fromkeys(fault for _, fault in singles))
     if singles:
         headings = "".join(f"<th>{escape(heading)}</th>" for heading in ("request", *faults))
         rows = ""
-        for point in dict.fromkeys(single.point for single in singles):
-            row_links = [links.get(f"{fault}@{point}", "") for fault in faults]
+        for point in dict.fromkeys(point for point, _ in singles):
+            row_links = [singles.get((point, fault), "") for fault in faults]
             cells = "".join(f"<td>{link}</td>" for link in row_links)
-            rows += f"<tr><td>{point}</td>{cells}</tr>"
+            rows += f"<tr><td>{escape(point)}</td>{cells}</tr>"
         yield f'<section><table id="points"><tr>{headings}</tr>{rows}</table></section>'
     pairs = [result for result in report.results if len(result.case) > 1]
     if pairs:

@@ -10,24 +10,23 @@ from rich.text import Text
 if TYPE_CHECKING:
     from rich.console import Console
 
-    from mockcontroller.failure_points.cases.points import Point
     from mockcontroller.failure_points.report.results import Report, Result
 
 
 def print_tables(report: Report, console: Console) -> None:
     """Print the cases with one fault. Faults that an application must handle have a second table, to fit a terminal."""
     has_real_brokers = report.record_count is not None
-    general: dict[tuple[Point, str], Text] = {}
-    special: dict[tuple[Point, str], Text] = {}
+    general: dict[tuple[str, str], Text] = {}
+    special: dict[tuple[str, str], Text] = {}
     for result in report.results:
         if len(result.case) == 1:
             (injection,) = result.case
             cells = special if injection.needs_handling else general
-            cells[injection.point, injection.fault] = Text(*_format_cell(result))
+            cells[injection.headings] = Text(*_format_cell(result))
     for result in report.advisories:
         (injection,) = result.case
         cell = _format_cell(result) if result.right else ("warning", "yellow")
-        general[injection.point, injection.fault] = Text(*cell)
+        general[injection.headings] = Text(*cell)
     if general:
         console.print(_build_table(_merge_error_columns(general) if has_real_brokers else general))
     if general and special:
@@ -36,18 +35,18 @@ def print_tables(report: Report, console: Console) -> None:
         console.print(_build_table(special))
 
 
-def _build_table(cells: dict[tuple[Point, str], Text]) -> Table:
+def _build_table(cells: dict[tuple[str, str], Text]) -> Table:
     points = dict.fromkeys(point for point, _ in cells)
     faults = dict.fromkeys(fault for _, fault in cells)
     table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0))
     for heading in ("request", *faults):
         table.add_column(heading, no_wrap=True)
     for point in points:
-        table.add_row(str(point), *(cells.get((point, fault), "") for fault in faults))
+        table.add_row(point, *(cells.get((point, fault), "") for fault in faults))
     return table
 
 
-def _merge_error_columns(cells: dict[tuple[Point, str], Text]) -> dict[tuple[Point, str], Text]:
+def _merge_error_columns(cells: dict[tuple[str, str], Text]) -> dict[tuple[str, str], Text]:
     """Put all errors into one column, unless a request has several. A column for each would not fit a terminal."""
     merged = {(point, "error" if fault.startswith("error=") else fault): cell for (point, fault), cell in cells.items()}
     return merged if len(merged) == len(cells) else cells

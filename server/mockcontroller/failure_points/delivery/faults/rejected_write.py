@@ -89,6 +89,11 @@ class RejectedBatch(RejectedWrite):
         assert match is not None
         return match["topic"]
 
+    @property
+    def headings(self) -> tuple[str, str]:
+        # A column for each topic would not fit a terminal.
+        return str(self.point) if self._topic is None else f"{self.point} to {self._topic}", self.name
+
     def locate(self, ledger: Ledger) -> Point | None:
         numbers = sorted({write.nth for write in ledger.writes if self._topic in (None, write.topic)})
         return Point("Produce", numbers[self.point.nth - 1]) if self.point.nth <= len(numbers) else None

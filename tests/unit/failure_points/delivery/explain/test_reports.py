@@ -141,3 +141,9 @@ def test_each_report_says_what_it_covers(tmp_path):
     assert ElementTree.parse(tmp_path / "junit.xml").find("system-out").text.splitlines()[1:] == lines
     assert "not judged: topic &lt;script&gt;" in (tmp_path / "page.html").read_text("utf-8")
     assert report.as_json()["coverage"]["other_topics"] == [MARKUP]
+
+
+def test_rejected_batches_share_a_column_and_have_a_row_for_each_topic():
+    report = build_report("rejected-batch topic=a@Produce#1", "rejected-batch topic=b@Produce#1")
+    rows = [" ".join(line.split()) for line in str(report).splitlines()[:3]]
+    assert rows == ["request rejected-batch", "Produce#1 to a lost 1/1", "Produce#1 to b lost 1/1"]
