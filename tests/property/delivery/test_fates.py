@@ -35,10 +35,7 @@ async def run_trial(application, random):
 def verify_trial(application, report, usual_losses, new_losses):
     """Return the kind of the verdict."""
     risks = {risk.code: risk for risk in report.risks}
-    named_inputs = "".join(risks[RiskCode.NO_OUTPUT].inputs) if RiskCode.NO_OUTPUT in risks else ""
-
-    def are_named(numbers):
-        return all(f"key '{number}'" in named_inputs for number in numbers)
+    named_numbers = {int(record.key) for risk in report.risks for record in risk.inputs}
 
     (result,) = report.results
     if application.defect is None:
@@ -48,7 +45,7 @@ def verify_trial(application, report, usual_losses, new_losses):
             assert risks == {}
         return "correct"
     if application.is_traceable:
-        assert are_named(usual_losses)
+        assert usual_losses <= named_numbers
     if not new_losses:
         return "loses without faults" if usual_losses else "defect not reached"
     if result.outcome is Outcome.LOST and not result.right:
@@ -58,7 +55,7 @@ def verify_trial(application, report, usual_losses, new_losses):
         return "unchecked dead letter"
     # The run without faults has left other inputs to a later batch, and so cannot show that these need an output.
     assert application.kind == "batch writer"
-    assert are_named(new_losses) if application.is_traceable else RiskCode.NO_OUTPUT in risks
+    assert new_losses <= named_numbers if application.is_traceable else RiskCode.NO_OUTPUT in risks
     return "risk of no output"
 
 

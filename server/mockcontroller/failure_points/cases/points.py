@@ -58,6 +58,11 @@ class Injection(NamedTuple):
         return self.fault
 
     @property
+    def topic(self) -> str | None:
+        """The only topic that it hits, if it names one."""
+        return None
+
+    @property
     def headings(self) -> tuple[str, str]:
         """Those of its row and its column in a report's table."""
         return str(self.point), self.fault

@@ -24,6 +24,17 @@ RISKS_AMONG_WARNINGS = (RiskCode.FAILED_WRITE, RiskCode.LATEST)
 """Released programs find these among a report's warnings, so their messages are there too."""
 
 
+class NamedInput(NamedTuple):
+    """An input record that is lost, or may be."""
+
+    topic: str
+    partition: int
+    offset: int
+    key: str | None
+    commit: str | None
+    """The request that has committed its offset, such as ``OffsetCommit#1``."""
+
+
 class Risk(NamedTuple):
     """All that a trial has seen of one risk."""
 
@@ -31,10 +42,13 @@ class Risk(NamedTuple):
     message: str
     cases: Sequence[str] = ()
     """The cases that have shown it. The runs without faults are not listed."""
-    inputs: Sequence[str] = ()
-    """A description of each input record that it is about."""
+    inputs: Sequence[NamedInput] = ()
     fails: bool = False
     """Whether ``--fail-on`` names it."""
 
     def __str__(self) -> str:
-        return f"risk {self.code}: {self.message}"
+        return f"risk {self.code}{' (fails by --fail-on)' if self.fails else ''}: {self.message}"
+
+    def as_json(self) -> dict[str, object]:
+        """Return the JSON form."""
+        return {**self._asdict(), "inputs": [record._asdict() for record in self.inputs]}

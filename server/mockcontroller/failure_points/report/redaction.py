@@ -15,7 +15,7 @@ from mockcontroller.node.real_brokers.properties import parse_property_option
 from mockcontroller.options.node_settings import read
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.cases.risks import Risk
+    from mockcontroller.failure_points.cases.risks import NamedInput, Risk
     from mockcontroller.failure_points.report.results import Report, Result
 
 # The last word of a secret's name, such as password, passwd or passphrase. "pass" must not be the end of a longer word.
@@ -61,12 +61,15 @@ class Redactor:
             error=None if report.error is None else self.text(report.error),
         )
 
+    def _redact_input(self, record: NamedInput) -> NamedInput:
+        return record._replace(key=record.key and self.text(record.key))
+
     def _redact_risk(self, risk: Risk) -> Risk:
-        return risk._replace(message=self.text(risk.message), inputs=[*map(self.text, risk.inputs)])
+        return risk._replace(message=self.text(risk.message), inputs=[*map(self._redact_input, risk.inputs)])
 
     def _redact_result(self, result: Result) -> Result:
         if result.delivery is not None:
-            inputs = [lost._replace(key=lost.key and self.text(lost.key)) for lost in result.delivery.lost_inputs]
+            inputs = [*map(self._redact_input, result.delivery.lost_inputs)]
             result = result._replace(delivery=result.delivery._replace(lost_inputs=inputs))
         return result._replace(output=self.text(result.output), difference=[*map(self.text, result.difference)])
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from rich.console import Console
 
     from mockcontroller.embedded.json_views import RequestShape
-    from mockcontroller.failure_points.cases.risks import Risk
+    from mockcontroller.failure_points.cases.risks import NamedInput, Risk
     from mockcontroller.failure_points.report.coverage import Coverage
 
 WIDE = 1000
@@ -28,17 +28,6 @@ _MAX_SHOWN_ITEMS = 3
 
 OFFLINE = "offline"
 OFFLINE_MEANING = "the fault left a partition that the client uses without a replica"
-
-
-class LostInput(NamedTuple):
-    """An input record whose output is lost."""
-
-    topic: str
-    partition: int
-    offset: int
-    key: str | None
-    commit: str | None
-    """The request that has committed its offset, such as ``OffsetCommit#1``."""
 
 
 class Delivery(NamedTuple):
@@ -67,7 +56,7 @@ class Delivery(NamedTuple):
     """Whether a service stayed alive without progress, and so was restarted."""
     fates: Mapping[str, int] | None = None
     """The number of inputs with each fate. After a failure or hang, they have none yet."""
-    lost_inputs: Sequence[LostInput] = ()
+    lost_inputs: Sequence[NamedInput] = ()
 
 
 class Result(NamedTuple):
@@ -273,7 +262,7 @@ class Report(NamedTuple):
         }
         if self.record_count is not None:
             form["undisturbed"]["records"] = self.record_count
-            form["risks"] = [risk._asdict() for risk in self.risks]
+            form["risks"] = [risk.as_json() for risk in self.risks]
         else:
             form["advisories"] = [result.as_json() for result in self.advisories]
         if self.coverage is not None:

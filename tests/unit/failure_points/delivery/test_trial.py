@@ -6,7 +6,7 @@ import pytest
 import trio
 
 from mockcontroller.command.every_fault_progress import show_progress
-from mockcontroller.failure_points.delivery.model.ledger import FaultLog, ServiceStop, StopReason
+from mockcontroller.failure_points.delivery.model.ledger import FaultLog, ServiceStop, StopReason, WriteState
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.run.run_context import Hold
 from mockcontroller.failure_points.delivery.trial import Trial
@@ -188,3 +188,33 @@ def test_further_run_that_writes_everything_counts_only_if_the_application_resum
     report, _ = run_trial(DROP, rescued, after_complete_run, rescued, rescued, repeat=3)
 
     assert report.results[0].shown == shown
+
+
+def test_job_that_goes_on_with_its_next_page_does_not_start_over():
+    producer = build_attempt("Produce")
+    resumed = build_run("bcade", producer, producer, before_rerun=build_run("bc", producer))
+    report, _ = run_trial(DROP, resumed, baseline=[build_run("abc", producer)] * 2)
+    assert report.results[0].shown == "ok"
+
+
+def judge_with_topic(case, usual_values, values, *, records="abc", **fields):
+    """Return the cell and the risks of a relay that also writes to a topic that is not judged."""
+    usual = build_run("abc", inputs="abc", topics={"side": usual_values})
+    run = build_run(records, inputs="abc", topics={"side": values}, **fields)
+    report, _ = run_trial(case, *[run] * 3, baseline=[usual] * 2, repeat=3, input="orders.txt")
+    return report.results[0].shown, [risk.code for risk in report.risks]
+
+
+def test_input_that_an_unjudged_topic_lacks_is_a_risk():
+    assert judge_with_topic(DROP, "abc", "ab") == ("ok", ["no-output"])
+
+
+@pytest.mark.parametrize(("values", "verdict"), [("xyz", ("lost", ["failed-write"])), ("abc", ("lost 3/3", []))])
+def test_ignored_rejection_in_an_unjudged_topic_is_wrong_only_if_that_carries_the_input(values, verdict):
+    failed = build_write(values[0], WriteState.UNACKNOWLEDGED, topic="side")
+    assert judge_with_topic("rejected-batch topic=side@Produce#1", values, values[1:], writes=[failed]) == verdict
+
+
+def test_retry_that_the_application_has_consumed_is_not_checked():
+    fields = {"writes": [build_write("a", WriteState.UNACKNOWLEDGED)], "committed": {"side": [(0, 0)]}}
+    assert judge_with_topic(DROP, "", "a", records="bc", **fields) == ("ok", ["unchecked-dead-letter"])

@@ -37,7 +37,7 @@ def list_baseline_warnings(baseline: Baseline) -> Iterator[str]:
         if 0 < len(account.ledger.inputs) <= baseline.record_count:
             yield "there is a last value for each input record, so lost state cannot show; --keys makes the keys repeat"
     else:
-        yield from _warn_of_output(account)
+        yield from _warn_of_output(baseline)
     if baseline.settings.service and baseline.outputs.is_printed:
         yield "only its printed lines were judged; if it writes a file or a database, judge that with --output-command"
     yield from _warn_of_missing_input(account.ledger)
@@ -94,7 +94,8 @@ def _warn_of_topics(baseline: Baseline) -> Iterator[str]:
             yield f"without any fault, topic {topic} gets no record, so no case can show a loss there"
 
 
-def _warn_of_output(account: Account) -> Iterator[str]:
+def _warn_of_output(baseline: Baseline) -> Iterator[str]:
+    account = baseline.first
     output_count = len(account.output)
     repeated_count = output_count - len(count_texts(account.output))
     if repeated_count:
@@ -102,7 +103,8 @@ def _warn_of_output(account: Account) -> Iterator[str]:
             f"{repeated_count:,} of the {output_count:,} compared records equal an earlier one, so a duplicate can "
             "hide a loss"
         )
-    if _hardly_depends_on_input(account):
+    shows_each_input = bool(baseline.traces.routes) and not baseline.inputs_without_output
+    if not shows_each_input and _hardly_depends_on_input(account):
         ledger = account.ledger
         output = format_count(output_count, "record" if ledger.has_output_topic else "line")
         yield (

@@ -5,16 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from mockcontroller.failure_points.cases.risks import NamedInput
 from mockcontroller.failure_points.delivery.model.output import quote_text, shorten
 from mockcontroller.failure_points.delivery.model.parts import decode_text
 from mockcontroller.failure_points.delivery.verdict.fates import Fate, Fates
-from mockcontroller.failure_points.report.results import LostInput
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Input, Ledger
 
 MAX_NAMED_INPUTS = 4
-_MAX_LISTED_LOSSES = 1000
+MAX_LISTED_INPUTS = 1000
+"""The first limit is for text, and the second for JSON."""
 
 
 def describe_record(record: Input) -> str:
@@ -24,7 +25,7 @@ def describe_record(record: Input) -> str:
 
 def describe_lost_inputs(fates: Fates, ledger: Ledger) -> Iterator[str]:
     """Yield a line for each of the first lost inputs, with the commit that has passed it."""
-    certain = {record.origins[0] for record in fates.select_missing(Fate.LOST) if record.is_certain}
+    certain = {origin for record in fates.select_missing(Fate.LOST) if record.is_certain for origin in record.origins}
     lost = fates.select_inputs(Fate.LOST)
     for record in lost[:MAX_NAMED_INPUTS]:
         label = "lost input" if record in certain else "probably lost input"
@@ -33,13 +34,12 @@ def describe_lost_inputs(fates: Fates, ledger: Ledger) -> Iterator[str]:
         yield f"and {len(lost) - MAX_NAMED_INPUTS:,} more"
 
 
-def list_lost_inputs(fates: Fates, ledger: Ledger) -> Iterator[LostInput]:
-    """Yield the lost inputs for JSON."""
-    for record in fates.select_inputs(Fate.LOST)[:_MAX_LISTED_LOSSES]:
-        entry = record.entry
-        key = None if entry.key is None else entry.key.decode("utf-8", "backslashreplace")
-        commit = ledger.find_commit(record)
-        yield LostInput(record.topic, entry.partition, entry.offset, key, None if commit is None else str(commit))
+def name_input(record: Input, ledger: Ledger) -> NamedInput:
+    """Return an input of a run for JSON."""
+    entry = record.entry
+    key = None if entry.key is None else entry.key.decode("utf-8", "backslashreplace")
+    commit = ledger.find_commit(record)
+    return NamedInput(record.topic, entry.partition, entry.offset, key, None if commit is None else str(commit))
 
 
 def _describe_place(record: Input) -> str:

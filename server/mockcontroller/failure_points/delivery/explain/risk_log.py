@@ -11,9 +11,15 @@ from mockcontroller.failure_points.cases.outcomes import MEANINGS, Outcome
 from mockcontroller.failure_points.cases.points import Case, format_case
 from mockcontroller.failure_points.cases.risks import Risk, RiskCode
 from mockcontroller.failure_points.delivery.explain.failed_runs import describe_default_input
-from mockcontroller.failure_points.delivery.explain.inputs import MAX_NAMED_INPUTS, describe_record
+from mockcontroller.failure_points.delivery.explain.inputs import (
+    MAX_LISTED_INPUTS,
+    MAX_NAMED_INPUTS,
+    describe_record,
+    name_input,
+)
 from mockcontroller.failure_points.delivery.model.ledger import LINES, Input
 from mockcontroller.failure_points.delivery.verdict.fates import Fate, Fates
+from mockcontroller.failure_points.delivery.verdict.other_topics import list_inputs_without_side_output
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
@@ -32,6 +38,7 @@ class RiskLog:
         records = usual_fates.select_inputs(Fate.NO_OUTPUT, Fate.NOT_COMMITTED)
         self._usually_without_output = {record.identity: record for record in records}
         self._newly_without_output: dict[object, Input] = {}
+        self._named_inputs = [name_input(record, baseline.first.ledger) for record in records[:MAX_LISTED_INPUTS]]
         self._unchecked_topics: set[str] = set()
         self._excused_outcomes: set[Outcome] = set()
 
@@ -46,23 +53,32 @@ class RiskLog:
         if any(not record.is_certain for record in fates.select_missing(Fate.DEAD_LETTER)):
             self._unchecked_topics.update(verdict.findings.grown_topics)
             self._add_case(RiskCode.UNCHECKED_DEAD_LETTER, case)
-        doubtful = fates.select_inputs(Fate.NO_OUTPUT)
-        if self._baseline.has_less_backlog_than(verdict.account.ledger):
-            doubtful += fates.select_inputs(Fate.NOT_COMMITTED)
-        for record in doubtful:
-            if record.identity not in self._usually_without_output:
-                self._newly_without_output[record.identity] = record
-                self._add_case(RiskCode.NO_OUTPUT, case)
+        for record in self._list_doubtful_inputs(verdict):
+            if record.identity in self._usually_without_output:
+                continue
+            self._add_case(RiskCode.NO_OUTPUT, case)
+            if record.identity not in self._newly_without_output and len(self._named_inputs) < MAX_LISTED_INPUTS:
+                self._named_inputs.append(name_input(record, verdict.account.ledger))
+            self._newly_without_output[record.identity] = record
+
+    def _list_doubtful_inputs(self, verdict: Verdict) -> Iterator[Input]:
+        """Yield the inputs of a right run that lack an output, for no reason that is known to be harmless."""
+        fates = verdict.findings.fates
+        yield from fates.select_inputs(Fate.NO_OUTPUT)
+        if self._baseline.is_backlog_unusual(verdict.account.ledger):
+            yield from fates.select_inputs(Fate.NOT_COMMITTED)
+        processed = {record.identity for record in fates.select_inputs(Fate.DELIVERED, Fate.NOT_TRACEABLE)}
+        absent = list_inputs_without_side_output(verdict.account, self._baseline)
+        yield from (record for record in absent if record.identity in processed)
 
     def list_risks(self) -> list[Risk]:
         """Return a risk for each code that applies."""
-        without_output = [*self._usually_without_output.values(), *self._newly_without_output.values()]
         return [
             Risk(
                 code,
                 message,
                 cases=list(self._case_names[code]),
-                inputs=list(map(describe_record, without_output)) if code is RiskCode.NO_OUTPUT else [],
+                inputs=list(self._named_inputs) if code is RiskCode.NO_OUTPUT else [],
                 fails=self._baseline.settings.fails_on(code),
             )
             for code, message in self._iter_messages()
@@ -89,7 +105,7 @@ class RiskLog:
     def _describe_missing_output(self) -> str | None:
         clauses = []
         if self._usually_without_output:
-            clauses.append(f"without any fault, {_list_inputs(self._usually_without_output)}")
+            clauses.append(f"without any fault{self._locate_gaps()}, {_list_inputs(self._usually_without_output)}")
         elif self._has_untraceable_shortfall():
             records = format_count(self._baseline.record_count, "output record")
             inputs = format_count(len(self._work), "input")
@@ -100,9 +116,16 @@ class RiskLog:
             return None
         if waiting_count := len(self._baseline.waiting_inputs):
             clauses.append(f"it leaves {format_count(waiting_count, 'input')} uncommitted, as for an incomplete batch")
-        return "; ".join(
-            [*clauses, "no case can show the loss of an input without output, so check that this is intended"]
+        return "; ".join([*clauses, "no case can show the loss of such an output, so check that this is intended"])
+
+    def _locate_gaps(self) -> str:
+        """Return a phrase to append, if only some topics lack those inputs."""
+        routes = self._baseline.traces.routes
+        present = [routes[record][1] for record in self._usually_without_output.values()]
+        lacking = {source for _, sources in self._baseline.routes for source in sources} - frozenset.intersection(
+            *present
         )
+        return f", in {format_names('topic', sorted(lacking))}" if all(present) and LINES not in lacking else ""
 
     def _has_untraceable_shortfall(self) -> bool:
         """Whether the number of outputs, or the offsets, suggest that inputs which cannot be named have no output."""
@@ -118,12 +141,17 @@ class RiskLog:
         return (
             f"{self._format_cases(RiskCode.UNCHECKED_DEAD_LETTER)}: records are missing, and it was not checked that "
             f"the dead letters in {format_names('topic', sorted(self._unchecked_topics))} are theirs; that needs an "
-            "--input with an id that reappears in the output"
+            "--input with an id that reappears in the output, and a topic that the application does not consume"
         )
 
     def _describe_failed_writes(self) -> str | None:
         if not self._excused_outcomes:
             return None
+        if self._baseline.reads_input:
+            return (
+                f"{self._format_cases(RiskCode.FAILED_WRITE)}: the application gives up a failed write to a topic that "
+                "is not judged and shows no input; if those records matter, name it with --output-topic"
+            )
         effects = ", or ".join(sorted(MEANINGS[outcome] for outcome in self._excused_outcomes))
         return (
             f"{self._format_cases(RiskCode.FAILED_WRITE)}: after a write that failed for good, {effects}; the "

@@ -9,7 +9,7 @@ from kafkaupgrade.text.wording import format_count, format_names
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.points import NO_FAULT, Case, Injection, Point
 from mockcontroller.failure_points.delivery.explain.causes import find_usual_cause
-from mockcontroller.failure_points.delivery.explain.inputs import describe_lost_inputs, list_lost_inputs
+from mockcontroller.failure_points.delivery.explain.inputs import MAX_LISTED_INPUTS, describe_lost_inputs, name_input
 from mockcontroller.failure_points.delivery.explain.remarks import Remark, list_remarks
 from mockcontroller.failure_points.delivery.explain.timeline import describe_timeline, list_nearby_requests
 from mockcontroller.failure_points.delivery.model.output import format_examples
@@ -55,7 +55,8 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
     difference = findings.difference
     # After a failure or a hang, a further run might deliver all that was not acknowledged.
     is_complete = ledger.result.exit == 0 or (outcome is Outcome.LOST and not findings.unstored)
-    lost_inputs = list(list_lost_inputs(findings.fates, ledger)) if is_complete else []
+    lost = findings.fates.select_inputs(Fate.LOST) if is_complete else []
+    lost_inputs = [name_input(record, ledger) for record in lost[:MAX_LISTED_INPUTS]]
     delivery = Delivery(
         lost=difference.lost.total(),
         duplicated=difference.duplicated.total(),

@@ -84,7 +84,7 @@ class RejectedBatch(RejectedWrite):
         return [f"{fault}@Produce#1" for fault in faults]
 
     @property
-    def _topic(self) -> str | None:
+    def topic(self) -> str | None:
         match = _BATCH_FORM.fullmatch(self.fault)
         assert match is not None
         return match["topic"]
@@ -92,14 +92,14 @@ class RejectedBatch(RejectedWrite):
     @property
     def headings(self) -> tuple[str, str]:
         # A column for each topic would not fit a terminal.
-        return str(self.point) if self._topic is None else f"{self.point} to {self._topic}", self.name
+        return str(self.point) if self.topic is None else f"{self.point} to {self.topic}", self.name
 
     def locate(self, ledger: Ledger) -> Point | None:
-        numbers = sorted({write.nth for write in ledger.writes if self._topic in (None, write.topic)})
+        numbers = sorted({write.nth for write in ledger.writes if self.topic in (None, write.topic)})
         return Point("Produce", numbers[self.point.nth - 1]) if self.point.nth <= len(numbers) else None
 
     def arm(self, run: RunContext, nursery: trio.Nursery) -> Fault:
-        topic = None if self._topic is None else run.workspace.expand(self._topic)
+        topic = None if self.topic is None else run.workspace.expand(self.topic)
         return add_to_mock(run, _InvalidBatch(self.words, run.traffic, topic))
 
 

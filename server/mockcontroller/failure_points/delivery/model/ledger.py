@@ -339,10 +339,15 @@ class Ledger:
 
     @cached_property
     def side_topics(self) -> set[str]:
-        """The written topics that do not result from the input, such as a heartbeat or a notice at the start."""
-        later_topics = {write.topic for write in self.writes if write.nth > self.startup_write_count}
-        startup_topics = set(self.other_topics).difference(later_topics, self.fetched) if self.fetched_inputs else ()
-        return {*self.endless_topics, *startup_topics}
+        """The written topics that do not result from the input: heartbeats, and notices of its start and stop."""
+        busy_requests = self.requests if self.stop is None else self.requests[: self.stop.busy_request_count]
+        busy_numbers = range(
+            self.startup_write_count + 1, sum(request.api == "Produce" for request in busy_requests) + 1
+        )
+        notice_topics = {write.topic for write in self.writes if write.nth <= self.startup_write_count}
+        notice_topics -= {write.topic for write in self.writes if write.nth in busy_numbers}
+        notice_topics -= {*self.outputs.topics, *self.fetched}
+        return {*self.endless_topics, *(notice_topics if self.fetched_inputs else ())}
 
     @cached_property
     def other_topics(self) -> list[str]:

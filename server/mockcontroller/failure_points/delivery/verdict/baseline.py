@@ -60,7 +60,7 @@ class Baseline:
         """Return those of them that its groups would get again."""
         return [record for record in self.list_work(ledger) if not ledger.is_committed(record)]
 
-    def has_less_backlog_than(self, ledger: Ledger) -> bool:
+    def is_backlog_unusual(self, ledger: Ledger) -> bool:
         """Whether a run leaves more inputs uncommitted than the first."""
         return len(self.list_uncommitted(ledger)) > len(self.list_uncommitted(self.first.ledger))
 

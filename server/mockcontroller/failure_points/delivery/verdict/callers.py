@@ -16,8 +16,8 @@ if TYPE_CHECKING:
 _CLIENT_LOG_LINE = re.compile(r"%[0-7]\|[0-9.]+\|[A-Z]+\|.*")
 """librdkafka prints these by itself, also in an application that never learns of the error."""
 _TIME = re.compile(r"[0-9]{1,2}:[0-9]{2}(:[0-9]{2}([.,][0-9]+)?)?\b")
-_NUMBER = re.compile(r"\b[0-9a-f-]{32,36}\b|[0-9]+(?:\.[0-9]+)?")
-"""This includes a UUID."""
+_NUMBER = re.compile(r"\b[0-9a-f-]{32,36}\b|\b\w*[0-9][\w.]*")
+"""This includes a UUID, and any other id with a digit."""
 
 
 def may_have_told_caller(ledger: Ledger, baseline: Baseline) -> bool:

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class DeadLetter(NamedTuple):
-    """A record that has a value. If it is not certain, that may be chance."""
+    """A record that has a value. It is not certain if that may be chance, or if the application has consumed it."""
 
     topic: str
     entry: Entry
@@ -32,6 +32,7 @@ class DeadLetters:
         build_search = partial(ValueSearch, has_default_input=baseline.settings.input is None)
         self._gains: dict[str, ValueSearch] = {}
         self._usual: dict[str, ValueSearch] = {}
+        self._committed = account.ledger.committed
         self._found: dict[bytes, list[DeadLetter]] = {}
         for topic in topics if account.ledger.has_failed_write else ():
             entries = account.list_entries(topic)
@@ -56,4 +57,7 @@ class DeadLetters:
         for topic, gains in self._gains.items():
             # An audit topic has the value in any case, and nobody looks there for failures.
             if not self._usual[topic].contains(value):
-                yield from (DeadLetter(topic, *hit) for hit in gains.find(value))
+                for entry, is_certain in gains.find(value):
+                    # It may have dropped a retry, or only have logged a final dead letter.
+                    is_consumed = entry.position in self._committed.get(topic, ())
+                    yield DeadLetter(topic, entry, is_certain and not is_consumed)

@@ -10,6 +10,7 @@ import enum
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
+from itertools import filterfalse
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.verdict.traces import Traces
@@ -92,7 +93,7 @@ def assign_fates(
             missing += search.account_for(texts, traces.indexes[source], work)
     distinct = {(record.origins[:1], record.fate, record.is_certain): record for record in missing}.values()
     for record in sorted(distinct, key=lambda record: list(Fate).index(record.fate)):
-        is_known = len(record.origins) == 1 and (record.is_certain or record.fate is Fate.LOST)
+        is_known = record.is_certain or (len(record.origins) == 1 and record.fate is Fate.LOST)
         fates.update(dict.fromkeys(record.origins, record.fate if is_known else Fate.NOT_TRACEABLE))
     return Fates(fates, missing)
 
@@ -184,21 +185,33 @@ class _RecordSearch:
 
     def _list_missing(self, texts: Counter[str], index: InputIndex) -> Iterator[MissingRecord]:
         """Yield the records as lost. Of several with the same text, their origins tell which are missing."""
-        stored = _group_by_text(self._account.list_entries(self._source))
+        entries = self._account.list_entries(self._source)
+        stored = _group_by_text(entries)
+        stored_marks = set[str]().union(*map(index.find_marks, entries))
+        list_inputs = cache(index.list_inputs)
         for text, count in texts.items():
             absent = Counter(map(index.find_marks, self._expected[text] or self._sent[text]))
             absent -= Counter(map(index.find_marks, stored[text]))
-            absent_origins = map(cache(index.list_inputs), absent.elements())
+            absent_marks = absent.elements()
             for _ in range(count):
-                origins = next(absent_origins, ())
-                yield MissingRecord(self._source, text, origins, is_certain=index.is_certain and len(origins) == 1)
+                marks = next(absent_marks, frozenset())
+                origins = list_inputs(marks)
+                # Unlike in a join or a running list, each input of a batch depends on this one record.
+                is_batch = len(origins) == len(marks) and marks.isdisjoint(stored_marks) and _share_topic(origins)
+                is_certain = index.is_certain and (len(origins) == 1 or is_batch)
+                yield MissingRecord(self._source, text, origins, is_certain=is_certain)
 
     def _locate_record(self, record: MissingRecord) -> MissingRecord:
-        whereabouts = self._locate_input(record.origins[0]) if len(record.origins) == 1 else None
-        whereabouts = whereabouts or self._locate_output(record.text)
-        if whereabouts is None:
-            return record
-        return record._replace(fate=whereabouts.fate, is_certain=whereabouts.is_certain)
+        """Return it with another fate, if all its inputs or its own value are somewhere else."""
+        origins = record.origins if record.is_certain or len(record.origins) == 1 else ()
+        found = list(filter(None, map(self._locate_input, origins)))
+        if origins and len(found) == len(origins):
+            whereabouts: _Whereabouts | None = min(found, key=lambda each: each.is_certain)
+        else:
+            whereabouts = self._locate_output(record.text)
+        if whereabouts is not None:
+            return record._replace(fate=whereabouts.fate, is_certain=whereabouts.is_certain)
+        return record._replace(origins=tuple(filterfalse(self._locate_input, origins))) if found else record
 
     def _locate_input(self, record: Input) -> _Whereabouts | None:
         if record not in self._input_whereabouts:
@@ -223,6 +236,10 @@ class _RecordSearch:
         position = self._claimed_counts[value]
         self._claimed_counts[value] += 1
         return letters[position] if position < len(letters) else None
+
+
+def _share_topic(records: Sequence[Input]) -> bool:
+    return len({record.topic for record in records}) == 1
 
 
 def _group_by_text(entries: Sequence[Entry]) -> defaultdict[str, list[Entry]]:

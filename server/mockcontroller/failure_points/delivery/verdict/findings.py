@@ -65,6 +65,9 @@ def compare_with_baseline(account: Account, baseline: Baseline) -> Findings:
     unexpected = {}
     for source, difference in differences.items():
         new_texts = difference.unexpected - _count_dead_letters(source, account, baseline, fates, dead_letters)
+        if ledger.before_rerun is not None and not baseline.reads_input:
+            # The further run of a job may go on with new work, such as the next page of an outbox.
+            new_texts &= baseline.compare(Account(ledger.before_rerun))[source].unexpected
         unexpected[source] = new_texts - _count_early_results(source, new_texts, account, baseline)
     unstored = _find_unstored(account)
     duplicated, has_avoidable_duplicates = _find_duplicates(account, baseline)

@@ -8,6 +8,7 @@ from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.points import Case
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
 from mockcontroller.failure_points.delivery.verdict.callers import may_have_told_caller
+from mockcontroller.failure_points.delivery.verdict.fates import Fate
 from mockcontroller.failure_points.delivery.verdict.findings import (
     Findings,
     check_acknowledgements,
@@ -27,7 +28,7 @@ class Verdict(NamedTuple):
     account: Account
     findings: Findings
     excused_outcome: Outcome | None = None
-    """An outcome that is not wrong only because the command may have told its caller of a failed write."""
+    """An outcome that is only a risk, since it follows a failed write that results from no input."""
     may_be_aggregation: bool = False
     """Whether it is wrong, although the last values of all keys are right."""
     has_failed_rerun: bool = False
@@ -46,7 +47,8 @@ def judge_run(case: Case, ledger: Ledger, baseline: Baseline) -> Verdict:
 
     is_wrong = _is_wrong(outcome, case, ledger, findings, exactly_once=baseline.settings.exactly_once)
     excused_outcome = None
-    if is_wrong and _is_left_to_caller(outcome, case, ledger, findings, baseline):
+    is_left_to_caller = _is_left_to_caller(outcome, case, ledger, findings, baseline)
+    if is_wrong and (is_left_to_caller or _may_be_best_effort(outcome, case, findings, baseline)):
         is_wrong = False
         excused_outcome = outcome
     if not is_wrong and not ledger.all_triggered:
@@ -104,6 +106,18 @@ def _is_left_to_caller(outcome: Outcome, case: Case, ledger: Ledger, findings: F
     if not is_default_rejection or baseline.reads_input or findings.unstored:
         return False
     return outcome is not Outcome.LOST or may_have_told_caller(ledger, baseline)
+
+
+def _may_be_best_effort(outcome: Outcome, case: Case, findings: Findings, baseline: Baseline) -> bool:
+    """Whether a case has hit only a topic that is not judged and shows no input, as for metrics, and did no more."""
+    has_duplicates = baseline.settings.exactly_once and findings.has_avoidable_duplicates
+    has_other_finding = findings.unstored or findings.difference.unexpected or findings.order_changes or has_duplicates
+    if outcome is not Outcome.LOST or has_other_finding or not baseline.reads_input:
+        return False
+    hit_topics = {injection.topic for injection in case}.difference(baseline.outputs.topics)
+    sources = {record.source for record in findings.fates.select_missing(Fate.LOST)}
+    links = [baseline.links[source] for source in sources]
+    return sources <= hit_topics and not any(link.is_certain for link in links if link is not None)
 
 
 def _may_be_aggregation(account: Account, findings: Findings, baseline: Baseline) -> bool:

@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple
 
-from mockcontroller.failure_points.delivery.model.ledger import Entry, Ledger, WriteState, count_texts
+from mockcontroller.failure_points.delivery.model.ledger import Entry, Input, Ledger, WriteState, count_texts
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account, RecordState
 from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic
 
@@ -28,12 +28,27 @@ class Shortfall(NamedTuple):
 
 def find_shortfalls(account: Account, baseline: Baseline) -> dict[str, Shortfall]:
     """Return the shortfall of each topic in which a missing record means anything."""
+    return {topic: _find_shortfall(topic, account, baseline) for topic in _list_comparable_topics(account, baseline)}
+
+
+def list_inputs_without_side_output(account: Account, baseline: Baseline) -> Iterator[Input]:
+    """Yield the inputs that such a topic lacks, although it certainly has them in both runs without faults."""
+    for topic in _list_comparable_topics(account, baseline):
+        index = baseline.traces.indexes[topic]
+        if index.is_certain and not is_state_topic(topic):
+            runs = (baseline.first, baseline.second, account)
+            first, second, actual = (set(index.find_origins(*run.list_entries(topic))) for run in runs)
+            absent = (first & second) - actual
+            yield from (record for record in baseline.first.ledger.inputs if record in absent)
+
+
+def _list_comparable_topics(account: Account, baseline: Baseline) -> list[str]:
     purged_topics = {record.write.topic for record in account.select(RecordState.DELETED)}
     topics = [topic for topic in baseline.first.ledger.other_topics if topic not in purged_topics]
     if baseline.settings.compares_last:
         # A changelog has the intermediate values, which differ between runs.
         topics = [topic for topic in topics if not is_state_topic(topic)]
-    return {topic: _find_shortfall(topic, account, baseline) for topic in topics}
+    return topics
 
 
 def _find_shortfall(topic: str, account: Account, baseline: Baseline) -> Shortfall:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.cases.broker_apis import CONSUMER_APIS
-from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason
+from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason, count_texts
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
 from mockcontroller.failure_points.delivery.verdict.fates import Fate
 from mockcontroller.failure_points.delivery.verdict.findings import compare_with_baseline
@@ -28,7 +28,7 @@ def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
     if is_wrong_already or (exit_code == 0 and _has_had_its_restart(ledger, baseline)):
         return False
     findings = compare_with_baseline(Account(ledger), baseline)
-    return bool(findings.difference.lost) or (baseline.has_less_backlog_than(ledger) and bool(findings.fates.missing))
+    return bool(findings.difference.lost) or (baseline.is_backlog_unusual(ledger) and bool(findings.fates.missing))
 
 
 def _has_had_its_restart(ledger: Ledger, baseline: Baseline) -> bool:
@@ -56,14 +56,19 @@ def list_rewritten_losses(ledger: Ledger, baseline: Baseline) -> set[str]:
 
 
 def list_rewritten_outputs(ledger: Ledger, baseline: Baseline) -> set[str]:
-    """Return those to which the further run has written as much as a whole run does."""
+    """Return those to which the further run has written what a whole run does."""
     before = Account(ledger.before_rerun or ledger)
     after = Account(ledger)
-    return {
-        source
-        for source in baseline.links
-        if len(after.list_entries(source)) - len(before.list_entries(source)) >= baseline.count_records(source)
-    }
+    rewritten = set()
+    for source in baseline.links:
+        added = count_texts(after.list_entries(source)) - count_texts(before.list_entries(source))
+        usual = count_texts(baseline.first.list_entries(source))
+        if usual == count_texts(baseline.second.list_entries(source)):
+            # A job that sends one page in each run adds as many records, but other ones.
+            added &= usual
+        if added.total() >= baseline.count_records(source):
+            rewritten.add(source)
+    return rewritten
 
 
 def may_skip_records(ledger: Ledger) -> bool:

@@ -115,3 +115,8 @@ def test_fixture_fails_on_a_named_risk(run_fixture):
 @pytest.mark.parametrize("code", RiskCode)
 def test_reference_explains_each_risk(code):
     assert f"| `{code}` |" in (ROOT / "docs/reference/delivery.md").read_text("utf-8")
+
+
+def test_risk_names_the_only_topic_that_lacks_an_input():
+    (risk,) = build_report(write_topics(alerts="a", invoices="abc")).risks
+    assert risk.message.startswith("without any fault, in topic alerts, an output is missing for 2 inputs")

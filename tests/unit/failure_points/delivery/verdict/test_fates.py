@@ -153,3 +153,13 @@ def test_unchecked_dead_letter_excuses_only_what_may_be_its_own(outputs, missing
 def test_input_in_the_output_is_unexpected_if_no_record_is_missing():
     run = build_run([*INVOICES, ORDERS[0]], inputs=ORDERS, writes=[build_write(INVOICES, WriteState.UNACKNOWLEDGED)])
     assert judge(run, build_run(INVOICES, inputs=ORDERS)).shown == "unexpected 1/1"
+
+
+@pytest.mark.parametrize(("letters", "lost_offsets"), [(ORDERS[:2], []), (ORDERS[1:2], [0])])
+def test_each_input_of_a_batch_needs_a_dead_letter(letters, lost_offsets):
+    failed = build_write(["A0 A1"], WriteState.UNACKNOWLEDGED)
+    run = build_run(["A2 A3"], inputs=ORDERS, topics={"errors": letters}, writes=[failed])
+
+    result = judge(run, build_run(["A0 A1", "A2 A3"], inputs=ORDERS))
+
+    assert (result.right, [lost.offset for lost in result.delivery.lost_inputs]) == (not lost_offsets, lost_offsets)

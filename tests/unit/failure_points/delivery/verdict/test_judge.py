@@ -110,8 +110,8 @@ def test_wrong_run_counts_although_its_fault_did_not_trigger(records, exit_code,
 @pytest.mark.parametrize(
     ("api", "output", "has_setup", "settings", "is_risk"),
     [
-        pytest.param("Produce", "12:00:09 sent=3,ms=9", False, {}, False, id="only the time differs"),
-        pytest.param("Produce", "12:00:09 sent=2,ms=9", True, {}, True, id="another count"),
+        pytest.param("Produce", "12:00:09 sent=3,job=e9", False, {}, False, id="only the time differs"),
+        pytest.param("Produce", "12:00:09 sent=2,job=e9", True, {}, True, id="another count"),
         pytest.param("Produce", "failed", False, {"faults": "rejected-write"}, False, id="named"),
         pytest.param("Produce", "%3|17.5|TOPICERROR|rdkafka| denied", False, {}, False, id="log of the client"),
         pytest.param("Fetch", "failed", False, {}, False, id="with input"),
@@ -122,7 +122,7 @@ def test_wrong_run_counts_although_its_fault_did_not_trigger(records, exit_code,
 def test_rejected_write_is_only_a_risk_if_a_caller_may_know(api, output, has_setup, settings, is_risk):
     failed = build_write("a", WriteState.UNACKNOWLEDGED)
     run = build_run("bc", build_attempt(api, output=output), writes=[failed], has_setup=has_setup)
-    usual = [build_run("abc", build_attempt(api, output=f"11:59:0{second} sent=3,ms={second}")) for second in (1, 5)]
+    usual = [build_run("abc", build_attempt(api, output=f"11:59:0{second} sent=3,job={second}f")) for second in (1, 5)]
 
     verdict = judge_run(build_case("rejected-write@Produce#1"), run, build_baseline(*usual, **settings))
 

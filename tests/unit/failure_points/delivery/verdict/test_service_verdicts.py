@@ -163,3 +163,11 @@ def test_notice_at_the_start_is_judged_only_if_it_is_named(outputs, judged):
     )
     run.writes[1] = run.writes[1]._replace(nth=2)
     assert build_baseline(run, service=True).outputs.topics == judged
+
+
+@pytest.mark.parametrize(("numbers", "side_topics"), [((1, 3), {"status"}), ((1, 2), set()), ((3,), set())])
+def test_write_at_the_stop_is_a_notice_only_if_the_start_has_one_too(numbers, side_topics):
+    stop = ServiceStop(StopReason.COMMITTED, busy_request_count=3)
+    attempt = build_attempt("Produce", "Fetch", "Produce", "Produce")._replace(stop=stop)
+    writes = [build_write("s", topic="status", nth=nth) for nth in numbers]
+    assert build_run("a", attempt, inputs="a", writes=writes).side_topics == side_topics

@@ -26,7 +26,7 @@ class _TopicTrace:
 
 
 class Throughput:
-    """The input is finite, so even a heartbeat that matches it by chance ceases to add to its count."""
+    """Those counts for one process. The input is finite, so a heartbeat that matches it by chance ends its count."""
 
     def __init__(self, run: RunContext, backlog: BacklogReader) -> None:
         self._run = run
