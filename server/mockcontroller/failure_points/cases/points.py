@@ -64,7 +64,7 @@ class Injection(NamedTuple):
 
     @property
     def headings(self) -> tuple[str, str]:
-        """Those of its row and its column in a report's table."""
+        """The headings of its row and its column in a report's table."""
         return str(self.point), self.fault
 
     @property

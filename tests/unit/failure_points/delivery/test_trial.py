@@ -180,7 +180,7 @@ def test_stalled_service_that_still_polls_is_also_tried_with_further_input(conti
     assert any("later commit was not checked" in text for text in report.warnings) != is_checked
 
 
-@pytest.mark.parametrize(("repeated", "shown"), [("abc", "ok"), ("abcabc", "lost 3/3")])
+@pytest.mark.parametrize(("repeated", "shown"), [("abc", "ok"), ("abcabc", "lost 3/3"), ("abcabx", "lost 3/3")])
 def test_further_run_that_writes_everything_counts_only_if_the_application_resumes(repeated, shown):
     rescued = replace(COMPLETE, before_rerun=build_run(""))
     after_complete_run = build_run(repeated, before_rerun=COMPLETE)

@@ -14,8 +14,9 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Input, Ledger
 
 MAX_NAMED_INPUTS = 4
+"""The limit for text."""
 MAX_LISTED_INPUTS = 1000
-"""The first limit is for text, and the second for JSON."""
+"""The limit for JSON."""
 
 
 def describe_record(record: Input) -> str:

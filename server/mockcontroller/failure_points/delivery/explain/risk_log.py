@@ -140,8 +140,8 @@ class RiskLog:
             return None
         return (
             f"{self._format_cases(RiskCode.UNCHECKED_DEAD_LETTER)}: records are missing, and it was not checked that "
-            f"the dead letters in {format_names('topic', sorted(self._unchecked_topics))} are theirs; that needs an "
-            "--input with an id that reappears in the output, and a topic that the application does not consume"
+            f"the dead letters in {format_names('topic', sorted(self._unchecked_topics))} restore them; either the "
+            "application has consumed those and may have dropped a retry, or no id of --input reappears in the output"
         )
 
     def _describe_failed_writes(self) -> str | None:
@@ -150,7 +150,7 @@ class RiskLog:
         if self._baseline.reads_input:
             return (
                 f"{self._format_cases(RiskCode.FAILED_WRITE)}: the application gives up a failed write to a topic that "
-                "is not judged and shows no input; if those records matter, name it with --output-topic"
+                "cannot be linked to its input; if those records matter, name it with --output-topic"
             )
         effects = ", or ".join(sorted(MEANINGS[outcome] for outcome in self._excused_outcomes))
         return (

@@ -36,6 +36,7 @@ class Baseline:
         self.settings = settings
         self.varying_topics: list[str] = []
         """The topics that would be judged, if the runs agreed on them."""
+        self.has_named_topics = bool(first.outputs.topics)
         self.outputs = first.outputs
         if self.outputs.is_undecided:
             self.outputs, self.varying_topics = choose_outputs(Account(first), Account(second), settings)

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 _CLIENT_LOG_LINE = re.compile(r"%[0-7]\|[0-9.]+\|[A-Z]+\|.*")
 """librdkafka prints these by itself, also in an application that never learns of the error."""
 _TIME = re.compile(r"[0-9]{1,2}:[0-9]{2}(:[0-9]{2}([.,][0-9]+)?)?\b")
-_NUMBER = re.compile(r"\b[0-9a-f-]{32,36}\b|\b\w*[0-9][\w.]*")
+_NUMBER = re.compile(r"\b[0-9a-f-]{32,36}\b|\b\w*[0-9]\w*(?:\.[0-9]+)?", re.ASCII)
 """This includes a UUID, and any other id with a digit."""
 
 

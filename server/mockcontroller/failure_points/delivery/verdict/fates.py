@@ -13,6 +13,7 @@ from functools import cache
 from itertools import filterfalse
 from typing import TYPE_CHECKING, NamedTuple
 
+from mockcontroller.failure_points.delivery.model.parts import iter_parts
 from mockcontroller.failure_points.delivery.verdict.traces import Traces
 from mockcontroller.failure_points.delivery.verdict.value_search import ValueSearch
 
@@ -196,9 +197,7 @@ class _RecordSearch:
             for _ in range(count):
                 marks = next(absent_marks, frozenset())
                 origins = list_inputs(marks)
-                # Unlike in a join or a running list, each input of a batch depends on this one record.
-                is_batch = len(origins) == len(marks) and marks.isdisjoint(stored_marks) and _share_topic(origins)
-                is_certain = index.is_certain and (len(origins) == 1 or is_batch)
+                is_certain = index.is_certain and (len(origins) == 1 or _is_batch(origins, marks, stored_marks))
                 yield MissingRecord(self._source, text, origins, is_certain=is_certain)
 
     def _locate_record(self, record: MissingRecord) -> MissingRecord:
@@ -238,8 +237,13 @@ class _RecordSearch:
         return letters[position] if position < len(letters) else None
 
 
-def _share_topic(records: Sequence[Input]) -> bool:
-    return len({record.topic for record in records}) == 1
+def _is_batch(origins: Sequence[Input], marks: frozenset[str], stored_marks: set[str]) -> bool:
+    """Whether each of these inputs depends on the one record with their marks, unlike in a join or a running list."""
+    if len(origins) != len(marks) or not marks.isdisjoint(stored_marks):
+        return False
+    # One input may name the others, as a refund does its payment.
+    has_single_cause = any(marks <= {text for _, text in iter_parts(record.entry)} for record in origins)
+    return not has_single_cause and len({record.topic for record in origins}) == 1
 
 
 def _group_by_text(entries: Sequence[Entry]) -> defaultdict[str, list[Entry]]:

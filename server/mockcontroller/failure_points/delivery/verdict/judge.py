@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.points import Case
+from mockcontroller.failure_points.delivery.model.parts import KEY
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
 from mockcontroller.failure_points.delivery.verdict.callers import may_have_told_caller
 from mockcontroller.failure_points.delivery.verdict.fates import Fate
@@ -109,15 +110,17 @@ def _is_left_to_caller(outcome: Outcome, case: Case, ledger: Ledger, findings: F
 
 
 def _may_be_best_effort(outcome: Outcome, case: Case, findings: Findings, baseline: Baseline) -> bool:
-    """Whether a case has hit only a topic that is not judged and shows no input, as for metrics, and did no more."""
+    """Whether a case has hit only a topic that shows no input, as metrics, and that the user has left out."""
     has_duplicates = baseline.settings.exactly_once and findings.has_avoidable_duplicates
     has_other_finding = findings.unstored or findings.difference.unexpected or findings.order_changes or has_duplicates
-    if outcome is not Outcome.LOST or has_other_finding or not baseline.reads_input:
+    if outcome is not Outcome.LOST or has_other_finding or not baseline.reads_input or not baseline.has_named_topics:
         return False
     hit_topics = {injection.topic for injection in case}.difference(baseline.outputs.topics)
     sources = {record.source for record in findings.fates.select_missing(Fate.LOST)}
     links = [baseline.links[source] for source in sources]
-    return sources <= hit_topics and not any(link.is_certain for link in links if link is not None)
+    # A running count matches the line numbers that serve as keys.
+    shows_input = any(link.is_certain or link.input_path != KEY for link in links if link is not None)
+    return sources <= hit_topics and not shows_input
 
 
 def _may_be_aggregation(account: Account, findings: Findings, baseline: Baseline) -> bool:

@@ -63,10 +63,11 @@ def list_rewritten_outputs(ledger: Ledger, baseline: Baseline) -> set[str]:
     for source in baseline.links:
         added = count_texts(after.list_entries(source)) - count_texts(before.list_entries(source))
         usual = count_texts(baseline.first.list_entries(source))
-        if usual == count_texts(baseline.second.list_entries(source)):
-            # A job that sends one page in each run adds as many records, but other ones.
-            added &= usual
-        if added.total() >= baseline.count_records(source):
+        is_repeatable = usual == count_texts(baseline.second.list_entries(source))
+        record_count = baseline.count_records(source)
+        # A job that sends one page in each run adds as many records, but mostly other ones.
+        is_new_work = is_repeatable and 2 * (added & usual).total() <= record_count
+        if added.total() >= record_count and not is_new_work:
             rewritten.add(source)
     return rewritten
 

@@ -163,3 +163,19 @@ def test_each_input_of_a_batch_needs_a_dead_letter(letters, lost_offsets):
     result = judge(run, build_run(["A0 A1", "A2 A3"], inputs=ORDERS))
 
     assert (result.right, [lost.offset for lost in result.delivery.lost_inputs]) == (not lost_offsets, lost_offsets)
+
+
+def test_output_that_mentions_another_input_needs_only_the_dead_letter_of_its_own():
+    inputs = ['{"id":"P1"}', '{"id":"R1","of":"P1"}', '{"id":"P2"}', '{"id":"R2","of":"P2"}']
+    outputs = ["refund R1 of P1", "refund R2 of P2"]
+    failed = build_write(outputs[:1], WriteState.UNACKNOWLEDGED)
+    run = build_run(outputs[1:], inputs=inputs, topics={"errors": inputs[1:2]}, writes=[failed])
+    assert judge(run, build_run(outputs, inputs=inputs)).right
+
+
+def test_unjudged_topic_with_a_numeric_id_is_not_taken_for_metrics():
+    ids = ["1000", "1001", "1002"]
+    failed = build_write(ids[:1], WriteState.UNACKNOWLEDGED, topic="side")
+    run = build_run("abc", inputs=ids, topics={"side": ids[1:]}, writes=[failed])
+    baseline = build_baseline(build_run("abc", inputs=ids, topics={"side": ids}))
+    assert not report_run(build_case("rejected-batch topic=side@Produce#1"), run, baseline).result.right

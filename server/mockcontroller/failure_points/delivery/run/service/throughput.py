@@ -26,7 +26,7 @@ class _TopicTrace:
 
 
 class Throughput:
-    """Those counts for one process. The input is finite, so a heartbeat that matches it by chance ends its count."""
+    """The inputs in each topic that a process writes. They are finite, so a match by chance only delays the stop."""
 
     def __init__(self, run: RunContext, backlog: BacklogReader) -> None:
         self._run = run
