@@ -157,12 +157,13 @@ def _keeps_name(link: Link) -> bool:
 
 
 def _follows_input_order(matches: Collection[_Match], outputs: Sequence[Entry]) -> bool:
-    """Whether numbers come in the order of each input partition, and do not merely count up."""
+    """Whether numbers come in the order of each input partition, and do not merely count up from 1."""
     offsets = defaultdict(list)
     marks = defaultdict(list)
     for index, mark, origin in sorted(matches, key=lambda match: match.output_index):
         partition = outputs[index].partition
         offsets[partition, origin.topic, origin.entry.partition].append(origin.entry.offset)
         marks[partition].append((len(mark), mark))
-    counts_up = all(sequence == sorted(sequence) for sequence in marks.values())
+    has_one = any(match.mark == "1" for match in matches)
+    counts_up = has_one and all(sequence == sorted(sequence) for sequence in marks.values())
     return not counts_up and all(sequence == sorted(sequence) for sequence in offsets.values())

@@ -205,10 +205,12 @@ class _RecordSearch:
         origins = record.origins if record.is_certain or len(record.origins) == 1 else ()
         found = list(filter(None, map(self._locate_input, origins)))
         if origins and len(found) == len(origins):
-            whereabouts: _Whereabouts | None = min(found, key=lambda each: each.is_certain)
-        else:
-            whereabouts = self._locate_output(record.text)
-        if whereabouts is not None:
+            fate, is_certain = min(found, key=lambda each: each.is_certain)
+            # After a match by chance, that dead letter has another input than this record's.
+            return record._replace(
+                fate=fate, is_certain=is_certain and (record.is_certain or fate is not Fate.DEAD_LETTER)
+            )
+        if whereabouts := self._locate_output(record.text):
             return record._replace(fate=whereabouts.fate, is_certain=whereabouts.is_certain)
         return record._replace(origins=tuple(filterfalse(self._locate_input, origins))) if found else record
 

@@ -179,3 +179,8 @@ def test_unjudged_topic_with_a_numeric_id_is_not_taken_for_metrics():
     run = build_run("abc", inputs=ids, topics={"side": ids[1:]}, writes=[failed])
     baseline = build_baseline(build_run("abc", inputs=ids, topics={"side": ids}))
     assert not report_run(build_case("rejected-batch topic=side@Produce#1"), run, baseline).result.right
+
+
+def test_dead_letter_that_a_link_by_chance_finds_is_not_checked():
+    run = build_run("345", inputs="1234", topics={"errors": "2"}, writes=[build_write("2", WriteState.UNACKNOWLEDGED)])
+    assert "not checked" in judge(run, build_run("2345", inputs="1234")).difference[0]
