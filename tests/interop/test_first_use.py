@@ -93,6 +93,6 @@ def test_ctrl_c_keeps_the_loss_that_the_short_command_has_named(prepare):
     assert first_case.startswith("[1/3] move@Produce#1: ")
     assert wrong_run.startswith("wrong run of crash=before@Produce#1: its output lacks records; 1 lost: ")
     assert "crash=before@Produce#1: its output lacks records (in 1 of 1 tries)" in stdout
-    assert stdout.endswith(": 1 wrong, 1 not run\n")
+    assert stdout.endswith(": 1 wrong, 1 not run, 1 risk\n")
     assert stderr == "mock-controller every-fault: interrupted: 1 of 3 cases did not run\n"
     assert process.returncode == 128 + signal.SIGINT

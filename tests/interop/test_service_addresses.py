@@ -40,7 +40,7 @@ def test_correct_service_passes_its_default_cases(every_fault, address, recwarn)
     assert list_verdicts(report)["sigterm@Produce#1"] == "ok"
     assert (report.coverage.judged_topics, report.record_count) == (["invoices"], 20)
     assert any("--faults all" in gap for gap in report.coverage.not_tried)
-    assert [str(warning.message) for warning in recwarn] == [*report.warnings, *map(str, report.risks)]
+    assert [str(warning.message) for warning in recwarn] == list(report.warnings)
 
 
 def test_service_that_commits_first_loses_a_record(address):

@@ -34,8 +34,6 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
         subtests = None
 
     def check_report(report: Report) -> Report:
-        from mockcontroller.options.faults import STALE_READ
-
         if subtests is not None:
             for result in report.results:
                 with subtests.test(result.name):
@@ -49,12 +47,12 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
             pytest.fail(report.error, pytrace=False)
         if report.failing_risks:
             pytest.fail("\n".join(map(str, report.failing_risks)), pytrace=False)
-        # These come last, since a filter may turn the first one into an exception.
-        for warning in report.warnings:
-            _warn(warning, may_raise=not warning.startswith(STALE_READ))
         for risk in report.risks:
             if risk.message not in report.warnings:
-                _warn(str(risk), may_raise=False)
+                _add_to_summary(str(risk), request.node)
+        # These come last, since a filter may turn the first one into an exception.
+        for warning in report.warnings:
+            _warn(warning)
         return report
 
     def run(function: Callable[[Any], object] | Sequence[str], **options: Any) -> Report:
@@ -70,13 +68,23 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
     return run if request.node.get_closest_marker("trio") is None else run_in_trio
 
 
-def _warn(text: str, *, may_raise: bool) -> None:
-    """Issue a warning at the test's line. A newer kind must not raise, so that suites which pass still do."""
+def _add_to_summary(text: str, test: pytest.Item) -> None:
+    """List a text among pytest's warnings. Issuing one could fail a test that filters or expects warnings."""
+    _, line_index, _ = test.location
+    message = warnings.WarningMessage(UserWarning(text), UserWarning, str(test.path), (line_index or 0) + 1)
+    arguments = {"warning_message": message, "when": "runtest", "nodeid": test.nodeid, "location": None}
+    test.ihook.pytest_warning_recorded.call_historic(kwargs=arguments)
+
+
+def _warn(text: str) -> None:
+    """Issue a warning at the test's line. That of ``stale-read`` never raises, so that suites which pass still do."""
+    from mockcontroller.options.faults import STALE_READ
+
     with warnings.catch_warnings():
         try:
             warnings.warn(text, stacklevel=4)
         except UserWarning:
-            if may_raise:
+            if not text.startswith(STALE_READ):
                 raise
             warnings.simplefilter("always")
             warnings.warn(text, stacklevel=4)

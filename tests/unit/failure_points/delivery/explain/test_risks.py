@@ -1,7 +1,6 @@
 """The risks of a trial, and how each report shows them."""
 
 import json
-import warnings
 from xml.etree import ElementTree
 
 import pytest
@@ -17,6 +16,8 @@ from mockcontroller.failure_points.report.page import write_page
 from mockcontroller.failure_points.report.redaction import Redactor
 from tests.unit.docs.console import ROOT
 from tests.unit.failure_points.delivery.runs import build_baseline, build_run
+
+pytest_plugins = ["pytester"]
 
 FILTER = build_run("ab", inputs=["a", "b", "<b>wonderland"])
 
@@ -92,24 +93,26 @@ def test_password_in_a_named_input_is_hidden():
     assert "wonderland" not in json.dumps(report.as_json())
 
 
-@pytest.fixture
-def run_fixture(every_fault, monkeypatch):
-    async def run_trial(_client, _options, settings, *_):
-        return build_report(FILTER, fail_on=settings.fail_on)
+@pytest.mark.parametrize(("fail_on", "outcomes"), [(None, {"passed": 1, "warnings": 1}), ("all", {"failed": 1})])
+def test_fixture_shows_a_risk_and_fails_only_on_request(fail_on, outcomes, pytester):
+    pytester.makepyfile(f"""
+        from mockcontroller.failure_points.cases.risks import Risk, RiskCode
+        from mockcontroller.failure_points.report.results import Report
 
-    monkeypatch.setattr("mockcontroller.failure_points.every_fault.run_trial", run_trial)
-    return lambda **options: every_fault(["true", "{bootstrap_server}"], real_brokers=1, **options)
+        async def run_trial(_client, _options, settings, *_):
+            risk = Risk(RiskCode.NO_OUTPUT, "17 has none", fails=settings.fails_on(RiskCode.NO_OUTPUT))
+            return Report([], [], 1.0, risks=[risk])
 
+        def test_relay(every_fault, recwarn, monkeypatch):
+            monkeypatch.setattr("mockcontroller.failure_points.every_fault.run_trial", run_trial)
+            every_fault(["true", "{{bootstrap_server}}"], real_brokers=1, fail_on={fail_on!r})
+            assert not recwarn
+    """)
 
-def test_fixture_only_warns_of_a_risk_even_if_warnings_are_errors(run_fixture):
-    with warnings.catch_warnings(record=True, action="error") as issued:
-        run_fixture()
-    assert [str(warning.message).split(":")[0] for warning in issued] == ["risk no-output"]
+    result = pytester.runpytest_subprocess("-W", "error")
 
-
-def test_fixture_fails_on_a_named_risk(run_fixture):
-    with pytest.raises(pytest.fail.Exception, match="risk no-output"):
-        run_fixture(fail_on="no-output")
+    result.assert_outcomes(**outcomes)
+    assert "risk no-output" in result.stdout.str()
 
 
 @pytest.mark.parametrize("code", RiskCode)
