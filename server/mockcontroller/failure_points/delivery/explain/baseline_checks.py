@@ -94,6 +94,8 @@ def _explain_difference(baseline: Baseline, source: str, difference: OutputDiffe
 def _advise_on_difference(baseline: Baseline, source: str) -> list[str]:
     if baseline.differs_only_in_earlier_values(baseline.second):
         return ["the last values of all keys agree, so for an aggregation use --compare last"]
+    if compare_with_baseline(baseline.second, baseline).has_unusual_delivery:
+        return ["an input has an output in only one run; check that it writes its last batch before it commits that"]
     remedy = "use --compare key or --compare value, or select a part of a text with --compare-pattern REGEX"
     if source == LINES:
         remedy = "compare only a part of each line with --compare-pattern REGEX, or use --output-command"

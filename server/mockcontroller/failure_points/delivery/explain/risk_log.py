@@ -122,9 +122,8 @@ class RiskLog:
         """Return a phrase to append, if only some topics lack those inputs."""
         routes = self._baseline.traces.routes
         present = [routes[record][1] for record in self._usually_without_output.values()]
-        lacking = {source for _, sources in self._baseline.routes for source in sources} - frozenset.intersection(
-            *present
-        )
+        linked = {source for _, sources in self._baseline.routes for source in sources}
+        lacking = linked - frozenset.intersection(*present)
         return f", in {format_names('topic', sorted(lacking))}" if all(present) and LINES not in lacking else ""
 
     def _has_untraceable_shortfall(self) -> bool:

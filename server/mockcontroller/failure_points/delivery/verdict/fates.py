@@ -207,9 +207,8 @@ class _RecordSearch:
         if origins and len(found) == len(origins):
             fate, is_certain = min(found, key=lambda each: each.is_certain)
             # After a match by chance, that dead letter has another input than this record's.
-            return record._replace(
-                fate=fate, is_certain=is_certain and (record.is_certain or fate is not Fate.DEAD_LETTER)
-            )
+            may_be_another = fate is Fate.DEAD_LETTER and not record.is_certain
+            return record._replace(fate=fate, is_certain=is_certain and not may_be_another)
         if whereabouts := self._locate_output(record.text):
             return record._replace(fate=whereabouts.fate, is_certain=whereabouts.is_certain)
         return record._replace(origins=tuple(filterfalse(self._locate_input, origins))) if found else record

@@ -82,3 +82,8 @@ def test_failed_write_of_the_second_run_gets_a_warning_too():
     (warning,) = list_warnings(build_run("a"), second=second)
 
     assert "topic audit lacks 1 record" in warning
+
+
+def test_runs_that_lose_different_inputs_get_a_hint_at_the_last_batch():
+    with pytest.raises(BaselineFailedError, match="writes its last batch"):
+        check_baseline(build_baseline(build_run("abc", inputs="abcd"), build_run("abd", inputs="abcd")))
