@@ -98,8 +98,8 @@ class Trial:
         self._summary = Summary(baseline)
         self._longer_reference: Baseline | None = None
         """A run without faults that has got further input."""
-        self._repeated_outputs: set[str] | None = None
-        """The outputs that each process writes anew, once a verdict has depended on that."""
+        self._repetition: Ledger | None = None
+        """A complete run and a further one, which show whether the application starts over."""
 
     @classmethod
     async def begin(cls, runner: ApplicationRunner, settings: DeliverySettings) -> Trial:
@@ -171,11 +171,13 @@ class Trial:
         rewritten = list_rewritten_losses(ledger, self._baseline)
         if ledger.before_rerun is None or not rewritten:
             return ledger
-        if self._repeated_outputs is None:
+        if self._repetition is None:
             # One that resumes also writes everything, if all its writes had failed. It does not after a complete run.
-            repetition = await self._runner.run((), Hold.NONE, lambda _: True)
-            self._repeated_outputs = list_rewritten_outputs(repetition, self._baseline)
-        if rewritten.isdisjoint(self._repeated_outputs):
+            self._repetition = await self._runner.run((), Hold.NONE, lambda _: True)
+        if rewritten.isdisjoint(list_rewritten_outputs(self._repetition, self._baseline)):
+            if any(attempt.result.exit != 0 for attempt in self._repetition.attempts):
+                text = "whether the application starts over, and so hides a loss, was not checked"
+                self._summary.add_run(case, ledger, [Remark(text, "the run that was to show that failed or hung")])
             return ledger
         remark = Remark("a further run does not count, since the application starts over and repeats all its output")
         self._summary.add_run(case, ledger, [remark])
@@ -186,6 +188,7 @@ class Trial:
         ledger = await self._runner.run(
             list_faults(case), hold, lambda ledger: ledger.has_caught_up, has_further_input=True
         )
+        ledger = await self._discard_new_start(case, ledger)
         if not ledger.has_caught_up:
             self._report_unchecked_commit(case, ledger, "the service did not finish further input either")
             return []

@@ -218,3 +218,21 @@ def test_ignored_rejection_in_an_unjudged_topic_is_wrong_only_if_that_carries_th
 def test_retry_that_the_application_has_consumed_is_not_checked():
     fields = {"writes": [build_write("a", WriteState.UNACKNOWLEDGED)], "committed": {"side": [(0, 0)]}}
     assert judge_with_topic(DROP, "", "a", records="bc", **fields) == ("ok", ["unchecked-dead-letter"])
+
+
+def test_report_says_if_a_new_start_could_not_be_ruled_out():
+    failed = build_run("abc", build_attempt(exit_code=1), before_rerun=COMPLETE)
+    report, _ = run_trial(DROP, replace(COMPLETE, before_rerun=build_run("")), failed)
+    assert any("hides a loss, was not checked" in warning for warning in report.warnings)
+
+
+def test_new_start_does_not_hide_a_loss_after_further_input():
+    stalled = build_attempt(exit_code=None)._replace(stop=ServiceStop(StopReason.STALLED, may_go_on=True))
+    restarted = replace(COMPLETE, before_rerun=build_run("a", stalled), faults=FaultLog(has_fatal_error=True))
+    continued = replace(build_stopped_run("abaabca"), before_rerun=build_stopped_run("aba"))
+    references = [build_run("abcabc", before_rerun=COMPLETE), build_stopped_run("abca")]
+    runs = [restarted, continued]
+
+    report, _ = run_trial("rejected-write@Produce#1", *runs, *references, *runs, *runs, service=True)
+
+    assert report.results[0].shown == "lost 3/3"
