@@ -38,8 +38,12 @@ class Findings(NamedTuple):
     @property
     def diverted_count(self) -> int:
         """The number of missing records that have a dead letter, or may have one."""
-        counts = Counter(record.source for record in self.fates.select_missing(Fate.DEAD_LETTER))
-        return max(counts.values(), default=0)
+        counts = Counter((record.source, record.text) for record in self.fates.select_missing(Fate.DEAD_LETTER))
+        # The copies of a record in several topics count once.
+        texts: Counter[str] = Counter()
+        for (_, text), count in counts.items():
+            texts[text] = max(texts[text], count)
+        return texts.total()
 
 
 def check_acknowledgements(account: Account, baseline: Baseline) -> Findings:

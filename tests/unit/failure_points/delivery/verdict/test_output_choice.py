@@ -60,3 +60,11 @@ def test_stage_that_skips_its_topic_gets_a_warning(positions):
     baseline = build_baseline(write_topics({"middle": "a"}, fetched={"middle": positions}))
 
     assert any("skips records" in warning for warning in list_baseline_warnings(baseline)) == (not positions)
+
+
+@pytest.mark.parametrize(("audit", "count"), [("ab", 1), ("xy", 2)])
+def test_each_different_record_with_a_dead_letter_counts_as_diverted(audit, count):
+    baseline = build_baseline(write_topics({"audit": audit, "invoices": "ab"}))
+    failed = build_write("b", WriteState.UNACKNOWLEDGED, topic="invoices")
+    run = write_topics({"audit": audit[0], "invoices": "a", "errors": "by"}, baseline.outputs, writes=[failed])
+    assert report_run(CASE, run, baseline).result.delivery.diverted == count
