@@ -59,9 +59,8 @@ def _has_overtaken_first_batch(ledger: Ledger) -> bool:
         stream = (write.producer, write.topic, write.entries[0].partition)
         if write.state is not WriteState.UNACKNOWLEDGED:
             first_sequences.setdefault(stream, write.sequence)
-        elif write.error_code == ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER and write.sequence < first_sequences.get(
-            stream, 0
-        ):
+        is_overtaken = write.sequence < first_sequences.get(stream, 0)
+        if is_overtaken and write.error_code == ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER:
             return True
     return False
 

@@ -13,6 +13,7 @@ from mockcontroller.failure_points.delivery.faults.delivery_fault import Deliver
 from mockcontroller.failure_points.delivery.faults.mock_triggers import WatchedRequest, add_to_mock
 from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 from mockcontroller.failure_points.delivery.run.run_context import RunContext
+from mockcontroller.failure_points.delivery.verdict.output_choice import list_side_topics
 from mockcontroller.faults.fault import Fault
 
 if TYPE_CHECKING:
@@ -79,7 +80,7 @@ class RejectedBatch(RejectedWrite):
     def list_required_cases(cls, baseline: Baseline) -> Sequence[str]:
         """Return a case for each topic, since an application may check the results of only some."""
         first, second = ({write.topic for write in ledger.writes} for ledger in baseline.ledgers)
-        topics = (first & second).difference(*(ledger.side_topics for ledger in baseline.ledgers))
+        topics = (first & second).difference(*map(list_side_topics, baseline.ledgers))
         faults = [cls.name] if topics and len(first) == 1 else [f"{cls.name} topic={name}" for name in sorted(topics)]
         return [f"{fault}@Produce#1" for fault in faults]
 

@@ -338,18 +338,6 @@ class Ledger:
         return sum(request.api == "Produce" for request in first_requests)
 
     @cached_property
-    def side_topics(self) -> set[str]:
-        """The written topics that do not result from the input: heartbeats, and notices of its start and stop."""
-        busy_requests = self.requests if self.stop is None else self.requests[: self.stop.busy_request_count]
-        busy_numbers = range(
-            self.startup_write_count + 1, sum(request.api == "Produce" for request in busy_requests) + 1
-        )
-        notice_topics = {write.topic for write in self.writes if write.nth <= self.startup_write_count}
-        notice_topics -= {write.topic for write in self.writes if write.nth in busy_numbers}
-        notice_topics -= {*self.outputs.topics, *self.fetched}
-        return {*self.endless_topics, *(notice_topics if self.fetched_inputs else ())}
-
-    @cached_property
     def other_topics(self) -> list[str]:
         """The written topics that are not the output."""
         return sorted({write.topic for write in self.writes}.difference(self.outputs.topics))

@@ -31,7 +31,7 @@ def choose_outputs(first: Account, second: Account, settings: DeliverySettings) 
     anyway, and the check of the baseline tells the user how they differ.
     """
     has_command = first.ledger.outputs.has_command
-    side_topics = first.ledger.side_topics | second.ledger.side_topics
+    side_topics = list_side_topics(first.ledger) | list_side_topics(second.ledger)
     written = sorted({*first.ledger.other_topics, *second.ledger.other_topics} - side_topics)
     candidates = [topic for topic in written if _is_candidate(topic, first.ledger, settings)]
     if not candidates and not has_command:
@@ -41,6 +41,19 @@ def choose_outputs(first: Account, second: Account, settings: DeliverySettings) 
     if not has_command and set(final).isdisjoint(agreeing):
         return OutputChoice(Outputs(final), varying_topics=[])
     return OutputChoice(Outputs(agreeing, has_command), [topic for topic in candidates if topic not in agreeing])
+
+
+def list_side_topics(ledger: Ledger) -> set[str]:
+    """Return the written topics that do not result from the input: heartbeats, and notices of a start and stop."""
+    if not ledger.fetched_inputs:
+        return set(ledger.endless_topics)
+    busy_requests = ledger.requests if ledger.stop is None else ledger.requests[: ledger.stop.busy_request_count]
+    busy_count = sum(request.api == "Produce" for request in busy_requests)
+    startup_count = ledger.startup_write_count
+    notice_topics = {write.topic for write in ledger.writes if write.nth <= startup_count}
+    notice_topics -= {write.topic for write in ledger.writes if startup_count < write.nth <= busy_count}
+    notice_topics -= {*ledger.outputs.topics, *ledger.fetched}
+    return notice_topics.union(ledger.endless_topics)
 
 
 def is_state_topic(topic: str) -> bool:

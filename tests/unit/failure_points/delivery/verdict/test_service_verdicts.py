@@ -10,6 +10,7 @@ from mockcontroller.failure_points.delivery.explain.run_reports import report_ru
 from mockcontroller.failure_points.delivery.explain.slow_settings import name_slow_settings
 from mockcontroller.failure_points.delivery.model.ledger import FaultLog, Outputs, ServiceStop, StopReason
 from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
+from mockcontroller.failure_points.delivery.verdict.output_choice import list_side_topics
 from mockcontroller.failure_points.delivery.verdict.reruns import needs_rerun
 from mockcontroller.node.plan import Plan
 from tests.clients.relay_defects import DEFECTS
@@ -170,4 +171,4 @@ def test_write_at_the_stop_is_a_notice_only_if_the_start_has_one_too(numbers, si
     stop = ServiceStop(StopReason.COMMITTED, busy_request_count=3)
     attempt = build_attempt("Produce", "Fetch", "Produce", "Produce")._replace(stop=stop)
     writes = [build_write("s", topic="status", nth=nth) for nth in numbers]
-    assert build_run("a", attempt, inputs="a", writes=writes).side_topics == side_topics
+    assert list_side_topics(build_run("a", attempt, inputs="a", writes=writes)) == side_topics
