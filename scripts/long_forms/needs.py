@@ -28,6 +28,27 @@ def require_program(program: str) -> Need:
     return Need(program, partial(_check_programs, program))
 
 
+def find_postgres_directory() -> Path | None:
+    """Return the directory with the programs of Debian's newest PostgreSQL server, which is not on the PATH."""
+    directories = [server.parent for server in Path("/usr/lib/postgresql").glob("[0-9]*/bin/postgres")]
+    return max(directories, key=lambda directory: float(directory.parent.name), default=None)
+
+
+def find_mariadb_server() -> str | None:
+    """Return the path of MariaDB's server. On Debian, only root has it on the PATH."""
+    return shutil.which("mariadbd") or shutil.which("/usr/sbin/mariadbd")
+
+
+def _check_postgres() -> str | None:
+    return None if find_postgres_directory() else "no PostgreSQL server; install Debian's postgresql"
+
+
+def _check_mariadb() -> str | None:
+    if find_mariadb_server() and shutil.which("mariadb"):
+        return None
+    return "no MariaDB; install Debian's mariadb-server-core and mariadb-client-core"
+
+
 def _check_programs(*alternatives: str) -> str | None:
     if any(map(shutil.which, alternatives)):
         return None
@@ -71,6 +92,8 @@ CGROUP2 = Need("cgroup2", _check_cgroup2)
 LINUX = Need("Linux", _check_proc)
 NATIVE_CODEC = Need("the codec in C", _check_native_codec)
 DEBIAN = Need("Debian", partial(_check_programs, "apt-get"))
+POSTGRES = Need("PostgreSQL", _check_postgres)
+MARIADB = Need("MariaDB", _check_mariadb)
 GO = require_program("go")
 NEW_NODE = Need("node or micromamba", partial(_check_programs, "node", "micromamba"))
 """The test checks the version of Node.js itself, and installs a newer one with micromamba."""
