@@ -12,7 +12,7 @@ from mockcontroller.command.process import PROGRAM
 from mockcontroller.failure_points.cases.fault_specs import DEFAULT_FAULTS
 from mockcontroller.failure_points.cases.risks import ALL_RISKS, RiskCode
 from mockcontroller.failure_points.delivery.faults.syntax import format_defaults, format_names_for_help
-from mockcontroller.failure_points.delivery.model.settings import RECORD_PARTS, SERVICE_BROKER_COUNT
+from mockcontroller.failure_points.delivery.model.settings import INPUT_FORMATS, RECORD_PARTS, SERVICE_BROKER_COUNT
 from mockcontroller.failure_points.every_fault import USABLE
 from mockcontroller.failure_points.modes import SETTING_DEFAULTS
 from mockcontroller.options.table import GROUPS, OPTIONS, Option
@@ -147,8 +147,15 @@ def _add_input_options(parser: argparse.ArgumentParser) -> None:
         "--input",
         metavar="FILE",
         help="fill each input topic with the lines of this file that are not blank, each with its line number as the "
-        f"key; at most {MAX_FILE_BYTES // 2**20} MiB; for binary records or headers, give /dev/null, and let "
-        "--setup produce them; default: the numbers 1 to 20",
+        f"key; at most {MAX_FILE_BYTES // 2**20} MiB; give /dev/null if --setup produces the input; "
+        "default: the numbers 1 to 20",
+    )
+    group.add_argument(
+        "--input-format",
+        choices=INPUT_FORMATS,
+        default=SETTING_DEFAULTS["input_format"],
+        help='with jsonl, each line of --input is {"key": DATA, "value": DATA, "headers": {NAME: DATA}}, where DATA '
+        'is a string, {"base64": STRING} or null; default: %(default)s',
     )
     group.add_argument(
         "--keys",

@@ -59,6 +59,7 @@ if TYPE_CHECKING:
         setup: Callable[[Any], object] | Sequence[str]
         exactly_once: bool
         input: str | PathLike[str]
+        input_format: str
         compare: str
         compare_pattern: str
         restarts: int

@@ -55,7 +55,7 @@ def advise_on_input(ledger: Ledger, settings: DeliverySettings) -> Iterator[str]
         yield "--input-topic creates a topic with input, and --output-topic or --topic an empty one"
     if describe_default_input(ledger, settings):
         yield "if it needs other records, give --input a file with one on each line"
-        yield "for binary records or headers, let --setup produce them, and add --input /dev/null"
+        yield "for binary records or headers, use --input-format jsonl, or --setup with --input /dev/null"
     if "ShareFetch" in ledger.apis and not ledger.fetched_inputs:
         yield "let --setup give its group the group config share.auto.offset.reset=earliest"
 

@@ -99,7 +99,7 @@ class TopicAccess:
     async def _produce(self, topic: Topic, index: int, records: Sequence[InputRecord]) -> int:
         """Append one batch of the input, and return its base offset."""
         batch = [
-            Record(record.value, key=record.key, offset=offset, timestamp=record.timestamp)
+            Record(record.value, key=record.key, headers=record.headers, offset=offset, timestamp=record.timestamp)
             for offset, record in enumerate(records)
         ]
         result = await self._append(topic, index, batch)
@@ -125,12 +125,11 @@ def _split_into_batches(records: Sequence[InputRecord]) -> Iterator[list[InputRe
     batch: list[InputRecord] = []
     size = 0
     for record in records:
-        record_size = len(record.key) + len(record.value)
-        if batch and size + record_size > _BATCH_BYTES:
+        if batch and size + record.size > _BATCH_BYTES:
             yield batch
             batch = []
             size = 0
         batch.append(record)
-        size += record_size
+        size += record.size
     if batch:
         yield batch

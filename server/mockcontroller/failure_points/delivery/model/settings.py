@@ -20,6 +20,8 @@ from mockcontroller.options.table import flag
 LAST = "last"
 RECORD_PARTS = ("record", "key", "value", LAST)
 """The choices of ``--compare``. A record is its key and its value, and `LAST` is each key's last value."""
+JSONL = "jsonl"
+INPUT_FORMATS = ("text", JSONL)
 NUMBERED_COUNT = 20
 """The size of the default input: enough for several batches, and few enough to commit after each record."""
 
@@ -66,6 +68,8 @@ class DeliverySettings(NamedTuple):
     """The command that prints the output. A string is split as by a shell."""
     fail_on: Sequence[str] | None = None
     """The codes of the risks that fail the trial."""
+    input_format: str = "text"
+    """How a line of the input file gives a record."""
 
     @property
     def named_faults(self) -> str | None:
@@ -89,6 +93,7 @@ class DeliverySettings(NamedTuple):
     def check(self) -> None:
         """Raise `OptionError` if a setting that only applications have is invalid, or would have no effect."""
         self._check_comparison()
+        self._check_input_format()
         self._check_keys()
         self._check_service()
         self._check_topics()
@@ -112,6 +117,14 @@ class DeliverySettings(NamedTuple):
             re.compile(self.compare_pattern or "")
         except re.error as error:
             raise OptionError(f"--compare-pattern: invalid regular expression: {error}") from None
+
+    def _check_input_format(self) -> None:
+        if self.input_format not in INPUT_FORMATS:
+            raise OptionError(f"--input-format: must be {' or '.join(INPUT_FORMATS)}")
+        if self.input_format == JSONL and self.input is None:
+            raise OptionError("--input-format requires --input")
+        if self.input_format == JSONL and self.key_separator is not None:
+            raise OptionError(f"--key-separator: with --input-format {JSONL}, each line names its key")
 
     def _check_keys(self) -> None:
         if self.ordered and self.compare == "key":

@@ -7,19 +7,30 @@ from os import PathLike
 from typing import NamedTuple
 
 from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.records import Header
 from kafkaproto.text_files import TextFileError, read_text_file
-from mockcontroller.failure_points.delivery.model.settings import NUMBERED_COUNT, DeliverySettings
+from mockcontroller.failure_points.delivery.model.settings import JSONL, NUMBERED_COUNT, DeliverySettings
+from mockcontroller.failure_points.delivery.subject.json_records import RecordContent, parse_record
 from mockcontroller.failure_points.delivery.subject.key_hash import hash_key
+
+_RECORD_OVERHEAD = 8
 
 
 class InputRecord(NamedTuple):
     """A record of the input. Its partition is ``slot`` modulo the number of partitions."""
 
-    key: bytes
-    value: bytes
+    key: bytes | None
+    value: bytes | None
     timestamp: int
     line_number: int
     slot: int
+    headers: tuple[Header, ...] = ()
+
+    @property
+    def size(self) -> int:
+        """About as many bytes as it takes in a batch."""
+        parts = [self.key, self.value, *(part for header in self.headers for part in header)]
+        return _RECORD_OVERHEAD + sum(len(part) for part in parts if part is not None)
 
 
 def load_input_records(settings: DeliverySettings, topic_index: int = 0) -> list[InputRecord]:
@@ -33,14 +44,24 @@ def load_input_records(settings: DeliverySettings, topic_index: int = 0) -> list
     else:
         lines = _read_lines(settings.input)
     timestamp = int(time.time() * 1000)
-    is_keyed = settings.keys is not None or settings.key_separator is not None
+    is_keyed = settings.keys is not None or settings.key_separator is not None or settings.input_format == JSONL
     records: list[InputRecord] = []
     for number, line in enumerate(lines, start=1):
         if line.strip():
-            key, value = (part.encode() for part in _split_line(line, number, settings))
-            slot = hash_key(key) if is_keyed else len(records)
-            records.append(InputRecord(key, value, timestamp, number, slot))
+            key, value, headers = _parse_line(line, number, settings)
+            slot = hash_key(key) if is_keyed and key is not None else len(records)
+            records.append(InputRecord(key, value, timestamp, number, slot, headers))
     return records
+
+
+def _parse_line(line: str, number: int, settings: DeliverySettings) -> RecordContent:
+    if settings.input_format != JSONL:
+        key, value = _split_line(line, number, settings)
+        return RecordContent(key.encode(), value.encode())
+    try:
+        return parse_record(line)
+    except ValueError as error:
+        raise OptionError(f"--input {settings.input}: line {number}: {error}") from None
 
 
 def _split_line(line: str, number: int, settings: DeliverySettings) -> tuple[str, str]:

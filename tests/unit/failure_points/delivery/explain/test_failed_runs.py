@@ -88,7 +88,7 @@ def test_failure_on_the_default_input_names_both_ways_to_replace_it():
 
     assert cause.endswith("the default --input, the numbers 1 to 20")
     assert "give --input a file" in text_hint
-    assert "--setup produce them, and add --input /dev/null" in binary_hint
+    assert "--input-format jsonl, or --setup with --input /dev/null" in binary_hint
 
 
 @pytest.mark.parametrize("fields", [{"input_file": "orders.txt"}, {"fetched": {}}])
