@@ -41,6 +41,7 @@ PARSERS: Mapping[str, Callable[[str], list[str]]] = {
     "RELEASES": _keep_whole,
     "CASES": shlex.split,
     "NODES": shlex.split,
+    "DEPENDENCIES": shlex.split,
     "SERVICES": shlex.split,
     "BENCH": _quote_for_make,
     "FIGURES": _quote_for_make,

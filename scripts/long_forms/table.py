@@ -10,9 +10,11 @@ from scripts.long_forms.needs import (
     GO,
     KAFKA,
     LINUX,
+    MARIADB,
     NATIVE_CODEC,
     NEW_NODE,
     NODE,
+    POSTGRES,
     ROOT_USER,
     require_program,
 )
@@ -275,6 +277,14 @@ FORMS = (
         needs=(*KAFKA, GO, *NODE, require_program("sqlite3")),
         is_timed=True,
         page="docs/reference/services.md",
+    ),
+    Form(
+        name="dependencies-test",
+        area="every-fault",
+        summary="the verdicts on services with a database, an API or callers; DEPENDENCIES takes options",
+        command="python -m tests.clients.dependencies {DEPENDENCIES}",
+        needs=(*KAFKA, GO, POSTGRES, MARIADB, require_program("curl")),
+        is_timed=True,
     ),
     Form(
         name="lowest-test",

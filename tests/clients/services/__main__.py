@@ -37,8 +37,7 @@ def _check_service(installation: Installation, run_count: int) -> Iterator[str]:
     """Print the result of each run, and yield what was not expected."""
     service = installation.service
     for run in run_service(installation, 1 if service.lossy_cases else run_count):
-        result = f"{len(run.wrong_cases)} of {len(run.cases)} wrong" if run.has_verdict else "no verdict"
-        print(f"{service.name}: {result}, in {run.seconds:.0f} s", flush=True)
+        print(f"{service.name}: {run.summarize()}", flush=True)
         yield from (f"{service.name}: {line}" for line in list_surprises(service, run))
 
 

@@ -30,6 +30,7 @@ class Program(NamedTuple):
     environment: Sequence[str] = ()
     options: Sequence[str] = ("--output-topic", "invoices")
     """The options of ``every-fault`` that describe its output."""
+    input_options: Sequence[str] = ("--input-topic", "orders")
 
 
 class Service(NamedTuple):
@@ -37,20 +38,21 @@ class Service(NamedTuple):
 
     name: str
     program: Program
-    settings_text: str
+    settings_text: str = ""
     """The settings for a table, in Markdown."""
     arguments: Sequence[str] = ()
     exactly_once: bool = False
     lossy_cases: str = ""
-    """At least one of them must be ``lost``. A correct service has none."""
+    """At least one of them must have `wrong_outcome`. A correct service has none."""
+    wrong_outcome: str = "lost"
     safe_cases: str = ""
     """The cases that a lossy service must pass."""
     is_slow: bool = False
     """Whether it runs only on request."""
 
 
-_CONFLUENT_KAFKA = f"{CONFLUENT_KAFKA.name}=={CONFLUENT_KAFKA.version}"
-_JAVA_LOGGER = "org.slf4j:slf4j-simple:1.7.36"
+CONFLUENT_PACKAGE = f"{CONFLUENT_KAFKA.name}=={CONFLUENT_KAFKA.version}"
+JAVA_LOGGER = "org.slf4j:slf4j-simple:1.7.36"
 _SPRING_BOOT_VERSION = "4.2.0"
 _QUIX_VERSION = "3.28.1"
 _CONNECT_VERSION = "4.3.1"
@@ -61,20 +63,20 @@ _COMMIT_INTERVAL = "commit.interval.ms=5000"
 
 
 def _define_faststream(version: str) -> Program:
-    packages = [f"faststream=={version}", _CONFLUENT_KAFKA]
+    packages = [f"faststream=={version}", CONFLUENT_PACKAGE]
     return Program(Library("FastStream", version, "Python"), "services/faststream_billing.py", packages)
 
 
 _STREAMS = Program(
     Library("Kafka Streams", NEWEST, "Java"), "services/streams",
-    packages=[f"org.apache.kafka:kafka-streams:{NEWEST}", _JAVA_LOGGER],
+    packages=[f"org.apache.kafka:kafka-streams:{NEWEST}", JAVA_LOGGER],
     arguments=["OrderCounter"],
     options=["--output-topic", "invoices", "--keys", "4", "--compare", "last"],
 )  # fmt: skip
 _CONNECT = Program(
     Library("Kafka Connect", _CONNECT_VERSION, "Java"), "services/connect",
     packages=[f"org.apache.kafka:connect-runtime:{_CONNECT_VERSION}",
-              f"org.apache.kafka:connect-file:{_CONNECT_VERSION}", _JAVA_LOGGER],
+              f"org.apache.kafka:connect-file:{_CONNECT_VERSION}", JAVA_LOGGER],
     arguments=["org.apache.kafka.connect.cli.ConnectStandalone",
                f"{INSTALL_DIR}/worker.properties", f"{INSTALL_DIR}/sink.properties"],
     environment=["DATA_DIR={work_dir}"],
@@ -101,14 +103,14 @@ _FLINK = Program(
 )  # fmt: skip
 _BYTEWAX = Program(
     Library("Bytewax", _BYTEWAX_VERSION, "Python"), "services/bytewax_billing.py",
-    packages=[f"bytewax=={_BYTEWAX_VERSION}", _CONFLUENT_KAFKA],
+    packages=[f"bytewax=={_BYTEWAX_VERSION}", CONFLUENT_PACKAGE],
     arguments=["{work_dir}"],
 )  # fmt: skip
 _KAFKAJS = Program(Library("KafkaJS", read_pinned_version("kafkajs", "Node"), "Node"), "services/kafkajs_billing.mjs")
 _FRANZ_GO = Program(FRANZ_GO, "go/services/franz-billing")
 _SQLITE = Program(
     CONFLUENT_KAFKA, "services/sqlite_billing.py",
-    packages=[_CONFLUENT_KAFKA],
+    packages=[CONFLUENT_PACKAGE],
     arguments=[_DATABASE],
     options=["--setup", f'sqlite3 {_DATABASE} "CREATE TABLE invoices (order_id TEXT)"',
              "--output-command", f'sqlite3 {_DATABASE} "SELECT order_id FROM invoices"'],

@@ -15,7 +15,7 @@ from tests.clients.delivery_page import format_case
 from tests.clients.services.catalog import Service
 from tests.clients.services.installation import Installation
 
-_SERVICE_OPTIONS = ("--service", "--broker-listen", "127.0.0.1:9092", "--input-topic", "orders")
+_SERVICE_OPTIONS = ("--service", "--broker-listen", "127.0.0.1:9092")
 _VERDICT_EXIT_CODES = (0, 1)
 _MAX_RISKS = 2
 """More risks for a correct service would teach users to ignore them."""
@@ -44,10 +44,16 @@ class Run(NamedTuple):
         """The cases that the service failed."""
         return [case for case in self.cases if not case["right"]]
 
+    def summarize(self) -> str:
+        """Return the number of wrong cases and the time."""
+        result = f"{len(self.wrong_cases)} of {len(self.cases)} wrong" if self.has_verdict else "no verdict"
+        return f"{result}, in {self.seconds:.0f} s"
+
 
 def build_command(installation: Installation, *options: str) -> list[str]:
     """Return the ``every-fault`` command that judges a service."""
     command = [str(MOCK_CONTROLLER), "every-fault", "--real-brokers", str(BROKER_COUNT), *_SERVICE_OPTIONS]
+    command += installation.service.program.input_options
     command += installation.service.program.options
     if installation.service.exactly_once:
         command.append("--exactly-once")
@@ -56,25 +62,36 @@ def build_command(installation: Installation, *options: str) -> list[str]:
 
 def run_service(installation: Installation, count: int) -> Iterator[Run]:
     """Judge a service up to that many times, and replace its stored runs. A run without a verdict is the last."""
-    for path in _list_run_files(installation):
-        path.unlink()
+    delete_runs(installation)
     for number in range(1, count + 1):
-        run = _run_once(installation)
-        # Another process may be reading the runs for the page.
-        partial_path = installation.directory / "run.partial"
-        partial_path.write_text(json.dumps(run._asdict(), indent=2), "utf-8")
-        partial_path.replace(installation.directory / f"run-{number}.json")
+        run = run_once(installation)
+        store_run(installation, str(number), run)
         yield run
         if not run.has_verdict:
             return
 
 
-def _run_once(installation: Installation) -> Run:
-    command = build_command(installation, "--format", "json")
+def run_once(installation: Installation, *options: str) -> Run:
+    """Judge a service, with further options of ``every-fault``."""
+    command = build_command(installation, *options, "--format", "json")
     start_time = time.monotonic()
     # Quix Streams creates a state directory in the working directory, which must not be the source tree.
     result = subprocess.run(command, cwd=installation.directory, stdout=subprocess.PIPE, text=True, check=False)
     return Run(result.returncode, time.monotonic() - start_time, json.loads(result.stdout or "{}"))
+
+
+def store_run(installation: Installation, name: str, run: Run) -> None:
+    """Write a run to ``run-NAME.json`` in the directory of its service."""
+    # Another process may be reading the runs for the page.
+    partial_path = installation.directory / "run.partial"
+    partial_path.write_text(json.dumps(run._asdict(), indent=2), "utf-8")
+    partial_path.replace(installation.directory / f"run-{name}.json")
+
+
+def delete_runs(installation: Installation) -> None:
+    """Delete the stored runs of a service."""
+    for path in _list_run_files(installation):
+        path.unlink()
 
 
 def load_runs(installation: Installation) -> list[Run]:
@@ -97,10 +114,10 @@ def list_surprises(service: Service, run: Run) -> Iterator[str]:
     if not service.lossy_cases and len(codes) > _MAX_RISKS:
         yield f"too many risks: {', '.join(codes)}"
     outcomes = {format_case(case): case["outcome"] for case in run.wrong_cases}
-    lost_names = [name for name, outcome in outcomes.items() if outcome == "lost"]
-    if service.lossy_cases and not any(fnmatchcase(name, service.lossy_cases) for name in lost_names):
-        yield f"no case {service.lossy_cases} is lost"
+    found_names = [name for name, outcome in outcomes.items() if outcome == service.wrong_outcome]
+    if service.lossy_cases and not any(fnmatchcase(name, service.lossy_cases) for name in found_names):
+        yield f"no case {service.lossy_cases} is {service.wrong_outcome}"
     for name, outcome in outcomes.items():
         may_lose = bool(service.lossy_cases) and not fnmatchcase(name, service.safe_cases)
-        if outcome != "lost" or not may_lose:
+        if outcome != service.wrong_outcome or not may_lose:
             yield f"{name} is {outcome}"
