@@ -8,6 +8,9 @@ from typing import NamedTuple
 
 PORT_MAX = 65_535
 
+LOOPBACK_HOSTS = ("127.0.0.1", "::1")
+"""What localhost stands for."""
+
 _PREFIX = r"^(?:[0-9]+@)?(?:[A-Za-z0-9%+._-]*://)?"
 """A node id as in ``controller.quorum.voters``, or a listener name. Both are ignored."""
 
@@ -27,6 +30,16 @@ class Address(NamedTuple):
     def is_wildcard(self) -> bool:
         """Whether the host means every local address: empty, ``0.0.0.0``, or ``::`` in any spelling."""
         return not self.host.strip("0.:[]")
+
+    @property
+    def is_loopback(self) -> bool:
+        """Whether only programs of the same machine reach the host. No name is resolved."""
+        from ipaddress import ip_address
+
+        try:
+            return ip_address(self.host).is_loopback
+        except ValueError:
+            return self.host.lower() == "localhost"
 
     @classmethod
     def parse(cls, text: str, *, remote: bool = False) -> Address:

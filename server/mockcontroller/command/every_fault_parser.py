@@ -120,6 +120,13 @@ def _add_application_options(parser: argparse.ArgumentParser) -> None:
     )
     add_options(group, [_adapt(OPTIONS[name])._replace(help=text) for name, text in _APPLICATION_HELP.items()])
     group.add_argument(
+        "--dependency",
+        metavar="LISTEN=TARGET",
+        action="append",
+        help="forward TCP to a throwaway database or other server, and inject faults there; point only the "
+        "application at LISTEN; both are HOST:PORT on loopback; repeatable; default: none",
+    )
+    group.add_argument(
         "--quiet-time",
         metavar="SECONDS",
         type=float,
@@ -158,6 +165,12 @@ def _add_input_options(parser: argparse.ArgumentParser) -> None:
         'is a string, {"base64": STRING} or null; default: %(default)s',
     )
     group.add_argument(
+        "--input-command",
+        metavar="COMMAND",
+        help="run this once in each run to call a service; it prints the id of each accepted call on a line, and "
+        "retries only a refused connection; default: none",
+    )
+    group.add_argument(
         "--keys",
         metavar="N",
         type=int,
@@ -185,6 +198,12 @@ def _add_output_options(parser: argparse.ArgumentParser) -> None:
         metavar="COMMAND",
         help="judge what this command prints, a line for each record in a file or a database; it takes the same "
         "placeholders, and must print the same before each run; default: none",
+    )
+    group.add_argument(
+        "--output-http",
+        metavar="ADDRESS",
+        help="stand in for an API at this HOST:PORT on loopback, inject faults there, and judge the requests that "
+        "change something; each response is 200 with {}; default: none",
     )
     group.add_argument(
         "--exactly-once",
@@ -246,15 +265,17 @@ def _add_case_options(parser: argparse.ArgumentParser) -> None:
         f"and with --service {format_names_for_help(needs_service=True)}; "
         "a service gets only a few default cases, unless this is 'all'; "
         f"default: {DEFAULT_FAULTS}, and at brokers stale-read, which only warns unless you name it; "
-        f"or with --real-brokers {format_defaults()}, and rejected-batch for each written topic",
+        f"or with --real-brokers {format_defaults()}, rejected-batch for each written topic, and the faults at "
+        "the calls to --dependency and --output-http",
     )
     group.add_argument("--fail-fast", action="store_true", help="end after the first wrong case")
     group.add_argument(
         "--setup",
         metavar="COMMAND",
         help="run this command once, without faults, and start every run with its changes; it takes "
-        "the same placeholders, and is split into arguments as by a shell; with fixed names, {work_dir} or "
-        "--output-command, or if it names a topic or the group of a run, it runs before each; default: none",
+        "the same placeholders, and is split into arguments as by a shell; with fixed names, {work_dir}, "
+        "--dependency or --output-command, or if it names a topic or the group of a run, it runs before each; "
+        "default: none",
     )
     group.add_argument(
         "--pairs",

@@ -72,6 +72,9 @@ if TYPE_CHECKING:
         output_topic: str | Sequence[str]
         output_command: str | Sequence[str]
         fail_on: str | Sequence[str]
+        dependency: str | Sequence[str]
+        output_http: str
+        input_command: str | Sequence[str]
 
 
 TYPICAL_IDS = (3000, 3001, 3002)

@@ -11,9 +11,13 @@ from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.admin.settings import AdminSettings
 from mockcontroller.failure_points.admin.trial import run_admin_trial
 from mockcontroller.failure_points.cases.limits import check_minimums
-from mockcontroller.failure_points.delivery.faults.syntax import check_admin_faults, check_delivery_faults
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.delivery.subject.application import build_output_command, has_own_state
+from mockcontroller.failure_points.delivery.faults.syntax import (
+    check_admin_faults,
+    check_call_faults,
+    check_delivery_faults,
+)
+from mockcontroller.failure_points.delivery.model.settings import COMMAND_SETTINGS, DeliverySettings
+from mockcontroller.failure_points.delivery.subject.application import build_command, has_own_state
 from mockcontroller.failure_points.process.client_under_test import ClientUnderTest, Command
 from mockcontroller.failure_points.process.commands import parse_command
 from mockcontroller.failure_points.report.monitor import Monitor, Progress
@@ -59,6 +63,7 @@ def _build_delivery_settings(values: Mapping[str, Any]) -> DeliverySettings:
     settings.check()
     if settings.named_faults is not None:
         check_delivery_faults(settings.named_faults, is_service=settings.service)
+        check_call_faults(settings.named_faults, settings.list_dependencies())
     return settings
 
 
@@ -71,9 +76,9 @@ def build_setup(value: str | Sequence[str], client: ClientUnderTest, settings: A
 
 
 def list_commands(client: ClientUnderTest, setup: ClientUnderTest | None, settings: AnySettings) -> list[Command]:
-    """Return all commands of a trial. Raises `OptionError` if that of ``--output-command`` is invalid."""
-    output_command = build_output_command(settings) if isinstance(settings, DeliverySettings) else None
-    return [command for command in (client, setup, output_command) if isinstance(command, Command)]
+    """Return all commands of a trial. Raises `OptionError` if that of a setting is invalid."""
+    others = [build_command(settings, name) for name in COMMAND_SETTINGS if isinstance(settings, DeliverySettings)]
+    return [command for command in (client, setup, *others) if isinstance(command, Command)]
 
 
 async def run_every_fault(

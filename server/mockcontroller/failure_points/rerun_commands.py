@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from os import PathLike
 from typing import TYPE_CHECKING
 
-from mockcontroller.failure_points.delivery.model.settings import REPEATED_SETTINGS
+from mockcontroller.failure_points.delivery.model.settings import COMMAND_SETTINGS, REPEATED_SETTINGS
 from mockcontroller.options.table import OPTIONS, YES_OR_NO, flag
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ def format_arguments(keywords: Mapping[str, object]) -> Iterator[str]:
             continue
         elif isinstance(value, str | PathLike) or not isinstance(value, Iterable):
             yield from (flag(name), str(value))
-        elif name in ("setup", "output_command"):
+        elif name in ("setup", *COMMAND_SETTINGS):
             yield from (flag(name), shlex.join(map(str, value)))
         elif name in REPEATED_SETTINGS or (option is not None and option.type.form == "repeated"):
             for element in value:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from ipaddress import ip_address
-
 from kafkaproto.client import Address, Connection
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages import ApiVersionsRequest, ApiVersionsResponse
@@ -22,11 +20,7 @@ class NotAMockError(OptionError):
 
 def require_loopback(address: Address) -> None:
     """Raise `NotAMockError` unless the address is on loopback. No name is resolved."""
-    try:
-        is_loopback = ip_address(address.host).is_loopback
-    except ValueError:
-        is_loopback = address.host.lower() == "localhost"
-    if not is_loopback:
+    if not address.is_loopback:
         raise NotAMockError(address, "is not on loopback")
 
 

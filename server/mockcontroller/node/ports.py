@@ -11,15 +11,14 @@ from contextlib import ExitStack
 
 import trio
 
-from kafkaproto.protocol.addresses import PORT_MAX, Address
+from kafkaproto.protocol.addresses import LOOPBACK_HOSTS, PORT_MAX, Address
 from mockcontroller.listener.server import OpenListener, open_listeners
 from mockcontroller.options.listener_config import ListenerConfig, loopback_of
 
 _ANY_PORT = 0
 _PORTS_TRIED = 1000
 """How many ports after its predecessor's port a node tries before it gives up."""
-_LOOPBACK_HOSTS = ("127.0.0.1", "::1")
-_MISSING_ADDRESS_ERRORS = (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT)
+MISSING_ADDRESS_ERRORS = (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT)
 
 
 class ListenError(OSError):
@@ -113,12 +112,12 @@ async def _open_in_range(config: ListenerConfig, first_port: int, last_port: int
 async def _add_loopbacks(listeners: list[trio.SocketListener], port: int) -> None:
     """Add a listener for each loopback address that they lack. Raises `ListenError` after closing them all."""
     bound_hosts = {loopback_of(Address(*listener.socket.getsockname()[:2])).host for listener in listeners}
-    for address in (Address(host, port) for host in _LOOPBACK_HOSTS if host not in bound_hosts):
+    for address in (Address(host, port) for host in LOOPBACK_HOSTS if host not in bound_hosts):
         try:
             added, _ = await open_listeners(address)
         except OSError as error:
             # On a machine without IPv6, no other server can have that address either.
-            if error.errno in _MISSING_ADDRESS_ERRORS:
+            if error.errno in MISSING_ADDRESS_ERRORS:
                 continue
             for listener in listeners:
                 await listener.aclose()

@@ -6,13 +6,13 @@ from random import Random
 from mockcontroller.failure_points.delivery.model.ledger import (
     Entry,
     FaultLog,
-    Outputs,
     ServiceStop,
     StopReason,
     TopicLog,
     Write,
     WriteState,
 )
+from mockcontroller.failure_points.delivery.model.sources import Outputs
 from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
 from tests.property.delivery.applications import DEAD_LETTERS, INPUT_COUNT
 from tests.unit.failure_points.delivery.runs import RELAY, TOPIC_ID, build_attempt, build_run

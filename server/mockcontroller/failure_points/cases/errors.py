@@ -1,5 +1,9 @@
-"""The error of a trial that has no reference."""
+"""The errors of a trial that cannot judge its client."""
 
 
 class BaselineFailedError(Exception):
     """The client fails or is not deterministic without faults, so the effect of a fault cannot be judged."""
+
+
+class UnjudgedRunError(BaselineFailedError):
+    """A run has failed for a reason outside the application. The cases before it still count."""

@@ -20,6 +20,11 @@ NO_FAULT = "no-fault"
 ALL_FAULTS = "all"
 """The value of ``--faults`` that gives a service every default case, and not only a few."""
 
+HTTP_API = "Http"
+DEPENDENCY_APIS = ("Dependency", *(f"Dependency{number}" for number in range(2, 10)))
+CALL_APIS = (*DEPENDENCY_APIS, HTTP_API)
+"""In a point, these stand for the calls to each ``--dependency`` in turn, and to ``--output-http``."""
+
 
 class Point(NamedTuple):
     """The n-th request of an API."""

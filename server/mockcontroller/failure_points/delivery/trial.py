@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import AsyncExitStack, closing
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -11,6 +12,7 @@ import trio
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.embedded.cluster import AsyncMockCluster
 from mockcontroller.embedded.start import plan_of_any
+from mockcontroller.failure_points.cases.errors import UnjudgedRunError
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.pairs import sample_pairs
 from mockcontroller.failure_points.cases.points import Case, format_case
@@ -23,6 +25,7 @@ from mockcontroller.failure_points.delivery.faults.syntax import check_shared_cl
 from mockcontroller.failure_points.delivery.faults.table import list_faults
 from mockcontroller.failure_points.delivery.kafka.cluster_options import add_defaults, bind_both_loopbacks
 from mockcontroller.failure_points.delivery.model.ledger import Ledger
+from mockcontroller.failure_points.delivery.run.dependencies.port import Port
 from mockcontroller.failure_points.delivery.run.run_context import Hold
 from mockcontroller.failure_points.delivery.run.runner import ApplicationRunner
 from mockcontroller.failure_points.delivery.selection.case_selection import (
@@ -31,7 +34,6 @@ from mockcontroller.failure_points.delivery.selection.case_selection import (
 )
 from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
 from mockcontroller.failure_points.delivery.subject.application import Application
-from mockcontroller.failure_points.delivery.subject.output_command import OutputCommandError
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
 from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 from mockcontroller.failure_points.delivery.verdict.findings import compare_with_baseline
@@ -75,11 +77,12 @@ async def run_delivery_trial(
     if application.is_unadapted and has_fixed_address(options):
         plan = bind_both_loopbacks(plan)
 
-    async with trio.open_nursery() as nursery:
+    async with AsyncExitStack() as stack, trio.open_nursery() as nursery:
+        ports = [stack.enter_context(closing(Port(dependency))) for dependency in settings.list_dependencies()]
         monitor.show_stage("starting Kafka")
         mock = AsyncMockCluster(plan)
         await mock.start_in(nursery)
-        runner = ApplicationRunner(application, mock)
+        runner = ApplicationRunner(application, mock, ports)
         await runner.prepare()
         monitor.show_stage("without faults")
         trial = await Trial.begin(runner, settings)
@@ -107,7 +110,8 @@ class Trial:
         first = await _run_without_faults(runner, settings)
         second = await _run_without_faults(runner, settings)
         baseline = Baseline(first, second, settings)
-        runner.outputs = baseline.outputs
+        runner.reference = baseline.first.ledger
+        runner.call_profiles = baseline.call_profiles
         return cls(runner, baseline)
 
     async def run(self, plan: Plan, replica_count: int, monitor: Monitor) -> Report:
@@ -145,7 +149,7 @@ class Trial:
                 await runs.run_case(index, self._run_case_once)
             except (ClusterStateError, RealBrokerError, TimeoutError) as failure:
                 return f"the cluster failed in {name}: {failure}"
-            except OutputCommandError as failure:
+            except UnjudgedRunError as failure:
                 return f"{name}, cannot be judged: {failure}"
         return None
 

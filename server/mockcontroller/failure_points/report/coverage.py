@@ -25,13 +25,21 @@ class Coverage(NamedTuple):
     """Whether the lines of ``--output-command`` are judged."""
     fates: Mapping[str, int] | None = None
     """The number of inputs with each fate, without faults."""
+    has_output_http: bool = False
+    accepted_calls: int = 0
+    """The lines of ``--input-command``."""
 
     def describe(self) -> list[str]:
         """Return the lines with which a report ends."""
-        parts = [f"{format_count(self.input, 'input record')}, {self.fetched} fetched" if self.input else "no input"]
+        parts = [f"{format_count(self.input, 'input record')}, {self.fetched} fetched"] if self.input else []
+        if self.accepted_calls:
+            parts.append(format_count(self.accepted_calls, "accepted call"))
+        parts = parts or ["no input"]
         if self.acknowledged:
             parts.append(f"{format_count(self.acknowledged, 'record')} acknowledged")
         outputs = list(self.judged_topics)
+        if self.has_output_http:
+            outputs.append("the requests to --output-http")
         if self.has_output_command:
             outputs.append("the lines of --output-command")
         if outputs:

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING
 from rich.table import Table
 from rich.text import Text
 
+from mockcontroller.failure_points.cases.points import CALL_APIS
+
 if TYPE_CHECKING:
     from rich.console import Console
 
@@ -14,25 +16,28 @@ if TYPE_CHECKING:
 
 
 def print_tables(report: Report, console: Console) -> None:
-    """Print the cases with one fault. Faults that an application must handle have a second table, to fit a terminal."""
+    """Print the cases with one fault. They are in up to three tables, to fit a terminal."""
     has_real_brokers = report.record_count is not None
     general: dict[tuple[str, str], Text] = {}
     special: dict[tuple[str, str], Text] = {}
+    at_calls: dict[tuple[str, str], Text] = {}
     for result in report.results:
         if len(result.case) == 1:
             (injection,) = result.case
             cells = special if injection.needs_handling else general
+            if injection.point.api in CALL_APIS:
+                cells = at_calls
             cells[injection.headings] = Text(*_format_cell(result))
     for result in report.advisories:
         (injection,) = result.case
         cell = _format_cell(result) if result.right else ("warning", "yellow")
         general[injection.headings] = Text(*cell)
-    if general:
-        console.print(_build_table(_merge_error_columns(general) if has_real_brokers else general))
-    if general and special:
-        console.print()
-    if special:
-        console.print(_build_table(special))
+    if has_real_brokers:
+        general = _merge_error_columns(general)
+    for index, cells in enumerate(filter(None, (general, special, at_calls))):
+        if index:
+            console.print()
+        console.print(_build_table(cells))
 
 
 def _build_table(cells: dict[tuple[str, str], Text]) -> Table:

@@ -12,12 +12,12 @@ from mockcontroller.failure_points.delivery.model.ledger import (
     Entry,
     FaultLog,
     Ledger,
-    Outputs,
     TopicLog,
     Write,
     WriteState,
 )
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
+from mockcontroller.failure_points.delivery.model.sources import Outputs
 from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 from mockcontroller.failure_points.process.client_result import ClientResult
 from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC

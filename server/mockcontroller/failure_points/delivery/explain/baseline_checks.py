@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING
 from kafkaupgrade.text.wording import format_names
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.explain.failed_runs import advise_on_input, describe_input
-from mockcontroller.failure_points.delivery.model.ledger import LINES
 from mockcontroller.failure_points.delivery.model.output import OutputDifference, format_examples
+from mockcontroller.failure_points.delivery.model.sources import LINES
+from mockcontroller.failure_points.delivery.verdict.accepted_calls import find_tracing_gap
 from mockcontroller.failure_points.delivery.verdict.findings import compare_with_baseline
 from mockcontroller.failure_points.delivery.verdict.last_values import find_obstacle
 from mockcontroller.failure_points.delivery.verdict.ordering import check_order_is_comparable
@@ -27,7 +28,7 @@ def check_baseline(baseline: Baseline) -> None:
     # One of several topics may be for errors. But empty lines mean that the command looks in the wrong place.
     if LINES in empty_sources or len(empty_sources) == len(first):
         raise BaselineFailedError(_explain_missing_output(baseline, empty_sources))
-    topics = baseline.outputs.topics
+    topics = baseline.outputs.keyed_sources
     if not topics and not settings.has_keyed_lines and (settings.ordered or settings.compare != "record"):
         option = "--ordered" if settings.ordered else "--compare"
         advice = "; select its key and value with two groups in --compare-pattern" if settings.compares_last else ""
@@ -43,6 +44,9 @@ def check_baseline(baseline: Baseline) -> None:
         raise BaselineFailedError("--compare last: each key ends with a tombstone, so there is no value to judge")
     if settings.service and baseline.outputs.is_printed and not baseline.first.ledger.inputs:
         raise BaselineFailedError("the service has no input, so only its log would be judged; add --input-topic")
+    if gap := find_tracing_gap(baseline):
+        advice = "print one line for each call, with an id such as A7001 that each of its judged rows and records has"
+        raise BaselineFailedError("\n".join([f"--input-command: without any fault, {gap}", *format_hints([advice])]))
     if settings.ordered:
         check_order_is_comparable(*((first[topic], second[topic]) for topic in topics))
 

@@ -27,7 +27,8 @@ def list_baseline_warnings(baseline: Baseline) -> Iterator[str]:
     account = baseline.first
     # Both runs have the same output, but a write may fail in only one.
     yield from dict.fromkeys([*_warn_of_writes(account), *_warn_of_writes(baseline.second)])
-    yield from _warn_of_late_commit(account.ledger)
+    if "Produce" in baseline.apis or not baseline.call_profiles:
+        yield from _warn_of_late_commit(account.ledger)
     yield from _warn_of_topics(baseline)
     if baseline.settings.compares_last:
         yield (
@@ -40,6 +41,8 @@ def list_baseline_warnings(baseline: Baseline) -> Iterator[str]:
         yield from _warn_of_output(baseline)
     if baseline.settings.service and baseline.outputs.is_printed:
         yield "only its printed lines were judged; if it writes a file or a database, judge that with --output-command"
+    elif baseline.settings.dependency and not baseline.outputs.has_command:
+        yield "what it stores through --dependency was not judged; if it writes there, add --output-command"
     yield from _warn_of_missing_input(account.ledger)
     yield from _warn_of_input(account.ledger, exactly_once=baseline.settings.exactly_once)
 
@@ -144,10 +147,10 @@ def _warn_of_missing_input(ledger: Ledger) -> Iterator[str]:
 
 def _warn_of_input(ledger: Ledger, *, exactly_once: bool) -> Iterator[str]:
     fetched_count = len(ledger.fetched_inputs)
-    if fetched_count < len(ledger.inputs):
+    if fetched_count < len(ledger.input_records):
         yield (
-            f"without any fault, the application fetches only {fetched_count:,} of the {len(ledger.inputs):,} input "
-            "records, so the others are not judged"
+            f"without any fault, the application fetches only {fetched_count:,} of the {len(ledger.input_records):,} "
+            "input records, so the others are not judged"
         )
     for topic in sorted(ledger.fetched.keys() & ledger.logs.keys() & {write.topic for write in ledger.writes}):
         skipped = set(ledger.committed.get(topic, ())).difference(ledger.fetched[topic])

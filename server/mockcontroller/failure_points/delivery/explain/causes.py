@@ -8,6 +8,9 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.delivery.faults.table import list_faults, sort_faults
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, WriteState
+from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
+from mockcontroller.failure_points.delivery.verdict.accepted_calls import is_unaccepted
+from mockcontroller.failure_points.delivery.verdict.fates import Fate
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.cases.points import Case
@@ -42,7 +45,9 @@ def find_usual_cause(outcome: Outcome, case: Case, ledger: Ledger, findings: Fin
     if outcome is Outcome.LOST:
         # A record whose content has changed counts as both lost and unexpected.
         has_changed_records = findings.difference.unexpected.total() >= findings.difference.lost.total()
-        return _GENERAL_CAUSES[Outcome.UNEXPECTED] if has_changed_records else _explain_loss(case, ledger)
+        if has_changed_records:
+            return _GENERAL_CAUSES[Outcome.UNEXPECTED]
+        return _explain_lost_call(findings) or _explain_loss(case, ledger)
     if outcome is Outcome.DUPLICATED:
         return _explain_duplicates(case, ledger)
     if outcome is Outcome.HUNG and ledger.stop is not None:
@@ -75,6 +80,18 @@ def _explain_unstored(case: Case, ledger: Ledger) -> str:
     )
 
 
+def _explain_lost_call(findings: Findings) -> str | None:
+    calls = [record for record in findings.fates.select_inputs(Fate.LOST) if record.topic == ACCEPTED_CALLS]
+    if not calls:
+        return None
+    if all(map(is_unaccepted, calls)):
+        return "the outputs of a call are stored one by one; store the event with the row, and send it from an outbox"
+    return (
+        "it responds to a call, or clears its outbox, before the write is acknowledged; wait for the result of each "
+        "write, and check it"
+    )
+
+
 def _explain_loss(case: Case, ledger: Ledger) -> str:
     if 0 in ledger.acks:
         return "with acks=0 the producer does not learn that a request failed; set acks=all"
@@ -94,6 +111,8 @@ def _explain_loss(case: Case, ledger: Ledger) -> str:
 
 
 def _explain_early_commit(ledger: Ledger) -> str:
+    if ledger.outputs.has_http:
+        return "offsets are committed before the API has responded; check the response, and commit afterwards"
     if ledger.outputs.has_command:
         return "offsets are committed before the records are stored; flush the file or commit to the database first"
     if not ledger.has_output_topic:
@@ -105,6 +124,10 @@ def _explain_early_commit(ledger: Ledger) -> str:
 
 
 def _explain_duplicates(case: Case, ledger: Ledger) -> str:
+    if ledger.outputs.is_external and not ledger.has_output_topic:
+        return "a stored write is repeated after a lost response or a restart; make it idempotent, as with an upsert"
+    if ledger.accepted_calls:
+        return "an event is sent again after a lost response or a restart; let its readers skip the ids that they know"
     if not ledger.has_output_topic:
         return "a line cannot be printed together with a commit; skip the records that were already processed"
     if "EndTxn" in ledger.apis:

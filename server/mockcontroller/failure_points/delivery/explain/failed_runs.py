@@ -11,7 +11,7 @@ from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason
 from mockcontroller.failure_points.delivery.model.settings import NUMBERED_COUNT, DeliverySettings
 from mockcontroller.failure_points.process.client_output import last_lines
-from mockcontroller.failure_points.process.client_result import describe_exit, format_failure
+from mockcontroller.failure_points.process.client_result import describe_exit, format_failure, format_hints
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.process.client_result import ClientResult
@@ -22,8 +22,13 @@ _CONNECTION_PROBLEM = re.compile(r"connect|broker|resolv|timed? ?out|\b(?:ssl|tl
 def check_run(ledger: Ledger, settings: DeliverySettings, address: str) -> None:
     """Raise `BaselineFailedError` unless a run without faults has succeeded at the brokers, which have that address."""
     result = ledger.result
+    if not result.exit:
+        _check_caller(ledger)
     if not ledger.requests:
         raise BaselineFailedError(_explain_missing_connection(result, address))
+    unused = list(_describe_unused_dependencies(ledger))
+    if result.exit == 0 and unused:
+        raise BaselineFailedError(format_failure(unused[0], result, advise_on_input(ledger, settings)))
     if result.exit == 0:
         return
 
@@ -36,7 +41,31 @@ def check_run(ledger: Ledger, settings: DeliverySettings, address: str) -> None:
         cause = f"it does not exit within --timeout {settings.timeout:g}; add --service if it runs until it is stopped"
     else:
         cause = f"it {describe_exit(result)}{observations}"
-    raise BaselineFailedError(format_failure(f"without any fault {cause}", result, advise_on_input(ledger, settings)))
+    advice = [*advise_on_input(ledger, settings), *unused]
+    raise BaselineFailedError(format_failure(f"without any fault {cause}", result, advice))
+
+
+def _check_caller(ledger: Ledger) -> None:
+    caller = ledger.caller
+    if caller is None or (caller.exit == 0 and ledger.accepted_calls):
+        return
+    problem = {0: "prints nothing", None: "does not finish"}.get(caller.exit) or describe_exit(caller)
+    lines = [format_failure(f"without any fault --input-command {problem}", caller)]
+    lines += [f"the service printed: {line}" for line in last_lines(ledger.result.output)]
+    advice = "it starts with the service, so it must retry a refused connection, print each accepted call, and exit"
+    raise BaselineFailedError("\n".join([*lines, *format_hints([advice])]))
+
+
+def _describe_unused_dependencies(ledger: Ledger) -> Iterator[str]:
+    for dependency, calls, invalid_count in ledger.call_logs:
+        if invalid_count:
+            yield f"{dependency}: a request is not plain HTTP/1, so it cannot be judged; use http://{dependency.listen}"
+        elif not calls:
+            subject = "no request that changes anything" if dependency.target is None else "nothing"
+            yield (
+                f"{dependency}: without any fault the application sends {subject} there, so no fault would reach it; "
+                f"point it at {dependency.listen}"
+            )
 
 
 def describe_input(ledger: Ledger, settings: DeliverySettings) -> str:

@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING
 from mockcontroller.failure_points.cases.risks import NamedInput
 from mockcontroller.failure_points.delivery.model.output import quote_text, shorten
 from mockcontroller.failure_points.delivery.model.parts import decode_text
+from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
+from mockcontroller.failure_points.delivery.verdict.accepted_calls import is_unaccepted
 from mockcontroller.failure_points.delivery.verdict.fates import Fate, Fates
 
 if TYPE_CHECKING:
@@ -30,7 +32,10 @@ def describe_lost_inputs(fates: Fates, ledger: Ledger) -> Iterator[str]:
     lost = fates.select_inputs(Fate.LOST)
     for record in lost[:MAX_NAMED_INPUTS]:
         label = "lost input" if record in certain else "probably lost input"
-        yield f"{label}: {_describe_place(record)}, passed by {ledger.find_commit(record) or 'no commit'}"
+        if record.topic == ACCEPTED_CALLS:
+            yield f"{label}: {describe_record(record)}"
+        else:
+            yield f"{label}: {_describe_place(record)}, passed by {ledger.find_commit(record) or 'no commit'}"
     if len(lost) > MAX_NAMED_INPUTS:
         yield f"and {len(lost) - MAX_NAMED_INPUTS:,} more"
 
@@ -38,12 +43,15 @@ def describe_lost_inputs(fates: Fates, ledger: Ledger) -> Iterator[str]:
 def name_input(record: Input, ledger: Ledger) -> NamedInput:
     """Return an input of a run for JSON."""
     entry = record.entry
-    key = None if entry.key is None else entry.key.decode("utf-8", "backslashreplace")
+    data = entry.value if record.topic == ACCEPTED_CALLS else entry.key
+    key = None if data is None else data.decode("utf-8", "backslashreplace")
     commit = ledger.find_commit(record)
     return NamedInput(record.topic, entry.partition, entry.offset, key, None if commit is None else str(commit))
 
 
 def _describe_place(record: Input) -> str:
+    if record.topic == ACCEPTED_CALLS:
+        return "a failed call with only some of its outputs" if is_unaccepted(record) else "an accepted call"
     entry = record.entry
     return f"{record.topic}-{entry.partition} offset {entry.offset}, key {_quote(entry.key)}"
 

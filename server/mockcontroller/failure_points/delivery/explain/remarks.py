@@ -70,10 +70,13 @@ def _list_run_remarks(case: Case, account: Account, findings: Findings) -> Itera
 
 def _list_service_remarks(case: Case, ledger: Ledger) -> Iterator[Remark]:
     if ledger.has_stalled and ledger.faults.has_fatal_error:
-        text = "after an error that clients do not retry, the service stayed alive without finishing, and was restarted"
+        error = "a failed call" if ledger.faults.has_failed_call else "an error that clients do not retry"
+        text = f"after {error}, the service stayed alive without finishing, and was restarted"
         yield Remark(text, "in production, something must notice that and restart it")
-    if ledger.before_rerun is not None and ledger.before_rerun.has_committed_all and ledger.rerun_output_count > 0:
-        text = "the service had committed all input, and delivered missing records only after a restart"
+    had_seemed_done = ledger.before_rerun is not None and ledger.before_rerun.has_caught_up and not ledger.has_stalled
+    if had_seemed_done and ledger.rerun_output_count > 0:
+        progress = "committed all input" if ledger.caller is None else "got all calls"
+        text = f"the service had {progress}, and delivered missing records only after a restart"
         yield Remark(text, "if it retries by itself, a longer --quiet-time shows that")
     if ledger.stop is not None and ledger.stop.reason is StopReason.UNCOMMITTED:
         text = "the service wrote its output, but its offsets left input unread"

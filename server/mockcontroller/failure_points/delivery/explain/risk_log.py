@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from kafkaupgrade.text.wording import format_count, format_list, format_names
 from mockcontroller.failure_points.cases.outcomes import MEANINGS, Outcome
-from mockcontroller.failure_points.cases.points import Case, format_case
+from mockcontroller.failure_points.cases.points import DEPENDENCY_APIS, Case, format_case
 from mockcontroller.failure_points.cases.risks import Risk, RiskCode
 from mockcontroller.failure_points.delivery.explain.failed_runs import describe_default_input
 from mockcontroller.failure_points.delivery.explain.inputs import (
@@ -17,7 +17,7 @@ from mockcontroller.failure_points.delivery.explain.inputs import (
     describe_record,
     name_input,
 )
-from mockcontroller.failure_points.delivery.model.ledger import LINES, Input
+from mockcontroller.failure_points.delivery.model.ledger import Input
 from mockcontroller.failure_points.delivery.verdict.fates import Fate, Fates
 from mockcontroller.failure_points.delivery.verdict.other_topics import list_inputs_without_side_output
 
@@ -41,9 +41,17 @@ class RiskLog:
         self._named_inputs = [name_input(record, baseline.first.ledger) for record in records[:MAX_LISTED_INPUTS]]
         self._unchecked_topics: set[str] = set()
         self._excused_outcomes: set[Outcome] = set()
+        self._reached_apis: set[str] = set()
+        self.has_reached_lines = False
+        """Whether a fault at a dependency has affected the compared lines."""
 
     def add_run(self, case: Case, verdict: Verdict) -> None:
         """Add a run. A wrong one needs no risk beside its verdict."""
+        ledger = verdict.account.ledger
+        if ledger.all_triggered or verdict.is_wrong:
+            apis = {injection.point.api for injection in case}
+            self._reached_apis |= apis
+            self.has_reached_lines |= ledger.faults.has_reached_lines and not apis.isdisjoint(DEPENDENCY_APIS)
         if verdict.is_wrong or not case:
             return
         fates = verdict.findings.fates
@@ -58,7 +66,7 @@ class RiskLog:
                 continue
             self._add_case(RiskCode.NO_OUTPUT, case)
             if record.identity not in self._newly_without_output and len(self._named_inputs) < MAX_LISTED_INPUTS:
-                self._named_inputs.append(name_input(record, verdict.account.ledger))
+                self._named_inputs.append(name_input(record, ledger))
             self._newly_without_output[record.identity] = record
 
     def _list_doubtful_inputs(self, verdict: Verdict) -> Iterator[Input]:
@@ -97,7 +105,7 @@ class RiskLog:
             RiskCode.UNCHECKED_DEAD_LETTER: self._describe_dead_letters(),
             RiskCode.FAILED_WRITE: self._describe_failed_writes(),
             RiskCode.LATEST: _describe_latest(self._baseline),
-            RiskCode.UNREACHED_OUTPUT: _describe_unreached_output(self._baseline),
+            RiskCode.UNREACHED_OUTPUT: self._describe_unreached_output(),
             RiskCode.DEFAULT_INPUT: _describe_default_input(self._baseline),
         }
         return ((code, message) for code, message in messages.items() if message is not None)
@@ -124,7 +132,11 @@ class RiskLog:
         present = [routes[record][1] for record in self._usually_without_output.values()]
         linked = {source for _, sources in self._baseline.routes for source in sources}
         lacking = linked - frozenset.intersection(*present)
-        return f", in {format_names('topic', sorted(lacking))}" if all(present) and LINES not in lacking else ""
+        return (
+            f", in {format_names('topic', sorted(lacking))}"
+            if all(present) and lacking <= set(self._baseline.outputs.topics)
+            else ""
+        )
 
     def _has_untraceable_shortfall(self) -> bool:
         """Whether the number of outputs, or the offsets, suggest that inputs which cannot be named have no output."""
@@ -146,7 +158,7 @@ class RiskLog:
     def _describe_failed_writes(self) -> str | None:
         if not self._excused_outcomes:
             return None
-        if self._baseline.reads_input:
+        if self._baseline.has_input:
             return (
                 f"{self._format_cases(RiskCode.FAILED_WRITE)}: the application gives up a failed write to a topic that "
                 "cannot be linked to its input; if those records matter, name it with --output-topic"
@@ -156,6 +168,22 @@ class RiskLog:
             f"{self._format_cases(RiskCode.FAILED_WRITE)}: after a write that failed for good, {effects}; the "
             "application has no input and may have told its caller, so check that the caller sends the record again"
         )
+
+    def _describe_unreached_output(self) -> str | None:
+        baseline = self._baseline
+        dependencies = baseline.settings.list_dependencies()
+        unreached = [dependency for dependency in dependencies if dependency.api not in self._reached_apis]
+        places = list(map(str, unreached))
+        clauses = ["check that a slow or failed write there prevents the commit"]
+        has_lines = baseline.outputs.has_command or (baseline.outputs.is_printed and baseline.has_input)
+        if has_lines and not self.has_reached_lines and not any(dependency.target for dependency in unreached):
+            is_printed = baseline.outputs.is_printed
+            places.append("the printed lines" if is_printed else "the file or database of --output-command")
+            clauses.append("--dependency injects faults in front of a database")
+        for dependency in unreached:
+            if not baseline.call_profiles[dependency.api].work_count:
+                clauses.append(f"each call to {dependency.listen} looks like those that it makes without input")
+        return "; ".join([f"no fault reached {' or '.join(places)}", *clauses]) if places else None
 
 
 def _list_inputs(records: dict[object, Input]) -> str:
@@ -171,13 +199,6 @@ def _describe_latest(baseline: Baseline) -> str | None:
         "the application starts at the latest offset, and so can skip records in production whenever a partition has "
         f"no committed offset; for this trial, {remedy}; set auto.offset.reset=earliest"
     )
-
-
-def _describe_unreached_output(baseline: Baseline) -> str | None:
-    if LINES not in baseline.outputs.sources or not (baseline.reads_input or baseline.outputs.has_command):
-        return None
-    output = "the file or database of --output-command" if baseline.outputs.has_command else "the printed lines"
-    return f"no fault reached {output}; check that a slow or failed write there prevents the commit"
 
 
 def _describe_default_input(baseline: Baseline) -> str | None:

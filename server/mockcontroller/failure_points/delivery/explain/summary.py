@@ -61,13 +61,15 @@ class Summary:
         account = self._baseline.first
         ledger = account.ledger
         coverage = Coverage(
-            input=len(ledger.inputs),
+            input=len(ledger.input_records),
+            accepted_calls=len(ledger.accepted_calls),
+            has_output_http=ledger.outputs.has_http,
             fetched=len(ledger.fetched_inputs),
             acknowledged=len(account.records),
             output=self._baseline.record_count,
             judged_topics=list(ledger.outputs.topics),
             other_topics=sorted(self._other_topics),
-            not_tried=list(self._list_untried(results, selection)),
+            not_tried=list(dict.fromkeys(self._list_untried(results, selection))),
             has_output_command=ledger.outputs.has_command,
             fates=self._usual_fates.count_inputs(),
         )
@@ -122,18 +124,20 @@ class Summary:
             yield from fault_class.list_limits(coverage)
         if baseline.apis & CONSUMER_APIS and baseline.outputs.is_printed:
             yield "an auto-commit while a line is not yet printed"
-        if baseline.outputs.has_command:
+        if baseline.settings.dependency:
+            yield "an error in a dependency's own protocol, such as a deadlock"
+        if baseline.outputs.has_command and not self.risks.has_reached_lines:
             yield "a slow or failed write to the file or database, and an auto-commit during it"
         if baseline.settings.compares_last:
             yield "the earlier values of each key"
         elif not baseline.settings.ordered:
-            yield "the order of records (--ordered)" if baseline.has_output_topic else "the order of lines"
+            yield "the order of records (--ordered)" if baseline.outputs.keyed_sources else "the order of lines"
         elif any(entry.key is None for entry in baseline.first.output):
             yield "the order of records without a key"
         if (stop := baseline.first.ledger.stop) is not None:
             yield f"output after {stop.quiet_s:.0f} s of silence (--quiet-time)"
         yield "a second instance"
-        yield "other effects outside Kafka" if baseline.outputs.has_command else "effects outside Kafka"
+        yield "other effects outside Kafka" if baseline.outputs.is_external else "effects outside Kafka"
 
     def _measure_coverage(self, selection: CaseSelection) -> dict[type[DeliveryFault], FaultCoverage]:
         faults = [fault for case in selection.cases for fault in list_faults(case)]

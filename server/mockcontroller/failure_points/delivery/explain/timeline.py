@@ -100,7 +100,8 @@ def _list_events(case: Case, ledger: Ledger, commit: str | None) -> Iterator[_Ev
 def _take_interventions(pending: deque[Intervention], attempt: int, request_count: int) -> Iterator[_Event]:
     """Remove and yield those that have happened by then."""
     while pending and (pending[0].attempt, pending[0].request_count) <= (attempt, request_count):
-        yield _Event(f"the runner {pending.popleft().text}", is_key=True)
+        intervention = pending.popleft()
+        yield _Event(f"the runner {intervention.text}", intervention.is_fault, is_key=True)
 
 
 def _has_error(request: ReceivedRequest) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from typing import Self
 
 import trio
@@ -18,11 +18,14 @@ from mockcontroller.failure_points.delivery.faults.mock_triggers import (
     hold_retries,
 )
 from mockcontroller.failure_points.delivery.kafka.direct_client import POLL_S
+from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
 from mockcontroller.failure_points.delivery.run.run_context import Hold, RunContext
 from mockcontroller.faults.fault import Fault
 
 AUTO_COMMIT_WAIT_S = 6.0
 """A little longer than the default of auto.commit.interval.ms."""
+_RESPONSE_WAIT_S = 2.0
+"""Enough for a service to respond to its caller, if it does not wait for its write."""
 
 _BEFORE = "crash=before"
 _AFTER = "crash=after"
@@ -66,7 +69,7 @@ class Crash(DeliveryFault):
         In a long-running application that happens all the time, but a short input would rarely show the loss. The
         order of the baseline's requests does not reveal an auto-commit, since it depends on the application's speed.
         """
-        if self.fault != _BEFORE or self.point.api != "Produce" or CONSUMER_APIS.isdisjoint(apis):
+        if not self._is_before_write or CONSUMER_APIS.isdisjoint(apis):
             return self
         # Even this application may have auto-commit on, and have ended before the first. One hold shows that.
         commits_in_transactions = "TxnOffsetCommit" in apis and "OffsetCommit" not in apis
@@ -75,38 +78,52 @@ class Crash(DeliveryFault):
         return self._replace(words={**self.words, "delay": AUTO_COMMIT_WAIT_S})
 
     @property
+    def _is_before_write(self) -> bool:
+        return self.fault == _BEFORE and self.point.api == "Produce"
+
+    @property
     def crash_delay_s(self) -> float:
         return float(self.words.get("delay", 0))
 
     def arm(self, run: RunContext, nursery: trio.Nursery) -> Fault:
         run.state.expect_crash()
         words = {**self.words, "delay": 0, "drop": _DROPS[self.action]}
-        if self.crash_delay_s and run.hold is not Hold.NONE:
+        seconds = self.crash_delay_s
+        if run.application.input_command is not None and self._is_before_write:
+            seconds = seconds or _RESPONSE_WAIT_S
+        if seconds and run.hold is not Hold.NONE:
             held = HeldRequest(words)
-            nursery.start_soon(self._crash_after_hold, run, held)
+            nursery.start_soon(self._crash_after_hold, run, held, seconds)
             return add_to_mock(run, held)
         watched = WatchedRequest(words)
         watched.on_response = lambda: run.state.find_sender(watched.request).crash()
         return add_to_mock(run, watched)
 
-    async def _crash_after_hold(self, run: RunContext, held: HeldRequest) -> None:
+    async def _crash_after_hold(self, run: RunContext, held: HeldRequest, seconds: float) -> None:
         """Kill the process that waits for a held request. The request is discarded, even if the process exits first."""
         await held.triggered.wait()
         process = run.state.find_sender(held.request)
-        process.allow_for_hold(self.crash_delay_s)
-        ends_at_commit = run.hold is Hold.UNTIL_COMMIT and held.request.api == "Produce"
+        process.allow_for_hold(seconds)
+        is_write = held.request.api == "Produce"
         with hold_retries(run, held.request):
-            with trio.move_on_after(self.crash_delay_s):
-                while not process.ended.is_set():
-                    if ends_at_commit and run.traffic.has_early_commit:
-                        run.state.record_shortened_hold()
-                        break
-                    await trio.sleep(POLL_S)
-            process.crash_unless_ended()
-            await process.ended.wait()
+            await crash_after_hold(run, process, seconds, lambda: is_write and run.traffic.has_early_commit)
         held.release()
 
     @classmethod
     def list_limits(cls, coverage: FaultCoverage) -> Iterator[str]:
         if crash_delay_s := max((fault.crash_delay_s for fault in coverage.faults), default=0):
             yield f"an auto-commit interval of {crash_delay_s:g} s or more"
+
+
+async def crash_after_hold(
+    run: RunContext, process: ApplicationProcess, seconds: float, has_early_commit: Callable[[], bool]
+) -> None:
+    """Kill a process after that time, or at an early commit if the run's hold allows that. Return at its end."""
+    with trio.move_on_after(seconds):
+        while not process.ended.is_set():
+            if run.hold is Hold.UNTIL_COMMIT and has_early_commit():
+                run.state.record_shortened_hold()
+                break
+            await trio.sleep(POLL_S)
+    process.crash_unless_ended()
+    await process.ended.wait()

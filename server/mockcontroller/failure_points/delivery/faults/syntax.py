@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, Self
 
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.cases.fault_specs import FaultSpec, check_action, has_word
+from mockcontroller.failure_points.cases.points import HTTP_API
+from mockcontroller.failure_points.delivery.faults.calls.call_fault import CallFault
 from mockcontroller.failure_points.delivery.faults.mock_actions import MockAction
 from mockcontroller.failure_points.delivery.faults.table import FAULTS, find_class, list_own_classes
 from mockcontroller.options.fault_syntax import split_parameters
@@ -14,6 +16,7 @@ from mockcontroller.options.fault_syntax import split_parameters
 if TYPE_CHECKING:
     from mockcontroller.failure_points.cases.points import BaselineRequest, Injection
     from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault
+    from mockcontroller.failure_points.delivery.model.dependencies import Dependency
 
 
 class DeliverySpec(FaultSpec):
@@ -78,6 +81,19 @@ def check_delivery_faults(text: str, *, is_service: bool) -> None:
             raise OptionError(f"--faults {fault}: applies only to mock brokers, so omit --real-brokers")
         if fault_class.needs_service and not is_service:
             raise OptionError(f"--faults {fault_class.name}: requires --service")
+
+
+def check_call_faults(text: str, dependencies: Iterable[Dependency]) -> None:
+    """Raise `OptionError` if ``--faults`` names calls that no option provides."""
+    given_apis = {dependency.api for dependency in dependencies}
+    for spec in (spec for specs in DeliverySpec.parse_all(text) for spec in specs):
+        fault_class = find_class(spec.fault)
+        apis = [spec.api] if spec.api else fault_class.only_apis
+        # As for Kafka's APIs, a list may have a fault that matches nothing, unless it names the point.
+        if issubclass(fault_class, CallFault) and given_apis.isdisjoint(apis) and (spec.api or not given_apis):
+            options = dict.fromkeys("--output-http" if api == HTTP_API else "--dependency" for api in apis)
+            purpose = f" for {spec.api}" if spec.api else ""
+            raise OptionError(f"--faults {spec.fault}: requires {' or '.join(options)}{purpose}")
 
 
 def check_shared_cluster(text: str, replica_count: int) -> None:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from mockcontroller.failure_points.delivery.faults.calls.interruptions import CrashInCall, Outage
+from mockcontroller.failure_points.delivery.faults.calls.responses import LostCallResponse, Unavailable
 from mockcontroller.failure_points.delivery.faults.crash import Crash
 from mockcontroller.failure_points.delivery.faults.leader_changes import BrokerCrash, Move
 from mockcontroller.failure_points.delivery.faults.mock_actions import (
@@ -37,6 +39,10 @@ FAULTS: Sequence[type[DeliveryFault]] = [
     Rebalance,
     AbortableError,
     GenerationError,
+    Outage,
+    CrashInCall,
+    LostCallResponse,
+    Unavailable,
     NoFault,
 ]
 """The default cases at one request run in this order. In a pair, the usual cause of the earlier fault is given."""

@@ -15,6 +15,7 @@ from itertools import takewhile
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
+from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS, LINES, Outputs
 
 if TYPE_CHECKING:
     from decimal import Decimal
@@ -23,13 +24,12 @@ if TYPE_CHECKING:
     from kafkaproto.records import Header
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.failure_points.cases.points import Point
+    from mockcontroller.failure_points.delivery.model.calls import CallLog
     from mockcontroller.failure_points.process.client_result import ClientResult
 
 ACKS_ALL = -1
 READ_COMMITTED = 1
 NO_OFFSET = -1
-LINES = ""
-"""Stands for the compared lines where a topic is expected. No topic has this name."""
 
 Partition = tuple[str, int]
 """A topic's name, and a partition's index."""
@@ -117,6 +117,7 @@ class Intervention(NamedTuple):
     attempt: int
     request_count: int
     text: str
+    is_fault: bool = False
 
 
 class TopicLog(NamedTuple):
@@ -130,29 +131,6 @@ class TopicLog(NamedTuple):
     """The positions inside the log that have neither a record nor a marker. Only compaction leaves those."""
     has_open_transaction: bool = False
     """Whether one hides the end of the log."""
-
-
-class Outputs(NamedTuple):
-    """What is compared between runs: topics, the lines of ``--output-command``, or else the printed lines."""
-
-    topics: Sequence[str] = ()
-    has_command: bool = False
-    is_undecided: bool = False
-    """Whether the runs without faults are yet to show the topics."""
-
-    @property
-    def is_printed(self) -> bool:
-        """Whether the printed lines are compared."""
-        return not self.topics and not self.has_command
-
-    @property
-    def sources(self) -> list[str]:
-        """The topics, and `LINES` if lines are compared."""
-        return [*self.topics, LINES] if self.has_command or self.is_printed else list(self.topics)
-
-    def label(self, source: str, text: str) -> str:
-        """Return a record's text, with its topic unless that is the only output."""
-        return text if source == LINES or self.sources == [source] else f"topic={source} {text}"
 
 
 class StopReason(enum.Enum):
@@ -216,6 +194,10 @@ class FaultLog(NamedTuple):
     """Whether the application has got an error that clients do not retry."""
     has_clean_restart: bool = False
     """Whether the last process was a restart that no fault has reached."""
+    has_failed_call: bool = False
+    """Whether a fault has interrupted a call to a dependency."""
+    has_reached_lines: bool = False
+    """Whether the compared lines seemed to depend on that call."""
 
 
 @dataclass(frozen=True)
@@ -256,6 +238,12 @@ class Ledger:
     has_setup: bool = False
     latest_remedy: str | None = None
     """If it starts at the latest offset, a clause on how the runner got the input to it."""
+    call_logs: Sequence[CallLog] = ()
+    """Its calls to each dependency."""
+    http_output: Sequence[Entry] = ()
+    caller: ClientResult | None = None
+    """The result of ``--input-command``, which has no exit code if it has not ended."""
+    accepted_calls: Sequence[Input] = ()
 
     @cached_property
     def requests(self) -> list[ReceivedRequest]:
@@ -294,11 +282,6 @@ class Ledger:
         return self.attempts[-1].stop
 
     @property
-    def has_committed_all(self) -> bool:
-        """Whether a service was stopped because its offsets left nothing unread."""
-        return self.stop is not None and self.stop.reason is StopReason.COMMITTED
-
-    @property
     def has_caught_up(self) -> bool:
         """Whether a service was stopped because it had read and committed as much as it does without faults."""
         return self.stop is not None and self.stop.reason in (StopReason.COMMITTED, StopReason.QUIET)
@@ -309,8 +292,8 @@ class Ledger:
         stop = None if self.before_rerun is None else self.before_rerun.stop
         if stop is None or stop.reason is StopReason.COMMITTED:
             return False
-        # Without offsets, only the restart shows that work was left.
-        return stop.reason is StopReason.STALLED or self.rerun_output_count > 0
+        # Without offsets, only the restart shows that work was left. The response to a call stands for a commit.
+        return stop.reason is StopReason.STALLED or (self.rerun_output_count > 0 and self.caller is None)
 
     @property
     def has_ended_early(self) -> bool:
@@ -324,7 +307,8 @@ class Ledger:
     def output_count(self) -> int:
         """The number of stored records and lines in the output."""
         line_count = len(self.lines) if LINES in self.outputs.sources else 0
-        return line_count + sum(len(self.logs[topic].entries) for topic in self.logs.keys() & self.outputs.topics)
+        record_count = sum(len(self.logs[topic].entries) for topic in self.logs.keys() & self.outputs.topics)
+        return line_count + record_count + len(self.http_output)
 
     @property
     def rerun_output_count(self) -> int:
@@ -344,6 +328,11 @@ class Ledger:
 
     @cached_property
     def inputs(self) -> list[Input]:
+        """The input records and the accepted calls."""
+        return [*self.input_records, *self.accepted_calls]
+
+    @cached_property
+    def input_records(self) -> list[Input]:
         """The records of the input topics and of each topic that was only read."""
         read_only_topics = set(self.fetched).difference(self.other_topics, self.outputs.topics)
         topics = sorted(self.logs.keys() & {*self.input_topics, *read_only_topics})
@@ -355,8 +344,8 @@ class Ledger:
         return [entry for topic, entry in self.inputs if entry.position in self.fetched.get(topic, ())]
 
     def is_committed(self, record: Input) -> bool:
-        """Whether its groups would not get an input record again."""
-        return record.entry.position in self.committed.get(record.topic, ())
+        """Whether its groups would not get an input record again. Nobody repeats an accepted call."""
+        return record.topic == ACCEPTED_CALLS or record.entry.position in self.committed.get(record.topic, ())
 
     def find_commit(self, record: Input) -> Point | None:
         """Return the first request that has committed an input record."""
@@ -380,13 +369,13 @@ class Ledger:
     @property
     def may_have_committed_early(self) -> bool:
         """Whether it was restarted, and no transaction ties its offsets to all of its output."""
-        has_other_output = self.outputs.has_command or not self.has_output_topic
+        has_other_output = self.outputs.is_external or not self.has_output_topic
         return len(self.attempts) > 1 and (has_other_output or "OffsetCommit" in self.apis)
 
     @property
     def has_failed_write(self) -> bool:
-        """Whether a write got no acknowledgement, in a process that no crash has killed."""
-        return any(
+        """Whether a write got no acknowledgement, in a process that no crash has killed, or a call has failed."""
+        return self.faults.has_failed_call or any(
             write.state is WriteState.UNACKNOWLEDGED and not self.attempts[write.attempt].has_crashed
             for write in self.writes
         )

@@ -52,14 +52,18 @@ class OutputReader:
 
     def read_lines(self, result: ClientResult) -> list[Entry]:
         """Return an entry for each printed line, unless it is blank or the pattern does not match it."""
+        lines = self.split_lines(result)
+        if self._has_keyed_lines and self._pattern is not None:
+            return [_build_keyed_line(*match.groups("")) for line in lines if (match := self._pattern.search(line))]
+        return [Entry(text, value=line.encode()) for line in lines if (text := self._select(line)) is not None]
+
+    def split_lines(self, result: ClientResult) -> list[str]:
+        """Return the printed lines that are not blank."""
         lines = str(result.value).split("\n")
         if result.exit is None:
             # The process was killed, perhaps in the middle of its last line.
             lines.pop()
-        lines = [self.restore_placeholders(line.removesuffix("\r")) for line in lines if line.strip()]
-        if self._has_keyed_lines and self._pattern is not None:
-            return [_build_keyed_line(*match.groups("")) for line in lines if (match := self._pattern.search(line))]
-        return [Entry(text, value=line.encode()) for line in lines if (text := self._select(line)) is not None]
+        return [self.restore_placeholders(line.removesuffix("\r")) for line in lines if line.strip()]
 
     def restore_placeholders(self, text: str) -> str:
         """Return the text with the placeholders in place of their values."""

@@ -14,6 +14,7 @@ from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.cases.limits import DEFAULT_TIMEOUT_S
 from mockcontroller.failure_points.cases.points import ALL_FAULTS
 from mockcontroller.failure_points.cases.risks import ALL_RISKS, RiskCode
+from mockcontroller.failure_points.delivery.model.dependencies import Dependency, parse_dependencies
 from mockcontroller.options.configs import check_topic_name
 from mockcontroller.options.table import flag
 
@@ -29,7 +30,8 @@ SERVICE_BROKER_COUNT = 2
 """The default of ``--real-brokers`` for a service: the fewest between which a leader can move."""
 
 _TOPIC_SETTINGS = ("input_topic", "output_topic")
-REPEATED_SETTINGS = (*_TOPIC_SETTINGS, "fail_on")
+REPEATED_SETTINGS = (*_TOPIC_SETTINGS, "fail_on", "dependency")
+COMMAND_SETTINGS = ("input_command", "output_command")
 
 
 class DeliverySettings(NamedTuple):
@@ -70,6 +72,12 @@ class DeliverySettings(NamedTuple):
     """The codes of the risks that fail the trial."""
     input_format: str = "text"
     """How a line of the input file gives a record."""
+    dependency: Sequence[str] | None = None
+    """``LISTEN=TARGET`` for each server outside Kafka that gets faults."""
+    output_http: str | None = None
+    """The address of the stand-in for an API."""
+    input_command: str | Sequence[str] | None = None
+    """The command that calls the service, and prints a line for each accepted call."""
 
     @property
     def named_faults(self) -> str | None:
@@ -86,6 +94,10 @@ class DeliverySettings(NamedTuple):
         """Whether last values are compared in lines too, whose key and value are the two groups of the pattern."""
         return self.compares_last and re.compile(self.compare_pattern or "").groups == 2
 
+    def list_dependencies(self) -> list[Dependency]:
+        """Return those of ``dependency`` and ``output_http``. Raises `OptionError`."""
+        return parse_dependencies(self._read_names("dependency"), self.output_http)
+
     def fails_on(self, code: RiskCode) -> bool:
         """Whether a risk fails the trial."""
         return not {code, ALL_RISKS}.isdisjoint(self.fail_on or ())
@@ -98,6 +110,7 @@ class DeliverySettings(NamedTuple):
         self._check_service()
         self._check_topics()
         self._check_risks()
+        self.list_dependencies()
 
     def _read_names(self, setting: str) -> Sequence[str]:
         names = getattr(self, setting) or ()
@@ -145,6 +158,10 @@ class DeliverySettings(NamedTuple):
     def _check_service(self) -> None:
         if self.service and sys.platform == "win32":
             raise OptionError("--service: needs SIGTERM, which Windows lacks")
+        if self.input_command is not None and not self.service:
+            raise OptionError("--input-command requires --service")
+        if self.input_command is not None and self.compares_last:
+            raise OptionError("--input-command: with --compare last, a call cannot be traced to its output")
         if self.quiet_time is not None:
             if not self.service:
                 raise OptionError("--quiet-time requires --service")

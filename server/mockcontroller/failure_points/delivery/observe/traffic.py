@@ -94,6 +94,10 @@ class Traffic:
 
         While a write is held, that suggests a commit of its input. It proves none, since the application may filter.
         """
+        return self.has_committed_more_than(self._acknowledged_count)
+
+    def has_committed_more_than(self, stored_count: int) -> bool:
+        """Whether commits cover more than that many records, or all that were fetched."""
         fetched_count = 0
         committed_count = sum(map(len, self.share_acknowledged.values()))
         for partition, batches in self.fetched.items():
@@ -101,7 +105,7 @@ class Traffic:
             for offsets in batches:
                 fetched_count += len(offsets)
                 committed_count += len(range(offsets.start, min(offsets.stop, committed_offset)))
-        return committed_count > self._acknowledged_count or 0 < fetched_count <= committed_count
+        return committed_count > stored_count or 0 < fetched_count <= committed_count
 
     def observe(self, context: RequestContext) -> Callable[[Reply | None], None]:
         """Record a request, and return the function that records its response."""

@@ -55,6 +55,7 @@ class LedgerBuilder:
     async def build(self, faults: FaultLog, before_rerun: Ledger | None = None) -> Ledger:
         """Return the ledger after the attempts so far. It lacks what their open transactions hide."""
         attempts = self._run.state.attempts
+        accepted_calls = self._run.caller.list_accepted()
         requests = [request for attempt in attempts for request in attempt.requests]
         written_names = {batch.topic for batch in self._traffic.sent}
         if 0 in collect_acks(requests):
@@ -82,6 +83,10 @@ class LedgerBuilder:
             commits=[commit._replace(topic=rename(commit.topic)) for commit in self._traffic.commits.effective],
             interventions=self._run.state.interventions,
             has_setup=self._run.application.setup is not None,
+            call_logs=[endpoint.log for endpoint in self._run.endpoints.values()],
+            http_output=[self._reader.read_record(record, partition=0) for record in self._run.http_records],
+            caller=self._run.caller.result,
+            accepted_calls=accepted_calls,
             seconds=trio.current_time() - self._start_time,
         )
 

@@ -3,17 +3,23 @@
 from __future__ import annotations
 
 import enum
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.delivery.kafka.topics import TopicAccess
+from mockcontroller.failure_points.delivery.subject.caller import Caller
 
 if TYPE_CHECKING:
+    from kafkaproto.records import Record
     from mockcontroller.embedded.cluster import AsyncMockCluster
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.failure_points.delivery.kafka.direct_client import DirectClient
-    from mockcontroller.failure_points.delivery.model.ledger import Entry, Outputs
+    from mockcontroller.failure_points.delivery.model.ledger import Entry, Ledger
+    from mockcontroller.failure_points.delivery.model.sources import Outputs
     from mockcontroller.failure_points.delivery.observe.traffic import Traffic
+    from mockcontroller.failure_points.delivery.run.dependencies.endpoint import Endpoint
     from mockcontroller.failure_points.delivery.run.run_state import RunState
     from mockcontroller.failure_points.delivery.subject.application import Application
     from mockcontroller.failure_points.delivery.subject.output_command import OutputCommand
@@ -46,6 +52,20 @@ class RunContext:
     restarts: int = 0
     """How often the application may run again after an error. A further run without faults gets as many anew."""
     hold: Hold = Hold.UNTIL_COMMIT
+    endpoints: Mapping[str, Endpoint] = field(default_factory=dict)
+    """Those of the dependencies, by their names in a point."""
+    reference: Ledger | None = None
+    """A run without faults, once the baseline is complete."""
+
+    @cached_property
+    def caller(self) -> Caller:
+        """The process of ``--input-command``."""
+        return Caller(self.application.input_command, self.workspace)
+
+    @property
+    def http_records(self) -> list[Record]:
+        """What ``--output-http`` has stored."""
+        return [record for endpoint in self.endpoints.values() for record in endpoint.stored]
 
     @property
     def input_topics(self) -> set[str]:
@@ -56,6 +76,15 @@ class RunContext:
     def output_topics(self) -> set[str]:
         """The topics that are known to be judged."""
         return set(map(self.workspace.expand, self.outputs.topics))
+
+    def has_work(self) -> bool:
+        """Whether the application has got an input. Without an input topic, any read or write shows that."""
+        fetched_topics = {topic for (topic, _), batches in self.traffic.fetched.items() if batches}
+        if self.caller.list_accepted():
+            return True
+        if self.input_topics:
+            return bool(fetched_topics & self.input_topics)
+        return bool(fetched_topics or self.traffic.sent)
 
     def list_subscriptions(self) -> set[tuple[str, str]]:
         """Return each group with each topic that it reads. Both have placeholders."""

@@ -14,6 +14,7 @@ from mockcontroller.failure_points.delivery.run.application_process import Appli
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.failure_points.delivery.kafka.transactions import Transaction
+    from mockcontroller.failure_points.delivery.model.calls import Call
     from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 
 
@@ -101,11 +102,11 @@ class RunState:
         """What the runner has done beside the faults."""
         return tuple(self._interventions)
 
-    def record_intervention(self, text: str) -> None:
+    def record_intervention(self, text: str, *, is_fault: bool = False) -> None:
         """Add a line to the timeline, after the newest request or the end of its process."""
         is_between_attempts = len(self._processes) == len(self._attempts)
         request_count = 0 if is_between_attempts else self._traffic.activity.request_count
-        self._interventions.append(Intervention(len(self._attempts), request_count, text))
+        self._interventions.append(Intervention(len(self._attempts), request_count, text, is_fault))
 
     @property
     def open_transactions(self) -> frozenset[Transaction]:
@@ -116,7 +117,7 @@ class RunState:
         """Replace them."""
         self._open_transactions = frozenset(transactions)
 
-    def find_sender(self, request: ReceivedRequest) -> ApplicationProcess:
+    def find_sender(self, request: ReceivedRequest | Call) -> ApplicationProcess:
         """Return the process of a request that has just arrived. It is the newest, while only one runs at a time."""
         return self._processes[-1]
 
@@ -209,3 +210,12 @@ class RunState:
     def record_shortened_hold(self) -> None:
         """Note that a commit has ended the hold before a crash."""
         self._reported = self._reported._replace(has_shortened_hold=True)
+
+    def record_failed_call(self, text: str) -> None:
+        """Note that a fault has interrupted a call to a dependency, with a line for the timeline."""
+        self._reported = self._reported._replace(has_failed_call=True)
+        self.record_intervention(text, is_fault=True)
+
+    def record_reached_lines(self) -> None:
+        """Note that the compared lines seem to depend on that call."""
+        self._reported = self._reported._replace(has_reached_lines=True)

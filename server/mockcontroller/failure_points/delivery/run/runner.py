@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from contextlib import asynccontextmanager
 from dataclasses import replace
 from functools import partial
 from itertools import count
@@ -14,6 +15,7 @@ from kafkaproto.event_loops import unwrap_exception_group
 from mockcontroller.failure_points.delivery.kafka.coordinators import prepare_coordinators
 from mockcontroller.failure_points.delivery.kafka.direct_client import POLL_S, DirectClient
 from mockcontroller.failure_points.delivery.observe.traffic import Traffic
+from mockcontroller.failure_points.delivery.run.dependencies.endpoints import forbid_connections, open_endpoints
 from mockcontroller.failure_points.delivery.run.input_start import find_skipped_topics
 from mockcontroller.failure_points.delivery.run.ledger_builder import LedgerBuilder
 from mockcontroller.failure_points.delivery.run.open_transactions import abort_open_transactions
@@ -29,8 +31,10 @@ from mockcontroller.failure_points.process.client_result import check_success
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.cluster import AsyncMockCluster
+    from mockcontroller.failure_points.delivery.model.calls import CallProfile
     from mockcontroller.failure_points.delivery.model.ledger import Ledger, Partition
     from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
+    from mockcontroller.failure_points.delivery.run.dependencies.port import Port
     from mockcontroller.failure_points.delivery.subject.application import Application
 
 _CONNECT_TIMEOUT_S = 30.0
@@ -46,9 +50,11 @@ class ApplicationRunner:
 
     _topics: RunTopics
 
-    def __init__(self, application: Application, mock: AsyncMockCluster) -> None:
-        self.outputs = application.outputs
-        """What is judged. The baseline replaces this if it is undecided."""
+    def __init__(self, application: Application, mock: AsyncMockCluster, ports: Sequence[Port] = ()) -> None:
+        self.reference: Ledger | None = None
+        """A run without faults, with the outputs that are judged. The baseline gives this and the profiles."""
+        self.call_profiles: Mapping[str, CallProfile] = {}
+        self._ports = ports
         self._application = application
         self._settings = application.settings
         self._mock = mock
@@ -94,14 +100,16 @@ class ApplicationRunner:
                     workspace=workspace,
                     traffic=traffic,
                     state=RunState(traffic, expects_further_input=has_further_input),
-                    outputs=self.outputs,
+                    outputs=(self.reference or self._application).outputs,
+                    reference=self.reference,
                     output_command=self._output_command,
                     has_faults=bool(faults),
                     restarts=count_restarts(self._settings, faults),
                     hold=hold,
                 )
-                with unwrap_exception_group():
-                    ledger = await self._try_run(run, faults, needs_rerun)
+                async with _open_background() as nursery:
+                    with open_endpoints(self._ports, self.call_profiles, nursery) as endpoints:
+                        ledger = await self._try_run(replace(run, endpoints=endpoints), faults, needs_rerun, nursery)
             await self._topics.delete()
         self._is_exploring = False
         notes = [*self._application.describe(), *self._pace.describe()]
@@ -113,7 +121,7 @@ class ApplicationRunner:
         )
 
     async def _try_run(
-        self, run: RunContext, faults: Sequence[RunFault], needs_rerun: Callable[[Ledger], bool]
+        self, run: RunContext, faults: Sequence[RunFault], needs_rerun: Callable[[Ledger], bool], nursery: trio.Nursery
     ) -> Ledger | None:
         """Return the ledger, or ``None`` if the application has skipped its input and the next try will differ."""
         builder = LedgerBuilder(run)
@@ -126,8 +134,12 @@ class ApplicationRunner:
         if self._application.has_setup_per_run:
             await self._run_setup(run.workspace)
         if self._output_command is not None:
-            await self._output_command.check_reset(run.workspace)
+            with forbid_connections(self._ports):
+                await self._output_command.check_reset(run.workspace)
         await builder.exclude_existing_records(self._topics.lasting_names)
+        for endpoint in run.endpoints.values():
+            endpoint.begin_run(run.has_work)
+        nursery.start_soon(run.caller.run)
 
         input_ends = {}
         if self._is_exploring and run.state.has_input:
@@ -155,7 +167,7 @@ class ApplicationRunner:
     async def _accompany(
         self, run: RunContext, input_ends: dict[Partition, int], process: ApplicationProcess, *, writes_input: bool
     ) -> None:
-        """Write a late input. End a first run that does not connect or that skips its input."""
+        """Write a late input. End a first run that does not connect, skips its input or whose caller fails."""
         if writes_input and not run.state.has_input:
             await self._topics.wait_for_fetches(run.workspace, run.traffic.positions)
             with trio.CancelScope(shield=True):
@@ -167,6 +179,8 @@ class ApplicationRunner:
                 if find_skipped_topics(run.traffic.positions, input_ends):
                     await trio.sleep(_SUBSCRIPTION_WAIT_S)
                     break
+                if run.caller.has_failed:
+                    break
                 await trio.sleep(POLL_S)
             process.abort()
 
@@ -175,3 +189,13 @@ class ApplicationRunner:
             check_success(await workspace.run(self._application.setup, keeps_stdout=False), "the setup")
             await self._supervisor.drain()
             await self._client.wait_for_metadata()
+
+
+@asynccontextmanager
+async def _open_background() -> AsyncIterator[trio.Nursery]:
+    """Yield a nursery whose tasks end with the block. A single error of either is raised without a group."""
+    with unwrap_exception_group():
+        async with trio.open_nursery() as nursery:
+            with unwrap_exception_group():
+                yield nursery
+            nursery.cancel_scope.cancel()

@@ -15,6 +15,7 @@ from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.kafka.coordinators import prepare_coordinators, remove_members
 from mockcontroller.failure_points.delivery.model.ledger import Attempt, FaultLog, ServiceStop, StopReason
 from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
+from mockcontroller.failure_points.delivery.run.dependencies.endpoints import drain_endpoints
 from mockcontroller.failure_points.delivery.run.open_transactions import (
     abort_open_transactions,
     abort_when_forgotten,
@@ -109,6 +110,7 @@ class Supervisor:
         await self.drain()
         # Otherwise an application that fails fast would use up its restarts while a broker is down.
         await run.state.wait_for_recovery()
+        await drain_endpoints(run.endpoints.values())
         run.client.check_brokers()
         requests = self._list_requests()
         # An application that connects only while it is being ended has not connected in time.

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.delivery.model.ledger import Outputs
+from mockcontroller.failure_points.delivery.model.sources import Outputs
 from mockcontroller.failure_points.delivery.subject.input_records import load_input_records
 from mockcontroller.failure_points.process.client_under_test import Command
 from mockcontroller.failure_points.process.commands import parse_command
@@ -16,6 +16,7 @@ from mockcontroller.failure_points.process.placeholders import (
     WORK_DIR,
     select_run_placeholders,
 )
+from mockcontroller.options.table import flag
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
@@ -27,7 +28,8 @@ class Application:
     def __init__(self, command: Command, setup: Command | None, settings: DeliverySettings) -> None:
         self.command = command
         self.setup = setup
-        self.output_command = build_output_command(settings)
+        self.input_command = build_command(settings, "input_command")
+        self.output_command = build_command(settings, "output_command")
         self.settings = settings
         self.has_fixed_names = has_fixed_names(command, settings)
         self.is_unadapted = self.has_fixed_names or settings.service
@@ -41,13 +43,15 @@ class Application:
         }
         output_topics = list(settings.output_topic or command.run_placeholders & {OUTPUT_TOPIC})
         is_undecided = self.is_unadapted and not output_topics
-        self.outputs = Outputs(output_topics, self.output_command is not None, is_undecided)
+        self.outputs = Outputs(
+            output_topics, self.output_command is not None, is_undecided, settings.output_http is not None
+        )
         self._check_input()
         self._check_output()
 
     def describe(self) -> Iterator[str]:
         """Yield a sentence if a command's text may have been meant as a placeholder."""
-        commands = filter(None, (self.command, self.setup, self.output_command))
+        commands = filter(None, (self.command, self.setup, self.input_command, self.output_command))
         words = [word.replace(f"${WORK_DIR}", "") for command in commands for word in command.words]
         if any(WORK_DIR in select_run_placeholders(word).sub("", word) for word in words):
             yield (
@@ -65,7 +69,7 @@ class Application:
             raise OptionError(f"--input {settings.input}: has no records, and no --setup fills {self.input_topics[0]}")
 
     def _check_output(self) -> None:
-        if self.outputs.topics or self.outputs.is_undecided or self.settings.has_keyed_lines:
+        if self.outputs.keyed_sources or self.outputs.is_undecided or self.settings.has_keyed_lines:
             return
         requirement = f"requires {OUTPUT_TOPIC} or --output-topic"
         if self.settings.compare != "record":
@@ -82,11 +86,10 @@ def has_fixed_names(client: Command, settings: DeliverySettings) -> bool:
 def has_own_state(client: Command, settings: DeliverySettings) -> bool:
     """Whether the options show that an application has state which a setup must prepare anew for each run."""
     has_files = WORK_DIR in client.run_placeholders or settings.output_command is not None
-    return has_files or has_fixed_names(client, settings)
+    return has_files or bool(settings.dependency) or has_fixed_names(client, settings)
 
 
-def build_output_command(settings: DeliverySettings) -> Command | None:
-    """Return the command of ``--output-command``, if there is one."""
-    if settings.output_command is None:
-        return None
-    return parse_command("--output-command", settings.output_command, needs_address=False)
+def build_command(settings: DeliverySettings, name: str) -> Command | None:
+    """Return the command of a setting, if there is one."""
+    value = getattr(settings, name)
+    return None if value is None else parse_command(flag(name), value, needs_address=False)

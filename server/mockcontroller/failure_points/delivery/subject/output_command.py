@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
+from mockcontroller.failure_points.cases.errors import UnjudgedRunError
 from mockcontroller.failure_points.delivery.model.ledger import Entry, count_texts
 from mockcontroller.failure_points.delivery.model.output import format_examples
 from mockcontroller.failure_points.process.client_result import ClientResult, describe_exit, format_failure
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.process.client_under_test import Command
 
 
-class OutputCommandError(BaselineFailedError):
+class OutputCommandError(UnjudgedRunError):
     """The output of a run cannot be told."""
 
 

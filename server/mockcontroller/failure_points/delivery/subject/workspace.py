@@ -61,11 +61,16 @@ class Workspace:
         """Return the text with placeholders in place of the values that differ between runs."""
         return self.reader.restore_placeholders(text)
 
-    async def run(self, command: Command, process: ClientProcess | None = None, *, keeps_stdout: bool) -> ClientResult:
+    async def run(
+        self, command: Command, process: ClientProcess | None = None, *, keeps_stdout: bool, is_unbuffered: bool = False
+    ) -> ClientResult:
         """Run a command, by default in a process with ``--timeout``. Raises `OptionError` if it cannot start."""
         arguments = list(map(self.expand, command.resolve(self._mock)))
         process = process or ClientProcess(self._timeout)
-        return await process.run(arguments, keeps_stdout=keeps_stdout, environment=self._environment)
+        environment = self._environment
+        if is_unbuffered:
+            environment = {**(environment or os.environ), "PYTHONUNBUFFERED": "1"}
+        return await process.run(arguments, keeps_stdout=keeps_stdout, environment=environment)
 
 
 def _build_environment(temp_directory: str) -> dict[str, str]:

@@ -6,7 +6,8 @@ import enum
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from mockcontroller.failure_points.delivery.model.ledger import LINES, Entry, Ledger, Write, WriteState
+from mockcontroller.failure_points.delivery.model.ledger import Entry, Ledger, Write, WriteState
+from mockcontroller.failure_points.delivery.model.sources import HTTP_OUTPUT, LINES
 
 
 class RecordState(enum.Enum):
@@ -57,6 +58,8 @@ class Account:
         """Return the lines, or a topic's records in order. Cleaned ones count, since the broker cleans at any time."""
         if topic == LINES:
             return list(self.ledger.lines)
+        if topic == HTTP_OUTPUT:
+            return list(self.ledger.http_output)
         log = self.ledger.logs.get(topic)
         if log is None:
             return []

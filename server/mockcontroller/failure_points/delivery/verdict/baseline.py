@@ -10,9 +10,11 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
-from mockcontroller.failure_points.delivery.model.ledger import LINES, Entry, Input, Ledger
+from mockcontroller.failure_points.delivery.model.calls import CallProfile, build_profile
+from mockcontroller.failure_points.delivery.model.ledger import Entry, Input, Ledger
 from mockcontroller.failure_points.delivery.model.links import Link, find_link
 from mockcontroller.failure_points.delivery.model.output import OutputDifference
+from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS, LINES
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
 from mockcontroller.failure_points.delivery.verdict.last_values import (
     compare_last_values,
@@ -45,13 +47,30 @@ class Baseline:
         self.has_output_topic = bool(self.outputs.topics)
         self.apis = first.apis | second.apis
         self.reads_input = bool(self.apis & READ_APIS)
+        self.has_input = self.reads_input or bool(first.accepted_calls)
+        """Whether the runner knows what the application was given to do."""
+
+    @cached_property
+    def call_profiles(self) -> dict[str, CallProfile]:
+        """The profile of each dependency, by its name in a point."""
+        first, second = self.ledgers
+        return {
+            logs[0].dependency.api: build_profile(logs, self._count_processed())
+            for logs in zip(first.call_logs, second.call_logs, strict=True)
+        }
+
+    def _count_processed(self) -> int:
+        """Return the number of records that cause calls. One that is filtered usually causes none."""
+        traced_count = sum(map(self.traces.has_output, self.traces.routes))
+        return traced_count or len(self.list_work(self.first.ledger)) or self.record_count
 
     @cached_property
     def work_topics(self) -> set[str]:
         """The input topics whose records give the output. One without commits beside others is a lookup table."""
         ledger = self.first.ledger
-        topics = {record.topic for record in ledger.inputs}
-        return {topic for topic in topics if ledger.committed.get(topic)} or topics
+        topics = {record.topic for record in ledger.input_records}
+        committed_topics = {topic for topic in topics if ledger.committed.get(topic)}
+        return {ACCEPTED_CALLS, *(committed_topics or topics)}
 
     def list_work(self, ledger: Ledger) -> list[Input]:
         """Return the inputs of a run in those topics."""
@@ -72,10 +91,16 @@ class Baseline:
         The outputs are those of one run and the inputs those of the other, since a mark must be the same in each run.
         """
         inputs = self.list_work(self.second.ledger)
-        return {
+        links = {
             source: None if self._compares_last(source) else find_link(inputs, self.first.list_entries(source))
             for source in [*self.outputs.sources, *self.first.ledger.other_topics]
         }
+        if self.work_topics == {ACCEPTED_CALLS}:
+            # The caller prints its ids for this purpose, so even small numbers do not match by chance.
+            for source in self.outputs.sources:
+                if link := links[source]:
+                    links[source] = link._replace(is_certain=True)
+        return links
 
     @cached_property
     def traces(self) -> Traces:

@@ -14,6 +14,7 @@ from itertools import filterfalse
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.model.parts import iter_parts
+from mockcontroller.failure_points.delivery.verdict.accepted_calls import list_unaccepted_calls
 from mockcontroller.failure_points.delivery.verdict.traces import Traces
 from mockcontroller.failure_points.delivery.verdict.value_search import ValueSearch
 
@@ -33,6 +34,8 @@ class Fate(enum.Enum):
     """It has no output, and the run without faults does not show that it should."""
     DEAD_LETTER = "dead-letter"
     NOT_COMMITTED = "not-committed"
+    NOT_ACCEPTED = "not-accepted"
+    """It is a call that has failed, and has none of its outputs."""
     EXPIRED = "expired"
     NOT_TRACEABLE = "not-traceable"
     LOST = "lost"
@@ -76,11 +79,13 @@ def assign_fates(
     """Return the fates in a run whose outputs lack ``missing_texts``."""
     ledger = account.ledger
     removed = _list_removed_inputs(ledger, baseline)
-    inputs = [*ledger.inputs, *removed]
+    unaccepted = list_unaccepted_calls(ledger, baseline)
+    inputs = [*ledger.inputs, *removed, *unaccepted]
     work = [record for record in inputs if record.topic in baseline.work_topics]
     traces = Traces(baseline.links, work, account.outputs)
     unprocessed = dict.fromkeys(_list_waiting_inputs(ledger, baseline), Fate.NOT_COMMITTED)
     unprocessed.update((record, Fate.EXPIRED) for record in removed if _has_expired(record, ledger))
+    unprocessed.update((call, Fate.NOT_ACCEPTED) for call in unaccepted if not traces.has_output(call))
 
     fates = {record: Fate.DELIVERED if record in traces.routes else Fate.NOT_TRACEABLE for record in inputs}
     without_output = traces.list_without_output(baseline.routes)
@@ -179,6 +184,8 @@ class _RecordSearch:
         usually_waiting = {record.identity for record in self._baseline.waiting_inputs}
         candidates = [record for record in inputs if record not in excluded and record.identity not in usually_waiting]
         fates = [whereabouts.fate for whereabouts in map(self._locate_input, candidates) if whereabouts]
+        # Each output of a call has its id.
+        fates = [fate for fate in fates if fate is not Fate.NOT_ACCEPTED]
         if len(unlinked) > self._baseline.estimate_outputs(self._source, len(fates)):
             return records
         fate = Fate.DEAD_LETTER if Fate.DEAD_LETTER in fates else fates[0]

@@ -69,7 +69,7 @@ def compare_with_baseline(account: Account, baseline: Baseline) -> Findings:
     unexpected = {}
     for source, difference in differences.items():
         new_texts = difference.unexpected - _count_dead_letters(source, account, baseline, fates, dead_letters)
-        if ledger.before_rerun is not None and not baseline.reads_input:
+        if ledger.before_rerun is not None and not baseline.has_input:
             # The further run of a job may go on with new work, such as the next page of an outbox.
             new_texts &= baseline.compare(Account(ledger.before_rerun))[source].unexpected
         unexpected[source] = new_texts - _count_early_results(source, new_texts, account, baseline)
@@ -137,7 +137,7 @@ def _find_duplicates(account: Account, baseline: Baseline) -> tuple[Counter[str]
         account = Account(ledger.before_rerun)
     by_source = {source: difference.duplicated for source, difference in baseline.compare(account).items()}
     duplicated = _merge(by_source, ledger)
-    if baseline.reads_input:
+    if baseline.has_input:
         return duplicated, bool(duplicated)
     beyond_restarts = OutputDifference.of(account.output, baseline.first.output, copies=len(account.ledger.attempts))
     return duplicated, bool(beyond_restarts.duplicated)
@@ -145,7 +145,7 @@ def _find_duplicates(account: Account, baseline: Baseline) -> tuple[Counter[str]
 
 def _list_order_changes(account: Account, baseline: Baseline) -> Iterator[str]:
     outputs = account.ledger.outputs
-    for topic in outputs.topics if baseline.settings.ordered else ():
+    for topic in outputs.keyed_sources if baseline.settings.ordered else ():
         for change in describe_order_changes(account.outputs[topic], baseline.first.outputs[topic]):
             yield outputs.label(topic, change)
 

@@ -104,7 +104,7 @@ def _is_left_to_caller(outcome: Outcome, case: Case, ledger: Ledger, findings: F
     """
     rejects_write = any(injection.is_fatal_error and injection.point.api == "Produce" for injection in case)
     is_default_rejection = baseline.settings.named_faults is None and rejects_write and ledger.has_failed_write
-    if not is_default_rejection or baseline.reads_input or findings.unstored:
+    if not is_default_rejection or baseline.has_input or findings.unstored:
         return False
     return outcome is not Outcome.LOST or may_have_told_caller(ledger, baseline)
 
@@ -113,7 +113,7 @@ def _may_be_best_effort(outcome: Outcome, case: Case, findings: Findings, baseli
     """Whether a case has hit only a topic that shows no input, as metrics, and that the user has left out."""
     has_duplicates = baseline.settings.exactly_once and findings.has_avoidable_duplicates
     has_other_finding = findings.unstored or findings.difference.unexpected or findings.order_changes or has_duplicates
-    if outcome is not Outcome.LOST or has_other_finding or not baseline.reads_input or not baseline.has_named_topics:
+    if outcome is not Outcome.LOST or has_other_finding or not baseline.has_input or not baseline.has_named_topics:
         return False
     hit_topics = {injection.topic for injection in case}.difference(baseline.outputs.topics)
     sources = {record.source for record in findings.fates.select_missing(Fate.LOST)}

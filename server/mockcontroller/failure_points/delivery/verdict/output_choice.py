@@ -5,8 +5,9 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
-from mockcontroller.failure_points.delivery.model.ledger import Ledger, Outputs
+from mockcontroller.failure_points.delivery.model.ledger import Ledger
 from mockcontroller.failure_points.delivery.model.output import OutputDifference
+from mockcontroller.failure_points.delivery.model.sources import Outputs
 from mockcontroller.failure_points.delivery.verdict.last_values import have_equal_last_values
 
 if TYPE_CHECKING:
@@ -30,17 +31,17 @@ def choose_outputs(first: Account, second: Account, settings: DeliverySettings) 
     A topic between two stages cannot stand in for the final ones. So if no final topic agrees, those are chosen
     anyway, and the check of the baseline tells the user how they differ.
     """
-    has_command = first.ledger.outputs.has_command
+    outputs = first.ledger.outputs._replace(is_undecided=False)
     side_topics = list_side_topics(first.ledger) | list_side_topics(second.ledger)
     written = sorted({*first.ledger.other_topics, *second.ledger.other_topics} - side_topics)
     candidates = [topic for topic in written if _is_candidate(topic, first.ledger, settings)]
-    if not candidates and not has_command:
+    if not candidates and not outputs.is_external:
         candidates = written
     agreeing = [topic for topic in candidates if _agrees(topic, first, second, settings)]
     final = [topic for topic in candidates if topic not in first.ledger.fetched] or candidates
-    if not has_command and set(final).isdisjoint(agreeing):
-        return OutputChoice(Outputs(final), varying_topics=[])
-    return OutputChoice(Outputs(agreeing, has_command), [topic for topic in candidates if topic not in agreeing])
+    if not outputs.is_external and set(final).isdisjoint(agreeing):
+        return OutputChoice(outputs._replace(topics=final), varying_topics=[])
+    return OutputChoice(outputs._replace(topics=agreeing), [topic for topic in candidates if topic not in agreeing])
 
 
 def list_side_topics(ledger: Ledger) -> set[str]:

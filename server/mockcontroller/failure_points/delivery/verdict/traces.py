@@ -38,6 +38,11 @@ class Traces:
             if record.topic in linked_topics and (record in marked or not has_unlinked_output)
         }
 
+    def has_output(self, record: Input) -> bool:
+        """Whether any output can be traced to an input."""
+        _, sources = self.routes.get(record, (record.topic, frozenset()))
+        return bool(sources)
+
     def list_without_output(self, usual_routes: Collection[Route]) -> list[Input]:
         """Return the inputs that have no output, or only some of the outputs that other inputs of their topic have."""
         return [

@@ -8,8 +8,8 @@ import pytest
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.cases.risks import RiskCode
 from mockcontroller.failure_points.delivery.explain.summary import Summary
-from mockcontroller.failure_points.delivery.model.ledger import Outputs
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
+from mockcontroller.failure_points.delivery.model.sources import Outputs
 from mockcontroller.failure_points.delivery.selection.case_selection import CaseSelection
 from mockcontroller.failure_points.report.junit import write_junit
 from mockcontroller.failure_points.report.page import write_page

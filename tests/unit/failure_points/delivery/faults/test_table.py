@@ -24,10 +24,10 @@ PLAN = Plan.of({"real_brokers": 2, "proxy_brokers": True})
 COMPLETE = build_run("abc", inputs="abc")
 
 
-class Outage(DeliveryFault):
+class Blackout(DeliveryFault):
     """A fault at the calls on a connection that is not Kafka's."""
 
-    name = "outage"
+    name = "blackout"
     default_apis = only_apis = ("Call",)
     is_default = True
     ranks = (Rank(1, "Call", Place.MIDDLE),)
@@ -46,7 +46,7 @@ class Rare(DeliveryFault):
 
 @pytest.fixture
 def extended_table():
-    FAULTS.extend([Outage, Rare])
+    FAULTS.extend([Blackout, Rare])
     yield
     del FAULTS[-2:]
 
@@ -60,17 +60,19 @@ class TestNewFault:
     def test_only_its_own_points_get_it(self):
         selection = select_command_cases(build_baseline(COMPLETE), PLAN, 2)
 
-        assert list_names(selection, "outage") == list_names(selection, "Call") == ["outage@Call#1", "outage@Call#5"]
+        assert (
+            list_names(selection, "blackout") == list_names(selection, "Call") == ["blackout@Call#1", "blackout@Call#5"]
+        )
 
     def test_service_gets_its_ranked_case(self):
         selection = select_service_cases(build_baseline(COMPLETE, service=True), PLAN, 2)
 
-        assert list_names(selection, "outage") == ["outage@Call#5"]
+        assert list_names(selection, "blackout") == ["blackout@Call#5"]
 
     def test_name_of_its_case_repeats_that(self):
-        selection = select_command_cases(build_baseline(COMPLETE, faults="outage@Call#7"), PLAN, 2)
+        selection = select_command_cases(build_baseline(COMPLETE, faults="blackout@Call#7"), PLAN, 2)
 
-        assert list_names(selection, "") == ["outage@Call#7"]
+        assert list_names(selection, "") == ["blackout@Call#7"]
 
     def test_pair_keeps_each_fault_at_its_own_kind_of_point(self):
         singles = select_command_cases(build_baseline(COMPLETE), PLAN, 2).cases
@@ -81,10 +83,10 @@ class TestNewFault:
     @pytest.mark.parametrize(
         ("text", "message"),
         [
-            ("outage@Produce", "outage applies only to Call"),
+            ("blackout@Produce", "blackout applies only to Call"),
             ("drop=before@Call", "invalid request Call"),
-            ("outage times=2", "outage takes no parameters"),
-            ("outgae", "did you mean outage"),
+            ("blackout times=2", "blackout takes no parameters"),
+            ("blackuot", "did you mean blackout"),
         ],
     )
     def test_invalid_entry_is_rejected(self, text, message):
@@ -93,10 +95,10 @@ class TestNewFault:
 
     def test_admin_client_cannot_have_it(self):
         with pytest.raises(OptionError, match="requires --real-brokers"):
-            check_admin_faults("outage")
+            check_admin_faults("blackout")
 
     def test_loss_has_its_cause(self):
-        result, _ = report_run(build_case("outage@Call#1"), build_run("ab"), build_baseline(COMPLETE))
+        result, _ = report_run(build_case("blackout@Call#1"), build_run("ab"), build_baseline(COMPLETE))
 
         assert result.delivery.cause == "it ignores a failed call"
 
@@ -105,10 +107,10 @@ class TestNewFault:
 
         report = Summary(baseline).build_report([], select_command_cases(baseline, PLAN, 2))
 
-        assert {"rare", "outage"}.intersection(report.coverage.not_tried) == {"rare"}
+        assert {"rare", "blackout"}.intersection(report.coverage.not_tried) == {"rare"}
 
     def test_help_lists_it(self):
-        assert "outage, rare, and with --service" in " ".join(build_parser().format_help().split())
+        assert "blackout, rare, and with --service" in " ".join(build_parser().format_help().split())
 
 
 def test_no_two_faults_share_a_name_or_a_rank():

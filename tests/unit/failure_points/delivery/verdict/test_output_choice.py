@@ -6,7 +6,8 @@ from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
 from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.ledger import Outputs, WriteState
+from mockcontroller.failure_points.delivery.model.ledger import WriteState
+from mockcontroller.failure_points.delivery.model.sources import Outputs
 from tests.unit.failure_points.delivery.runs import build_baseline, build_case, build_run, build_write
 
 UNDECIDED = Outputs(is_undecided=True)

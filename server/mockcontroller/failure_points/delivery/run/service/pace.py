@@ -55,12 +55,14 @@ class Status(NamedTuple):
     """Whether it runs once more to deliver missing records. Duplicates may hide those in ``output_count``."""
     has_lagging_topic: bool = False
     """Whether a topic has the results of only some inputs."""
+    is_called: bool = False
+    """Whether ``--input-command`` is still running."""
 
     @property
     def is_fetched(self) -> bool:
         """Whether it has nothing left to fetch, and no pending write."""
         has_unfetched = any(not backlog.is_fetched for backlog in self.backlog.values())
-        return self.is_ready and not self.has_pending_write and not has_unfetched
+        return self.is_ready and not self.is_called and not self.has_pending_write and not has_unfetched
 
 
 class Pace:
@@ -80,6 +82,7 @@ class Pace:
         self._topics_without_offsets: list[str] = []
         """The topics that have no group, or one that does not commit all their records."""
         self._output_count = math.inf
+        self._input_count = 0
         self._longest_pause_s = 0.0
         self._longest_idle_s = 0.0
 
@@ -92,6 +95,7 @@ class Pace:
             ]
         self.is_known = True
         self._output_count = min(self._output_count, status.output_count)
+        self._input_count = status.input_count
 
     def learn_times(self, *, longest_pause_s: float, longest_idle_s: float) -> None:
         """Take in the times of a run without faults. A pause is an idle time in which the service seemed done."""
@@ -126,13 +130,15 @@ class Pace:
             if status.has_fatal_error:
                 # This stall is not wrong, so it need not last for the whole timeout.
                 return StopReason.STALLED
-            if status.is_fetched and not status.has_failed_write and status.output_count >= self._output_count:
+            if status.is_fetched and not status.has_failed_write and self._has_usual_output(status):
                 # An asynchronous commit is not retried, since the commit of the next record replaces it.
                 return StopReason.UNCOMMITTED
         return StopReason.STALLED if is_overdue else None
 
     def describe_unfinished(self, status: Status) -> str:
         """Return a clause on what a stalled service has not finished, with the usual remedy."""
+        if status.is_called:
+            return "--input-command neither prints a line nor exits; check its address"
         if unfetched := [topic for topic, backlog in status.backlog.items() if not backlog.is_fetched]:
             return f"it has not read {format_names('topic', unfetched)} to the end; check --input-topic and --input"
         if uncommitted := self._list_uncommitted(status):
@@ -150,7 +156,7 @@ class Pace:
     def describe(self) -> Iterator[str]:
         """Yield a sentence for each way in which the end of a run is less certain than usual."""
         topics = self._topics_without_offsets
-        if self.is_known and (topics or not self.group_counts):
+        if self.is_known and (topics or not (self.group_counts or self._settings.input_command)):
             subject = format_names("topic", topics) if topics else "its input"
             yield (
                 f"no group offsets show when the service has processed {subject}, so it was stopped by its fetch "
@@ -160,6 +166,11 @@ class Pace:
         if self.endless_topics:
             endless = format_names("topic", sorted(self.endless_topics))
             yield f"the service goes on writing to {endless} without input, so it was stopped regardless of that"
+
+    def _has_usual_output(self, status: Status) -> bool:
+        """Whether no output seems to be missing. A fault leaves a service that is called with fewer inputs."""
+        share = status.input_count / self._input_count if status.input_count < self._input_count else 1
+        return status.output_count >= share * self._output_count
 
     def _count_groups(self, topic: str, backlog: TopicBacklog) -> int:
         return self.group_counts.get(topic, backlog.group_count)
@@ -186,7 +197,7 @@ class Pace:
         if not self.is_known:
             return self._choose_first_quiet_s(status)
         seconds = self._get_usual_quiet_s(has_offsets=has_offsets)
-        if status.output_count >= self._output_count:
+        if self._has_usual_output(status):
             return seconds + RETRY_WAIT_S if status.is_rerun else seconds
         # Output is missing, which a timer may still deliver. Without offsets, nothing else would show that.
         if not has_offsets and not status.has_fatal_error:

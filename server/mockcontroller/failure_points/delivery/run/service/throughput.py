@@ -52,6 +52,7 @@ class Throughput:
         # The search for a link reads all input while the proxies wait, so it is repeated only for twice the records.
         if trace is None or len(trace.positions) + len(entries) >= 2 * trace.sample_size:
             inputs = [Input(name, entry) for name in sorted(self._run.input_topics) for entry in self._read(name)]
+            inputs += self._run.caller.list_accepted()
             entries = self._read(topic)
             trace = _TopicTrace(InputIndex(find_link(inputs, entries), inputs), len(inputs), len(entries))
             self._traces[topic] = trace

@@ -31,6 +31,8 @@ _ENDLESS_WRITES = 4
 _CONNECTION = "first request"
 _READS = "reads and commits"
 _LINES = "compared lines"
+_HTTP = "stored requests"
+_CALLS = "accepted calls"
 _POLLS = "all fetches"
 _FAULT = "busy fault"
 _INPUT = "position in the input"
@@ -85,7 +87,7 @@ class ServiceWatch:
 
     @property
     def _sources(self) -> set[str]:
-        return {_CONNECTION, _READS, _LINES, _FAULT, *self._written_topics}
+        return {_CONNECTION, _READS, _LINES, _HTTP, _CALLS, _FAULT, *self._written_topics}
 
     async def _keep_time(self) -> None:
         while True:
@@ -100,6 +102,7 @@ class ServiceWatch:
             _READS: sum(activity.reads[topic] for topic in self._read_topics),
             _INPUT: sum(self._run.traffic.positions.advances[topic] for topic in self._run.input_topics),
             _RESULTS: self._throughput.input_counts.total(),
+            _HTTP: len(self._run.http_records),
             _POLLS: activity.poll_count,
             **activity.writes,
         }
@@ -141,8 +144,11 @@ class ServiceWatch:
         async with self._state.keep_cluster():
             read_topics = self._read_topics
             has_input = self._state.has_input
+            is_called = run.caller.is_running
+            call_count = len(run.caller.list_accepted())
             # The idle time ends here, since the backlog may not show what happens while it is read.
             start_time = trio.current_time()
+            self._clock.update({_CALLS: call_count}, start_time)
             is_stable = await self._backlog.catch_up(read_topics | self._written_topics)
             backlog = await self._backlog.measure(read_topics)
         if start_time - self._clock.get_last_change([_INPUT]) > _TRACING_DELAY_S:
@@ -155,10 +161,11 @@ class ServiceWatch:
         return Status(
             {run.workspace.restore(topic): topic_backlog for topic, topic_backlog in backlog.items()},
             idle_s=start_time - self._clock.get_last_change(self._sources),
-            stuck_s=start_time - self._clock.get_last_change([_INPUT, _RESULTS, _FAULT]),
-            output_count=self._line_count + written_count,
-            input_count=sum(backlog[topic].record_count for topic in run.input_topics & backlog.keys()),
+            stuck_s=start_time - self._clock.get_last_change([_INPUT, _CALLS, _RESULTS, _FAULT]),
+            output_count=self._line_count + len(run.http_records) + written_count,
+            input_count=call_count + sum(backlog[topic].record_count for topic in run.input_topics & backlog.keys()),
             is_ready=has_connected and has_input,
+            is_called=is_called,
             has_pending_write=self._activity.pending_count > 0 or not is_stable,
             has_failed_write=self._activity.unacknowledged_count > 0,
             has_fatal_error=self._state.fault_log.has_fatal_error,
@@ -178,7 +185,7 @@ class ServiceWatch:
         horizon = trio.current_time() - min(_ENDLESS_S, self._run.application.settings.timeout / 2)
         recent = {source for source in self._sources if self._clock.get_last_change([source]) > horizon}
         candidates = self._written_topics - self._run.output_topics - self._read_topics
-        has_other_output = self._line_count > 0 or bool(self._written_topics - recent)
+        has_other_output = self._line_count > 0 or bool(self._run.http_records or self._written_topics - recent)
         # A single late write is rather the flush at a commit.
         is_repeated = all(self._clock.count_busy_seconds(topic) >= _ENDLESS_WRITES for topic in recent)
         # A slow service commits after its last write, which shows that those writes were not endless.
@@ -196,6 +203,8 @@ class ServiceWatch:
             return ServiceStop(reason, pace.describe_unfinished(status), may_go_on=status.is_fetched and is_polling)
         if self._is_baseline:
             pace.learn_end(status)
+            for endpoint in self._run.endpoints.values():
+                endpoint.record_idle_time(self._clock.get_last_change(self._sources))
         gaps = self._clock.list_gaps(self._sources)
         pauses = [0.0]
         commit_wait_s = 0.0

@@ -1,0 +1,1 @@
+"""The faults at the calls to ``--dependency`` and ``--output-http``."""

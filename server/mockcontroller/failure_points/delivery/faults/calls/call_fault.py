@@ -1,0 +1,61 @@
+"""The base class of the faults at calls, which places them at the first record and at a later one."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING, ClassVar
+
+from mockcontroller.failure_points.cases.points import CALL_APIS, BaselineRequest, Point
+from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger
+    from mockcontroller.failure_points.delivery.run.run_context import RunContext
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+
+MAX_CALLS_OF_RECORD = 6
+"""The most calls of one record that get a case each."""
+
+
+class CallFault(DeliveryFault):
+    """A fault whose point counts only the calls that are work."""
+
+    default_apis: ClassVar[Collection[str]] = CALL_APIS
+    only_apis: ClassVar[Sequence[str]] = CALL_APIS
+    is_named_if_omitted = False
+
+    @classmethod
+    def select_calls(cls, record: range) -> Iterable[int]:
+        """Return those calls of the later record that get it. Each may have its own handling of errors."""
+        half = MAX_CALLS_OF_RECORD // 2
+        return [*record[:half], *record[-half:]]
+
+    @classmethod
+    def list_own_points(cls, baseline: Baseline) -> Iterator[BaselineRequest]:
+        for api, profile in baseline.call_profiles.items():
+            if api in cls.only_apis and profile.work_count:
+                for nth in sorted({1, *cls.select_calls(profile.later_record)}):
+                    yield BaselineRequest(Point(api, nth), refusal=None)
+
+    @classmethod
+    def list_required_cases(cls, baseline: Baseline) -> Sequence[str]:
+        return [f"{cls.name}@{request.point}" for request in cls.list_own_points(baseline)]
+
+    @property
+    def reaches_application(self) -> bool:
+        return True
+
+    @property
+    def is_fatal_error(self) -> bool:
+        return True
+
+    def announce(self, run: RunContext, action: str) -> None:
+        """Note that it has triggered. The address of the dependency completes ``action``."""
+        address = run.endpoints[self.point.api].port.dependency.listen
+        run.state.record_failed_call(f"{action} {address}  <- {self.fault}")
+
+    def explain_loss(self, ledger: Ledger) -> str | None:
+        return (
+            "it goes on after a call has failed, or commits the offset in any case; retry the call, exit with an error "
+            "and without that commit, or write the record to another topic"
+        )

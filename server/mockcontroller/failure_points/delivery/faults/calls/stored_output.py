@@ -1,0 +1,45 @@
+"""Shows a fault how much of its output a running application has stored."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING, NamedTuple
+
+import trio
+
+from mockcontroller.failure_points.delivery.model.ledger import count_texts
+from mockcontroller.failure_points.delivery.model.sources import LINES
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.run.run_context import RunContext
+    from mockcontroller.failure_points.process.client_process import ClientProcess
+
+_TIMEOUT_S = 5.0
+"""The output command may wait for a lock that the held application has."""
+
+
+class StoredOutput(NamedTuple):
+    """The output so far, compared with that of a run without faults."""
+
+    lines: Counter[str] | None
+    """The compared lines, unless they cannot be read now."""
+    size: int
+    """The number of records and lines."""
+    lacks_lines: bool
+    is_complete: bool
+
+    @classmethod
+    async def read(cls, run: RunContext, process: ClientProcess) -> StoredOutput:
+        """Look at the output."""
+        usual = run.reference
+        assert usual is not None
+        written_count = sum(run.traffic.written_counts[topic] for topic in run.output_topics)
+        record_count = written_count + len(run.http_records)
+        entries = None
+        with trio.move_on_after(_TIMEOUT_S):
+            entries = await run.peek_lines(process)
+        lines = count_texts(entries or ())
+        size = record_count + lines.total()
+        lacks_lines = LINES in run.outputs.sources and bool(count_texts(usual.lines) - lines)
+        is_complete = not lacks_lines and size >= usual.output_count
+        return cls(None if entries is None else lines, size, lacks_lines, is_complete)

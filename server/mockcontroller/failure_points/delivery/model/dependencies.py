@@ -1,0 +1,79 @@
+"""The addresses of ``--dependency`` and ``--output-http``."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from ipaddress import ip_address
+from itertools import product
+from typing import NamedTuple
+
+from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.protocol.addresses import LOOPBACK_HOSTS, Address
+from mockcontroller.failure_points.cases.points import DEPENDENCY_APIS, HTTP_API
+
+
+class Dependency(NamedTuple):
+    """A server outside Kafka that the application calls. Without a ``target``, the runner stands in for it."""
+
+    api: str
+    """Its name in a point."""
+    listen: Address
+    target: Address | None = None
+
+    def __str__(self) -> str:
+        return f"--output-http {self.listen}" if self.target is None else f"--dependency {self.listen}={self.target}"
+
+
+def parse_dependencies(entries: Sequence[str], output_http: object) -> list[Dependency]:
+    """Return the dependencies of both options. Raises `OptionError`."""
+    if len(entries) > len(DEPENDENCY_APIS):
+        raise OptionError(f"--dependency: may be given at most {len(DEPENDENCY_APIS)} times")
+    dependencies = list(map(_parse_entry, DEPENDENCY_APIS, entries))
+    if output_http is not None:
+        dependencies.append(Dependency(HTTP_API, _parse_listen(str(output_http), "--output-http")))
+    for first, second in product(dependencies, repeat=2):
+        if first.target is not None and list_aliases(first.target) == list_aliases(second.listen):
+            raise OptionError(
+                f"{first}: every-fault itself listens on {second.listen}, so choose another port for that"
+            )
+        if first != second and list_aliases(first.listen) == list_aliases(second.listen):
+            raise OptionError(f"{second}: {first} listens there too")
+    return dependencies
+
+
+def list_aliases(address: Address) -> list[Address]:
+    """Return what a client may reach when it means a loopback address, since it may have localhost for it."""
+    host = LOOPBACK_HOSTS[0] if address.host.lower() == "localhost" else str(ip_address(address.host))
+    hosts = LOOPBACK_HOSTS if host in LOOPBACK_HOSTS else [host]
+    return [Address(alias, address.port) for alias in hosts]
+
+
+def _parse_entry(api: str, text: str) -> Dependency:
+    # A URL is not quoted, since it may have a password.
+    if text.count("=") != 1 or "/" in text or "@" in text:
+        raise OptionError("--dependency: expected LISTEN=TARGET, as in 127.0.0.1:15432=127.0.0.1:5432")
+    listen_text, target_text = text.split("=")
+    listen = _parse_listen(listen_text, "--dependency")
+    target = _parse_address(target_text, "--dependency")
+    if not target.is_loopback:
+        raise OptionError(
+            f"--dependency: the target {target} must be a loopback address, since each run repeats its writes and "
+            "--setup empties its tables; start a throwaway server"
+        )
+    return Dependency(api, listen, target)
+
+
+def _parse_listen(text: str, option: str) -> Address:
+    address = _parse_address(text, option)
+    if not address.is_loopback:
+        raise OptionError(f"{option}: {address} must be a loopback address, so that no other machine can reach it")
+    return address
+
+
+def _parse_address(text: str, option: str) -> Address:
+    if "/" in text or "@" in text:
+        raise OptionError(f"{option}: expected HOST:PORT instead of a URL, as in 127.0.0.1:8080")
+    try:
+        return Address.parse(text, remote=True)
+    except ValueError as error:
+        raise OptionError(f"{option}: {error}") from None

@@ -1,0 +1,111 @@
+"""Records the calls of one run to one dependency, and passes them through its faults."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+import trio
+
+from mockcontroller.failure_points.delivery.model.calls import Call, CallLog, CallProfile, Phase
+
+if TYPE_CHECKING:
+    from kafkaproto.records import Record
+    from mockcontroller.failure_points.delivery.run.dependencies.port import Port
+
+_CLEANUP_S = 0.5
+"""The last record may take further calls after its write or commit, as to clear an outbox."""
+
+
+class Endpoint:
+    """The server of one run. A subclass speaks to each connection in `serve`."""
+
+    def __init__(self, port: Port, profile: CallProfile, nursery: trio.Nursery) -> None:
+        self.port = port
+        self.profile = profile
+        self.triggers: list[CallTrigger] = []
+        self.stored: list[Record] = []
+        """What it has stored in place of the real server."""
+        self._nursery = nursery
+        self._has_work: Callable[[], bool] = lambda: False
+        self._phase = Phase.STARTUP
+        self._calls: list[Call] = []
+        self._work_count = 0
+        self._invalid_count = 0
+
+    @property
+    def log(self) -> CallLog:
+        """The calls so far."""
+        return CallLog(self.port.dependency, list(self._calls), self._invalid_count)
+
+    def open(self) -> None:
+        """Accept connections."""
+        self.port.accept(self.serve, self._nursery)
+
+    def begin_run(self, has_work: Callable[[], bool]) -> None:
+        """Forget the calls of the setup. ``has_work`` tells whether the application has got any input."""
+        self._has_work = has_work
+        self._calls.clear()
+        self.stored.clear()
+
+    def record_idle_time(self, start_time: float) -> None:
+        """Note that the application has had nothing to do since then."""
+        for call in self._calls:
+            if call.time > start_time + _CLEANUP_S:
+                call.phase = Phase.IDLE
+
+    async def serve(self, client: trio.SocketStream) -> None:
+        """Serve a connection. Raises ``trio.BrokenResourceError`` if it breaks."""
+        raise NotImplementedError
+
+    def _begin_call(self, size: int) -> Call:
+        if self._phase is Phase.STARTUP and self._has_work():
+            self._phase = Phase.WORK
+        call = Call(size, trio.current_time(), self._phase)
+        self._calls.append(call)
+        self._work_count += self.profile.is_work(call)
+        for trigger in self.triggers:
+            if trigger.call is None and trigger.nth == self._work_count:
+                trigger.call = call
+        return call
+
+    async def _pass_request(self, call: Call) -> None:
+        for trigger in self._list_started():
+            await trigger.pass_request(call)
+
+    async def _pass_response(self, call: Call) -> None:
+        call.has_response = True
+        for trigger in self._list_started():
+            await trigger.pass_response(call)
+
+    def _list_started(self) -> list[CallTrigger]:
+        return [trigger for trigger in self.triggers if trigger.call is not None]
+
+
+class CallTrigger:
+    """An armed fault. From the ``nth`` call that is work until its removal, it sees the data of all connections."""
+
+    def __init__(self, endpoint: Endpoint, nth: int) -> None:
+        self.endpoint = endpoint
+        self.nth = nth
+        self.call: Call | None = None
+        """That call, once it has come."""
+        self.hits = 0
+        self.failure: str | None = None
+        endpoint.triggers.append(self)
+
+    @property
+    def is_armed(self) -> bool:
+        """Whether it has not been removed."""
+        return self in self.endpoint.triggers
+
+    async def pass_request(self, call: Call) -> None:
+        """Return once the dependency may get the data."""
+
+    async def pass_response(self, call: Call) -> None:
+        """Return once the application may get the data."""
+
+    def remove(self) -> None:
+        """Disarm it."""
+        if self.is_armed:
+            self.endpoint.triggers.remove(self)

@@ -1,0 +1,57 @@
+"""Opens, checks and closes the endpoints of a run together."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+import trio
+
+from mockcontroller.failure_points.cases.errors import UnjudgedRunError
+from mockcontroller.failure_points.delivery.kafka.direct_client import POLL_S
+from mockcontroller.failure_points.delivery.model.calls import CallProfile
+from mockcontroller.failure_points.delivery.run.dependencies.forwarder import Forwarder
+from mockcontroller.failure_points.delivery.run.dependencies.http_api import HttpApi
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.run.dependencies.endpoint import Endpoint
+    from mockcontroller.failure_points.delivery.run.dependencies.port import Port
+
+_DRAIN_TIMEOUT_S = 5.0
+
+
+@contextmanager
+def open_endpoints(
+    ports: Sequence[Port], profiles: Mapping[str, CallProfile], nursery: trio.Nursery
+) -> Iterator[dict[str, Endpoint]]:
+    """Serve the ports during the block, and yield their endpoints by their names in a point."""
+    endpoints: dict[str, Endpoint] = {}
+    for port in ports:
+        api, _, target = port.dependency
+        endpoint_class = HttpApi if target is None else Forwarder
+        endpoints[api] = endpoint_class(port, profiles.get(api, CallProfile()), nursery)
+        endpoints[api].open()
+    yield endpoints
+    for port in ports:
+        port.refuse()
+
+
+async def drain_endpoints(endpoints: Collection[Endpoint]) -> None:
+    """Wait until the targets have handled what an ended process had sent."""
+    with trio.move_on_after(_DRAIN_TIMEOUT_S):
+        while any(endpoint.port.connections for endpoint in endpoints):  # noqa: ASYNC110 - no single event tells that
+            await trio.sleep(POLL_S)
+
+
+@contextmanager
+def forbid_connections(ports: Sequence[Port]) -> Iterator[None]:
+    """Raise `UnjudgedRunError` if ``--output-command`` connects to one of the ports during the block."""
+    counts = [port.accepted_count for port in ports]
+    yield
+    for port, count in zip(ports, counts, strict=True):
+        if port.accepted_count > count and port.dependency.target is not None:
+            raise UnjudgedRunError(
+                f"--output-command: connects to {port.dependency.listen}, where it would get the application's "
+                f"faults; point it at {port.dependency.target}"
+            )

@@ -1,0 +1,54 @@
+"""Forwards the connections of ``--dependency`` without parsing them."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import trio
+
+from mockcontroller.failure_points.cases.errors import UnjudgedRunError
+from mockcontroller.failure_points.delivery.run.dependencies.endpoint import Endpoint
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.calls import Call
+
+
+class Forwarder(Endpoint):
+    """Opens a connection to the target for each one of the application."""
+
+    _has_failed = False
+
+    async def serve(self, client: trio.SocketStream) -> None:
+        target = self.port.dependency.target
+        assert target is not None
+        try:
+            server = await trio.open_tcp_stream(*target)
+        except OSError:
+            # This ends the run, since the application is not to blame. Only one connection reports that.
+            if self._has_failed:
+                return
+            self._has_failed = True
+            problem = f"cannot connect to {target}; check that its server is running"
+            raise UnjudgedRunError(f"{self.port.dependency}: {problem}") from None
+        async with server:
+            await self._forward(client, server)
+
+    async def _forward(self, client: trio.SocketStream, server: trio.SocketStream) -> None:
+        call: Call | None = None
+
+        async def forward_responses() -> None:
+            async for data in server:
+                # MariaDB speaks first.
+                if call is not None:
+                    await self._pass_response(call)
+                await client.send_all(data)
+            await client.send_eof()
+
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(forward_responses)
+            async for data in client:
+                if call is None or call.has_response:
+                    call = self._begin_call(len(data))
+                await self._pass_request(call)
+                await server.send_all(data)
+            await server.send_eof()

@@ -1,0 +1,53 @@
+"""Follows the calls of ``--input-command``. A fault changes which are accepted, so each needs its own id."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from mockcontroller.failure_points.delivery.model.ledger import NO_OFFSET, Entry, Input, Ledger, count_texts
+from mockcontroller.failure_points.delivery.model.output import format_examples
+from mockcontroller.failure_points.delivery.model.parts import read_part
+from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+
+
+def list_unaccepted_calls(ledger: Ledger, baseline: Baseline) -> list[Input]:
+    """Return the calls that only the run without faults has printed. They have no offset."""
+    accepted_ids = {_read_id(call, baseline) for call in ledger.accepted_calls}
+    calls = [call for call in baseline.first.ledger.accepted_calls if _read_id(call, baseline) not in accepted_ids]
+    return [Input(ACCEPTED_CALLS, call.entry._replace(offset=NO_OFFSET)) for call in calls]
+
+
+def is_unaccepted(record: Input) -> bool:
+    """Whether an input is such a call."""
+    return record.topic == ACCEPTED_CALLS and record.entry.offset == NO_OFFSET
+
+
+def find_tracing_gap(baseline: Baseline) -> str | None:
+    """Return a clause on why the runs without faults do not show which outputs each call has, if they do not."""
+    calls = baseline.first.ledger.accepted_calls
+    if not calls:
+        return None
+    traces = baseline.traces
+    if untraced := [call.entry for call in calls if not traces.has_output(call)]:
+        return f"no output can be traced to {_format(untraced)}"
+    id_counts = Counter(_read_id(call, baseline) for call in calls)
+    if repeated := [call.entry for call in calls if id_counts[_read_id(call, baseline)] > 1]:
+        return f"several lines have the id of {_format(repeated)}"
+    for source, entries in baseline.first.outputs.items():
+        if unmarked := [entry for entry in entries if not traces.indexes[source].find_marks(entry)]:
+            return f"no line can be traced to the output {_format(unmarked)}"
+    return None
+
+
+def _read_id(call: Input, baseline: Baseline) -> object:
+    """Return the parts of a line that the outputs repeat. The rest may vary, as a time does."""
+    links = filter(None, (baseline.links[source] for source in baseline.outputs.sources))
+    return tuple(frozenset(read_part(call.entry, link.input_path)) for link in links)
+
+
+def _format(entries: list[Entry]) -> str:
+    return format_examples(count_texts(entries))

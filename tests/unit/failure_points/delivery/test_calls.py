@@ -1,0 +1,147 @@
+"""The addresses of dependencies, and which of their calls get a fault."""
+
+import gzip
+
+import pytest
+
+from kafkaproto.kraft.controller_rules.options import OptionError
+from mockcontroller.failure_points.cases.points import format_case
+from mockcontroller.failure_points.delivery.explain.summary import Summary
+from mockcontroller.failure_points.delivery.model.calls import Call, CallLog, Phase, build_profile
+from mockcontroller.failure_points.delivery.model.dependencies import parse_dependencies
+from mockcontroller.failure_points.delivery.model.http_records import split_request
+from mockcontroller.failure_points.delivery.model.ledger import FaultLog
+from mockcontroller.failure_points.delivery.model.sources import Outputs
+from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
+from mockcontroller.failure_points.delivery.verdict.judge import judge_run
+from mockcontroller.failure_points.modes import build_settings
+from mockcontroller.failure_points.rerun_commands import format_arguments
+from mockcontroller.node.plan import Plan
+
+from .runs import build_baseline, build_case, build_run
+
+ENTRY = "127.0.0.1:15432=127.0.0.1:5432"
+(DATABASE,) = parse_dependencies([ENTRY], None)
+CONNECT, PING, BEGIN, INSERT, COMMIT, PREPARE = range(1, 7)
+"""The sizes of calls."""
+TRANSACTION = [BEGIN, INSERT, COMMIT]
+
+
+def build_log(work, startup=(), idle=()):
+    """A call comes each second."""
+    calls = [(size, phase) for phase, sizes in zip(Phase, (startup, work, idle), strict=True) for size in sizes]
+    return CallLog(DATABASE, [Call(size, time, phase, has_response=True) for time, (size, phase) in enumerate(calls)])
+
+
+def build_sink_run(rows="abcd", log=None, **fields):
+    logs = [log or build_log(TRANSACTION * 4)]
+    return build_run(rows, inputs="abcd", prints=True, outputs=Outputs(has_command=True), call_logs=logs, **fields)
+
+
+def build_sink_baseline(log=None):
+    return build_baseline(build_sink_run(log=log), service=True, dependency=[ENTRY], input="orders.txt")
+
+
+@pytest.mark.parametrize(
+    ("settings", "message"),
+    [
+        ({"dependency": ["127.0.0.1:5432"]}, "expected LISTEN=TARGET"),
+        ({"dependency": ["127.0.0.1:1=postgres://a:secret@localhost:2"]}, "expected LISTEN=TARGET, as in [0-9.:=]+$"),
+        ({"dependency": ["0.0.0.0:1=127.0.0.1:2"]}, "0.0.0.0:1 must be a loopback address"),
+        ({"dependency": ["127.0.0.1:1=db.example:2"]}, "the target db.example:2 must be a loopback address"),
+        ({"dependency": ["127.0.0.1:0=127.0.0.1:2"]}, "the port must be a number from 1"),
+        ({"dependency": ["localhost:1=[::1]:1"]}, "every-fault itself listens on localhost:1"),
+        ({"dependency": [ENTRY], "output_http": "localhost:15432"}, "listens there too"),
+        ({"dependency": [ENTRY] * 10}, "at most 9 times"),
+        ({"output_http": "http://127.0.0.1:80/"}, "--output-http: expected HOST:PORT"),
+        ({"faults": "outage"}, "requires --dependency or --output-http"),
+        ({"faults": "outage@Dependency2", "dependency": [ENTRY]}, "requires --dependency for Dependency2"),
+        ({"input_command": "call"}, "--input-command requires --service"),
+        ({"input_command": "call", "service": True, "compare": "last"}, "a call cannot be traced"),
+        ({"input_format": "jsonl"}, "--input-format requires --input"),
+    ],
+)
+def test_invalid_option_is_rejected(settings, message):
+    with pytest.raises(OptionError, match=message):
+        build_settings(settings, {"real_brokers": 1})
+
+
+def test_keywords_become_the_options_of_a_rerun():
+    arguments = format_arguments({"dependency": ["a", "b"], "input_command": ["sh", "a b"]})
+
+    assert list(arguments) == ["--dependency", "a", "--dependency", "b", "--input-command", "sh 'a b'"]
+
+
+@pytest.mark.parametrize(
+    ("log", "numbers"),
+    [
+        pytest.param(build_log([INSERT] * 20), [11], id="one call"),
+        pytest.param(build_log([PREPARE, *TRANSACTION * 20]), [32, 33, 34], id="warm-up"),
+        pytest.param(build_log([PING, INSERT] * 20, idle=[PING]), [11], id="checks"),
+        pytest.param(build_log([CONNECT] * 9 + [INSERT] * 20, startup=[CONNECT]), [11], id="growing pool"),
+        pytest.param(build_log(TRANSACTION * 20, startup=[BEGIN, COMMIT]), [31, 32, 33], id="migration"),
+        pytest.param(build_log(TRANSACTION * 2), [4, 5, 6], id="batches"),
+        pytest.param(build_log([PING] * 20, idle=[PING]), [], id="only checks"),
+    ],
+)
+def test_later_fault_goes_to_the_calls_of_one_record(log, numbers):
+    assert list(build_profile([log, log], record_count=20).later_record) == numbers
+
+
+def test_fault_outlasts_the_timer_of_a_batch():
+    log = build_log([PING] * 8 + [INSERT], idle=[PING])
+
+    assert build_profile([log, log], record_count=20).longest_pause_s == 8
+
+
+def test_default_cases_reach_the_first_record_and_each_call_of_a_later_one():
+    selection = select_service_cases(build_sink_baseline(), Plan.of({"real_brokers": 1, "proxy_brokers": True}), 1)
+
+    assert {name.replace("@Dependency", "") for name in map(format_case, selection.cases) if "Dependency" in name} == {
+        *("outage#1", "outage#7", "outage#8", "outage#9"),
+        *("crash-in-call#1", "crash-in-call#7", "crash-in-call#9"),
+        *("lost-response#1", "lost-response#9"),
+    }
+
+
+@pytest.mark.parametrize(("topics", "outcome"), [({}, "lost"), ({"failed": "d"}, "same"), ({"failed": "a"}, "lost")])
+def test_dead_letter_accounts_for_a_failed_call(topics, outcome):
+    ledger = build_sink_run("abc", topics=topics, faults=FaultLog(has_failed_call=True))
+
+    assert judge_run(build_case("outage@Dependency#1"), ledger, build_sink_baseline()).outcome.value == outcome
+
+
+@pytest.mark.parametrize(
+    ("faults", "places"),
+    [
+        (FaultLog(has_reached_lines=True), []),
+        (FaultLog(), ["the file or database of --output-command"]),
+        (FaultLog(all_matched=False), [f"--dependency {ENTRY}"]),
+    ],
+)
+def test_risk_remains_until_a_fault_has_affected_the_rows(faults, places):
+    baseline = build_sink_baseline()
+    case = build_case("outage@Dependency#1")
+    risks = Summary(baseline).risks
+
+    risks.add_run(case, judge_run(case, build_sink_run(faults=faults), baseline))
+
+    assert [risk.message.split(";")[0].removeprefix("no fault reached ") for risk in risks.list_risks()] == places
+
+
+@pytest.mark.parametrize(
+    ("body", "values"),
+    [
+        (b"", [b""]),
+        (b"id=1\n\xff", [b"id=1\n\xff"]),
+        (b'{"b":["x","y"],"a":1}', [b'{"a": 1, "b": ["x", "y"]}']),
+        (b'[{"a":1},{"a":2}]', [b'{"a": 1}', b'{"a": 2}']),
+        (b'{"a":1}\n{"a":2}\n', [b'{"a": 1}', b'{"a": 2}']),
+        (b'{"k":0,"l":[{"a":1},{"a":2}]}', [b'{"k": 0, "l": [{"a": 1}]}', b'{"k": 0, "l": [{"a": 2}]}']),
+    ],
+)
+@pytest.mark.parametrize("is_compressed", [False, True])
+def test_each_item_of_a_batch_is_a_record(body, values, is_compressed):
+    records = split_request(b"POST /", gzip.compress(body) if is_compressed else body, is_compressed=is_compressed)
+
+    assert [record.value for record in records] == values
