@@ -4,6 +4,7 @@
 """
 
 import json
+import os
 import re
 import shlex
 import sys
@@ -15,6 +16,7 @@ import mockcontroller
 from mockcontroller import every_fault
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.real_kafka.process import reserve_port
+from tests.clients.installation import install_python_packages
 from tests.interop.delivery_commands import CLIENT_PROGRAMS, TRANSACTIONAL_RELAY, list_verdicts
 from tests.unit.command.every_fault_runs import run_every_fault
 from tests.unit.docs.console import ROOT, Session, parse_steps
@@ -39,7 +41,9 @@ def read_with_free_port(*names):
 
 
 @pytest.mark.timeout(1200)
-def test_guide_takes_a_faulty_service_to_a_right_one(tmp_path):
+def test_guide_takes_a_faulty_service_to_a_right_one(tmp_path, monkeypatch):
+    install_python_packages(tmp_path / "packages", ["fastavro==1.16.0"])
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path / "packages"), prepend=os.pathsep)
     page, readme = read_with_free_port("docs/guides/testing/delivery.md", "README.md")
     before, first_line, second_line, after = re.split(r"```text\n(.*\n)(.*\n)```", page)
     service = tmp_path / "billing.py"

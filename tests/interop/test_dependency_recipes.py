@@ -1,0 +1,106 @@
+"""The recipes of the delivery guide, with few cases. `make long NAME=dependencies-test` runs all, on more services."""
+
+import os
+import re
+import subprocess
+
+import pytest
+
+from mockcontroller.real_kafka.process import reserve_port
+from tests.clients.dependencies.catalog import SCENARIOS
+from tests.clients.installation import DRIVERS_DIRECTORY, install_python_packages
+from tests.interop.programs import require_program
+from tests.unit.docs.console import PATH, ROOT
+from tests.unit.docs.pages import find_files
+
+pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+
+GUIDE_FILES = find_files((ROOT / "docs/guides/testing/delivery.md").read_text("utf-8"))
+READER_FILES = {
+    "orders.txt": "services/orders.jsonl",
+    "sink.py": "services/postgres_billing.py",
+    "notify.py": "services/http_billing.py",
+    "shop.py": "services/flask_shop.py",
+}
+"""The files that the guide leaves to its reader."""
+
+
+@pytest.fixture(scope="module")
+def packages(tmp_path_factory):
+    programs = [scenario.service.program for scenario in SCENARIOS]
+    names = {name for program in programs if program.source in READER_FILES.values() for name in program.packages}
+    directory = tmp_path_factory.mktemp("recipes") / "packages"
+    install_python_packages(directory, sorted(names))
+    return directory
+
+
+@pytest.fixture
+def run_recipe(tmp_path, packages):
+    require_program("pg_virtualenv")
+    require_program("curl")
+    ports = {port: str(reserve_port()) for port in ("9092", "15432", "18080")}
+    files = GUIDE_FILES | {name: (DRIVERS_DIRECTORY / source).read_text() for name, source in READER_FILES.items()}
+    environment = {**os.environ, "PATH": PATH, "PYTHONPATH": str(packages), "PGPORT": str(reserve_port())}
+
+    def run(recipe, options, arguments="", replacement=("", "")):
+        """Add options for every-fault and arguments for the service, and return the exit code and all output."""
+        script = files[recipe].replace(*replacement).replace(" -- ", f" --real-brokers 1 {options} -- ")
+        files[recipe] = script.replace(".py", f".py {arguments}")
+        for name, text in files.items():
+            (tmp_path / name).write_text(re.sub("|".join(ports), lambda match: ports[match[0]], text))
+        process = subprocess.run(
+            ["sh", recipe], cwd=tmp_path, env=environment, capture_output=True, text=True, check=False
+        )
+        return process.returncode, process.stdout + process.stderr
+
+    return run
+
+
+def test_sink_that_exits_at_an_error_only_repeats_a_row(run_recipe):
+    faults = "crash-in-call@Dependency#1,outage@Dependency#1,lost-response@Dependency#1"
+
+    exit_code, output = run_recipe("database.sh", f"--faults {faults} --fail-on all", "--dsn= --on-error exit")
+
+    assert exit_code == 0, output
+    assert re.search(r"Dependency#1 +ok +ok +duplicated", output)
+
+
+def test_sink_that_logs_an_error_loses_records(run_recipe):
+    exit_code, output = run_recipe("database.sh", "--faults outage@Dependency#11", "--dsn= --on-error skip")
+
+    assert exit_code == 1, output
+    assert "  10 lost: " in output
+
+
+def test_api_client_that_retries_passes(run_recipe):
+    exit_code, output = run_recipe("api.sh", "--faults http-503@Http#1,lost-response@Http#1 --fail-on all")
+
+    assert exit_code == 0, output
+    assert re.search(r"Http#1 +ok +duplicated", output)
+
+
+def test_outbox_passes_although_calls_fail(run_recipe):
+    options = "--faults crash=before@Produce#1,outage@Dependency#1 --fail-on all"
+
+    exit_code, output = run_recipe("outbox.sh", options, "outbox --dsn=")
+
+    assert exit_code == 0, output
+    assert "2 cases with 40 output records" in output
+
+
+@pytest.mark.parametrize(
+    ("recipe", "arguments", "replacement", "message"),
+    [
+        ("database.sh", "--dsn=", ("env PGPORT=15432", ""), "the application sends nothing there"),
+        ("database.sh", "--dsn=", ("-XAt", "-XAt -p 15432"), "--output-command: connects to"),
+        ("database.sh", "--dsn=", ("$PGPORT", "18080"), "check that its server is running"),
+        ("outbox.sh", "outbox --dsn=", ("sh call.sh", "false"), "--input-command exits with 1"),
+        ("outbox.sh", "outbox --dsn=", ("sh call.sh", "true"), "--input-command prints nothing"),
+    ],
+    ids=["bypass", "output-command", "no-target", "failed-caller", "silent-caller"],
+)
+def test_mistake_in_a_recipe_gives_no_verdict(run_recipe, recipe, arguments, replacement, message):
+    exit_code, output = run_recipe(recipe, "", arguments, replacement)
+
+    assert exit_code == 2, output
+    assert message in output
