@@ -66,10 +66,10 @@ def test_sink_that_exits_at_an_error_only_repeats_a_row(run_recipe):
 
 
 def test_sink_that_logs_an_error_loses_records(run_recipe):
-    exit_code, output = run_recipe("database.sh", "--faults outage@Dependency#11", "--dsn= --on-error skip")
+    exit_code, output = run_recipe("database.sh", "--faults outage@Dependency#1", "--dsn= --on-error skip")
 
     assert exit_code == 1, output
-    assert "  10 lost: " in output
+    assert "  20 lost: " in output
 
 
 def test_api_client_that_retries_passes(run_recipe):

@@ -20,7 +20,14 @@ from mockcontroller.command.every_fault_progress import show_progress
 from mockcontroller.command.every_fault_signals import Interruption, list_hangups
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.every_fault import SETTINGS, add_broker_listener, add_real_brokers, mock_options
-from mockcontroller.failure_points.modes import AnySettings, build_settings, build_setup, list_commands, run_trial
+from mockcontroller.failure_points.modes import (
+    AnySettings,
+    build_redactor,
+    build_settings,
+    build_setup,
+    list_commands,
+    run_trial,
+)
 from mockcontroller.failure_points.process.commands import build_client
 from mockcontroller.failure_points.report.redaction import Redactor
 from mockcontroller.failure_points.rerun_commands import format_rerun_commands
@@ -102,7 +109,7 @@ def _build_invocation(option_values: dict[str, Any], command: Sequence[str]) -> 
     commands = list_commands(client, setup, settings)
     options = mock_options(add_broker_listener(option_values, commands))
     check(options)
-    redactor = Redactor(options, [word for command in commands for word in command.words])
+    redactor = build_redactor(options, commands, settings)
     return _Invocation(client, setup, options, settings, reports, redactor)
 
 

@@ -23,6 +23,7 @@ from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.model.settings import REPEATED_SETTINGS, SERVICE_BROKER_COUNT
 from mockcontroller.failure_points.modes import (
     SETTING_DEFAULTS,
+    build_redactor,
     build_settings,
     build_setup,
     list_commands,
@@ -35,7 +36,6 @@ from mockcontroller.failure_points.process.commands import (
     read_words,
 )
 from mockcontroller.failure_points.report.monitor import Monitor
-from mockcontroller.failure_points.report.redaction import Redactor
 from mockcontroller.failure_points.rerun_commands import format_arguments, format_rerun_commands
 from mockcontroller.options.scenario import with_scenario
 from mockcontroller.options.table import CLIENT_OPTIONS, OPTIONS, Option, Scope, check, default_of
@@ -156,7 +156,7 @@ async def aevery_fault(
     commands = list_commands(client, setup_client, settings)
     cluster_options = mock_options(add_broker_listener(remaining_options, commands))
     check(cluster_options)
-    redactor = Redactor(cluster_options, [word for command in commands for word in command.words])
+    redactor = build_redactor(cluster_options, commands, settings)
     try:
         report = await run_trial(client, cluster_options, settings, Monitor(), setup_client)
     except (BaselineFailedError, OptionError) as error:

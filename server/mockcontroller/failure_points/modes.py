@@ -21,6 +21,7 @@ from mockcontroller.failure_points.delivery.subject.application import build_com
 from mockcontroller.failure_points.process.client_under_test import ClientUnderTest, Command
 from mockcontroller.failure_points.process.commands import parse_command
 from mockcontroller.failure_points.report.monitor import Monitor, Progress
+from mockcontroller.failure_points.report.redaction import Redactor
 from mockcontroller.options.table import flag
 
 if TYPE_CHECKING:
@@ -79,6 +80,12 @@ def list_commands(client: ClientUnderTest, setup: ClientUnderTest | None, settin
     """Return all commands of a trial. Raises `OptionError` if that of a setting is invalid."""
     others = [build_command(settings, name) for name in COMMAND_SETTINGS if isinstance(settings, DeliverySettings)]
     return [command for command in (client, setup, *others) if isinstance(command, Command)]
+
+
+def build_redactor(options: Mapping[str, Any], commands: Sequence[Command], settings: AnySettings) -> Redactor:
+    """Return the redactor for the reports of a trial."""
+    has_requests = isinstance(settings, DeliverySettings) and settings.output_http is not None
+    return Redactor(options, [word for command in commands for word in command.words], has_requests=has_requests)
 
 
 async def run_every_fault(

@@ -30,15 +30,23 @@ _ASSIGNMENT = re.compile(rf"(?:{_PROPERTY_PREFIX}|{_FLAG_PREFIX}){_VALUE}", re.I
 _SECRET_NAME = re.compile(rf"[\w.-]*{_NAME}", re.IGNORECASE)
 # The password in `scheme://user:password@host`
 _URL_PASSWORD = re.compile(r"://[^\s/:@]*:([^\s/@]+)@")
+# A parameter of a query or a form, or a field of JSON. The report may have cut its value.
+_REQUEST_FIELD = re.compile(
+    rf"""((?:{_NAME}|api[_-]?key)(?:=|": "))(?:(?<=")(?:\\++.|[^"\\\n])*|[^\s&'"]+)""", re.IGNORECASE
+)
 _NEVER_MATCHES = "(?!)"
 _MIN_DISTINCTIVE_LENGTH = 8
 """A shorter password is hidden only where it stands alone, because it may be part of ordinary words."""
 
 
 class Redactor:
-    """Hides the passwords in the mock's options and settings, and those that the client's command names as such."""
+    """Hides the passwords in the mock's options and settings, and those that the client's command names as such.
 
-    def __init__(self, options: Mapping[str, Any], command: Sequence[str] = ()) -> None:
+    If the report ``has_requests`` of HTTP, their secrets are known only by their names.
+    """
+
+    def __init__(self, options: Mapping[str, Any], command: Sequence[str] = (), *, has_requests: bool = False) -> None:
+        self._has_requests = has_requests
         secrets = {*_find_secrets_in_options(options), *_find_secrets_in_arguments(command)}
         # An error indents and shortens the output that it quotes, so each line of a key must match by itself.
         secrets |= {line.strip() for secret in secrets for line in secret.splitlines()}
@@ -49,7 +57,8 @@ class Redactor:
 
     def text(self, text: str) -> str:
         """Return the text without passwords."""
-        return self._pattern.sub(HIDDEN, text)
+        text = self._pattern.sub(HIDDEN, text)
+        return _REQUEST_FIELD.sub(lambda match: match[1] + HIDDEN, text) if self._has_requests else text
 
     def report(self, report: Report) -> Report:
         """Return the report without passwords in the client's output, in its warnings, or in the error of the run."""

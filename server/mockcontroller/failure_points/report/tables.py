@@ -47,7 +47,7 @@ def _build_table(cells: dict[tuple[str, str], Text]) -> Table:
     for heading in ("request", *faults):
         table.add_column(heading, no_wrap=True)
     for point in points:
-        table.add_row(point, *(cells.get((point, fault), "") for fault in faults))
+        table.add_row(Text(point), *(cells.get((point, fault), "") for fault in faults))
     return table
 
 

@@ -20,5 +20,8 @@ post_order() {
 for number in $(seq 7001 7020); do
     if post_order "A$number"; then
         echo "A$number"
+    else
+        # This leaves orders for the time after an outage.
+        sleep 1
     fi
 done

@@ -1,20 +1,23 @@
 """The addresses of dependencies, and which of their calls get a fault."""
 
 import gzip
+from itertools import pairwise
 
 import pytest
 
 from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.secrets import HIDDEN
 from mockcontroller.failure_points.cases.points import format_case
 from mockcontroller.failure_points.delivery.explain.summary import Summary
 from mockcontroller.failure_points.delivery.model.calls import Call, CallLog, Phase, build_profile
 from mockcontroller.failure_points.delivery.model.dependencies import parse_dependencies
-from mockcontroller.failure_points.delivery.model.http_records import split_request
+from mockcontroller.failure_points.delivery.model.http_records import name_route, split_request
 from mockcontroller.failure_points.delivery.model.ledger import FaultLog
 from mockcontroller.failure_points.delivery.model.sources import Outputs
 from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
 from mockcontroller.failure_points.delivery.verdict.judge import judge_run
 from mockcontroller.failure_points.modes import build_settings
+from mockcontroller.failure_points.report.redaction import Redactor
 from mockcontroller.failure_points.rerun_commands import format_arguments
 from mockcontroller.node.plan import Plan
 
@@ -133,6 +136,11 @@ def test_risk_remains_until_a_fault_has_affected_the_rows(faults, places):
     ("body", "values"),
     [
         (b"", [b""]),
+        (b"[]", []),
+        (b'{"items": []}', []),
+        (b"a 1\nb 2\n", [b"a 1", b"b 2"]),
+        (b"<a>\n</a>", [b"<a>\n</a>"]),
+        (b'{"count":2,"d":{"l":[{"a":1},{"a":2}]}}', [b'{"d": {"l": [{"a": 1}]}}', b'{"d": {"l": [{"a": 2}]}}']),
         (b"id=1\n\xff", [b"id=1\n\xff"]),
         (b'{"b":["x","y"],"a":1}', [b'{"a": 1, "b": ["x", "y"]}']),
         (b'[{"a":1},{"a":2}]', [b'{"a": 1}', b'{"a": 2}']),
@@ -145,3 +153,45 @@ def test_each_item_of_a_batch_is_a_record(body, values, is_compressed):
     records = split_request(b"POST /", gzip.compress(body) if is_compressed else body, is_compressed=is_compressed)
 
     assert [record.value for record in records] == values
+
+
+def test_commit_of_a_batch_gets_a_fault_although_a_check_commits_too():
+    large_insert = 100
+    log = build_log([*[large_insert] * 20, COMMIT, PING, COMMIT], idle=[PING, COMMIT])
+    for previous, call in pairwise(log.calls):
+        call.previous_size = previous.size
+
+    profile = build_profile([log, log], record_count=20)
+
+    assert (profile.work_count, profile.unusual_calls) == (21, [21])
+
+
+def test_blocked_lookup_does_not_clear_the_risk_for_the_rows():
+    baseline = build_sink_baseline()
+    risks = Summary(baseline).risks
+
+    for fault in ("outage", "lost-response"):
+        case = build_case(f"{fault}@Dependency#1")
+        ledger = build_sink_run(faults=FaultLog(has_reached_lines=fault == "outage"))
+        risks.add_run(case, judge_run(case, ledger, baseline))
+
+    assert [risk.code for risk in risks.list_risks()] == ["unreached-output"]
+
+
+def test_each_route_gets_a_rejected_request():
+    (api,) = parse_dependencies([], "127.0.0.1:18080")
+    keys = [b"PUT /v1/sales/7", b"POST /refunds?a=b+c", b"PUT /v1/sales/a@b,c"]
+    log = CallLog(api, [Call(1, 0, Phase.WORK, route=name_route(key)) for key in keys])
+
+    selection = select_service_cases(build_sink_baseline(log), Plan.of({"real_brokers": 1, "proxy_brokers": True}), 1)
+
+    assert [name for name in map(format_case, selection.cases) if "route" in name] == [
+        "http-503 route=POST:/refunds@Http#1",
+        "http-503 route=PUT:/v1/sales/*@Http#1",
+    ]
+
+
+def test_secrets_of_a_request_are_hidden():
+    text = """key='POST /x?token=xyz&id=7' value='{"api_key": "xyz", "id": 7, "password": "xyz"""
+
+    assert Redactor({}, has_requests=True).text(text) == text.replace("xyz", HIDDEN)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
 from kafkaupgrade.text.wording import format_count, format_names
@@ -22,8 +22,8 @@ _MIN_VISIBLE_SHARE = 0.25
 _SEARCHED_INPUT_COUNT = 100
 
 
-def list_baseline_warnings(baseline: Baseline) -> Iterator[str]:
-    """Yield a sentence for each warning."""
+def list_baseline_warnings(baseline: Baseline, fetched_topics: Collection[str] = ()) -> Iterator[str]:
+    """Yield a sentence for each warning. Some case has got records from the ``fetched_topics``."""
     account = baseline.first
     # Both runs have the same output, but a write may fail in only one.
     yield from dict.fromkeys([*_warn_of_writes(account), *_warn_of_writes(baseline.second)])
@@ -43,7 +43,7 @@ def list_baseline_warnings(baseline: Baseline) -> Iterator[str]:
         yield "only its printed lines were judged; if it writes a file or a database, judge that with --output-command"
     elif baseline.settings.dependency and not baseline.outputs.has_command:
         yield "what it stores through --dependency was not judged; if it writes there, add --output-command"
-    yield from _warn_of_missing_input(account.ledger)
+    yield from _warn_of_missing_input(account.ledger, fetched_topics)
     yield from _warn_of_input(account.ledger, exactly_once=baseline.settings.exactly_once)
 
 
@@ -132,12 +132,13 @@ def _hardly_depends_on_input(account: Account) -> bool:
     return visible_count < _MIN_VISIBLE_SHARE * len(searched)
 
 
-def _warn_of_missing_input(ledger: Ledger) -> Iterator[str]:
+def _warn_of_missing_input(ledger: Ledger, fetched_topics: Collection[str]) -> Iterator[str]:
     read_topics = set(ledger.fetched).difference(ledger.input_topics, ledger.outputs.topics, ledger.other_topics)
     empty_topics = {topic for topic in read_topics & ledger.logs.keys() if not ledger.logs[topic].entries}
     # A topic that it has written and then deleted is missing too.
     missing_topics = set(ledger.missing_topics).difference(ledger.other_topics)
-    topics = sorted(topic for topic in empty_topics | missing_topics if not is_state_topic(topic))
+    untried_topics = (empty_topics | missing_topics).difference(fetched_topics)
+    topics = sorted(topic for topic in untried_topics if not is_state_topic(topic))
     if topics:
         yield (
             f"the application asks for the empty or missing {format_names('topic', topics)}, so no case shows what it "

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from kafkaupgrade.text.wording import format_names
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
+from mockcontroller.failure_points.delivery.model.calls import Phase
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason
 from mockcontroller.failure_points.delivery.model.settings import NUMBERED_COUNT, DeliverySettings
 from mockcontroller.failure_points.process.client_output import last_lines
@@ -60,6 +61,11 @@ def _describe_unused_dependencies(ledger: Ledger) -> Iterator[str]:
     for dependency, calls, invalid_count in ledger.call_logs:
         if invalid_count:
             yield f"{dependency}: a request is not plain HTTP/1, so it cannot be judged; use http://{dependency.listen}"
+        elif ledger.accepted_calls and calls and all(call.phase is Phase.STARTUP for call in calls):
+            yield (
+                f"{dependency}: it is used only before the first line of --input-command, so no fault would reach it; "
+                "let that command make several calls, and flush each line"
+            )
         elif not calls:
             subject = "no request that changes anything" if dependency.target is None else "nothing"
             yield (

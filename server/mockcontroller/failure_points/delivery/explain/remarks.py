@@ -55,6 +55,9 @@ def _list_run_remarks(case: Case, account: Account, findings: Findings) -> Itera
         yield from (Remark(text, _describe_exit(failures[0])) for text in texts)
     if findings.fates.select_missing(Fate.NOT_COMMITTED):
         yield Remark("missing records do not count as lost, since their inputs are not committed yet")
+    if findings.has_rejected_last_calls:
+        text = "the last calls of --input-command failed, so it was not checked that the service recovers"
+        yield Remark(text, "let the command pause after a failure")
     if findings.fates.select_missing(Fate.EXPIRED):
         yield Remark("missing records do not count as lost, since their inputs expired before they were read")
     if any(record.is_certain for record in findings.fates.select_missing(Fate.DEAD_LETTER)):
@@ -70,7 +73,7 @@ def _list_run_remarks(case: Case, account: Account, findings: Findings) -> Itera
 
 def _list_service_remarks(case: Case, ledger: Ledger) -> Iterator[Remark]:
     if ledger.has_stalled and ledger.faults.has_fatal_error:
-        error = "a failed call" if ledger.faults.has_failed_call else "an error that clients do not retry"
+        error = "a fault at a dependency" if ledger.faults.has_failed_call else "an error that clients do not retry"
         text = f"after {error}, the service stayed alive without finishing, and was restarted"
         yield Remark(text, "in production, something must notice that and restart it")
     had_seemed_done = ledger.before_rerun is not None and ledger.before_rerun.has_caught_up and not ledger.has_stalled

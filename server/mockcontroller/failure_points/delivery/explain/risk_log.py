@@ -17,6 +17,7 @@ from mockcontroller.failure_points.delivery.explain.inputs import (
     describe_record,
     name_input,
 )
+from mockcontroller.failure_points.delivery.faults.calls.responses import LostCallResponse
 from mockcontroller.failure_points.delivery.model.ledger import Input
 from mockcontroller.failure_points.delivery.verdict.fates import Fate, Fates
 from mockcontroller.failure_points.delivery.verdict.other_topics import list_inputs_without_side_output
@@ -42,16 +43,21 @@ class RiskLog:
         self._unchecked_topics: set[str] = set()
         self._excused_outcomes: set[Outcome] = set()
         self._reached_apis: set[str] = set()
-        self.has_reached_lines = False
-        """Whether a fault at a dependency has affected the compared lines."""
+        self._line_evidence: dict[str, bool] = defaultdict(bool)
+        """By the name of each fault at a dependency that was tried, whether the lines seemed to depend on it."""
+
+    @property
+    def has_reached_lines(self) -> bool:
+        """Whether the lines are stored through a dependency. Only a lost response tells a write from a lookup."""
+        return self._line_evidence.get(LostCallResponse.name, any(self._line_evidence.values()))
 
     def add_run(self, case: Case, verdict: Verdict) -> None:
         """Add a run. A wrong one needs no risk beside its verdict."""
         ledger = verdict.account.ledger
         if ledger.all_triggered or verdict.is_wrong:
-            apis = {injection.point.api for injection in case}
-            self._reached_apis |= apis
-            self.has_reached_lines |= ledger.faults.has_reached_lines and not apis.isdisjoint(DEPENDENCY_APIS)
+            self._reached_apis.update(injection.point.api for injection in case)
+        if len(case) == 1 and case[0].point.api in DEPENDENCY_APIS:
+            self._line_evidence[case[0].fault] |= ledger.faults.has_reached_lines
         if verdict.is_wrong or not case:
             return
         fates = verdict.findings.fates
@@ -179,7 +185,10 @@ class RiskLog:
         if has_lines and not self.has_reached_lines and not any(dependency.target for dependency in unreached):
             is_printed = baseline.outputs.is_printed
             places.append("the printed lines" if is_printed else "the file or database of --output-command")
-            clauses.append("--dependency injects faults in front of a database")
+            if baseline.settings.dependency:
+                clauses.append("no call through --dependency was seen to store a line")
+            else:
+                clauses.append("--dependency injects faults in front of a database")
         for dependency in unreached:
             if not baseline.call_profiles[dependency.api].work_count:
                 clauses.append(f"each call to {dependency.listen} looks like those that it makes without input")

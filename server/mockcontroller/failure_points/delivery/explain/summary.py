@@ -41,6 +41,7 @@ class Summary:
     def __init__(self, baseline: Baseline) -> None:
         self._baseline = baseline
         self._other_topics: set[str] = set()
+        self._fetched_topics: set[str] = set()
         self._usual_fates = check_acknowledgements(baseline.first, baseline).fates
         self.risks = RiskLog(baseline, self._usual_fates)
         self._first_remarks: dict[str, Remark] = {}
@@ -50,6 +51,7 @@ class Summary:
     def add_run(self, case: Case, ledger: Ledger, remarks: Sequence[Remark]) -> None:
         """Add a run, which has an empty ``case`` if it had no fault."""
         self._other_topics.update(ledger.other_topics)
+        self._fetched_topics.update(topic for topic, positions in ledger.fetched.items() if positions)
         for remark in remarks:
             self._first_remarks.setdefault(remark.text, remark)
             self._case_names[remark.text].append(format_case(case) or "a run without faults")
@@ -74,7 +76,11 @@ class Summary:
             fates=self._usual_fates.count_inputs(),
         )
         risks = self.risks.list_risks()
-        warnings = [*list_baseline_warnings(self._baseline), *selection.warnings, *self._list_warnings(results)]
+        warnings = [
+            *list_baseline_warnings(self._baseline, self._fetched_topics),
+            *selection.warnings,
+            *self._list_warnings(results),
+        ]
         warnings += [risk.message for risk in risks if risk.code in RISKS_AMONG_WARNINGS]
         return Report(
             points=list(number_requests(ledger.requests)),

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.dependencies import Dependency
 
+_MAX_UNUSUAL_CALLS = 3
 _BATCH_CALLS = 3
 """A batch usually takes a begin, a write and a commit."""
 
@@ -38,6 +39,10 @@ class Call:
     time: float
     phase: Phase
     has_response: bool = False
+    previous_size: int | None = None
+    """That of the call before it on its connection."""
+    route: str | None = None
+    """The kind of a request to ``--output-http``."""
 
 
 class CallLog(NamedTuple):
@@ -46,46 +51,73 @@ class CallLog(NamedTuple):
     dependency: Dependency
     calls: Sequence[Call]
     invalid_count: int = 0
-    """The requests to ``--output-http`` that were no plain HTTP/1."""
+    """The requests to ``--output-http`` that were not plain HTTP/1."""
 
 
 class CallProfile(NamedTuple):
     """What the runs without faults show about the calls to one dependency."""
 
     routine_sizes: Collection[int] = ()
-    """The sizes of the calls that are no work."""
+    """The sizes of the calls that the application also makes without input."""
+    closing_sizes: Collection[int] = ()
+    """The sizes of those that never get a response."""
     work_count: int = 0
     later_record: range = range(0)
     """Among the calls that are work, the numbers of those for a record in the middle, or for the last batch."""
+    unusual_calls: Sequence[int] = ()
+    """The numbers of later calls that are much smaller or larger than those, as the commit of many inserts is."""
+    routes: Sequence[str] = ()
     longest_pause_s: float = 0.0
     """A fault lasts this much longer, so that it meets the work even if an unknown check has triggered it."""
 
     def is_work(self, call: Call) -> bool:
         """Whether a call has a number, by which a fault can select it."""
-        return call.phase is Phase.WORK and call.size not in self.routine_sizes
+        if call.phase is not Phase.WORK or call.size in self.closing_sizes:
+            return False
+        # A commit looks the same after a check and after a write.
+        return any(size is not None and size not in self.routine_sizes for size in (call.size, call.previous_size))
 
 
-def build_profile(logs: Sequence[CallLog], record_count: int) -> CallProfile:
-    """Return the profile of runs that have each processed that many records."""
-    profile = CallProfile({size for log in logs for size in _list_routine_sizes(log, record_count)})
-    work_count = min(sum(map(profile.is_work, log.calls)) for log in logs)
+def build_profile(logs: Sequence[CallLog], record_count: int, *, is_called: bool = False) -> CallProfile:
+    """Return the profile of runs that have each processed that many records.
+
+    If a service ``is_called``, its first record is a part of its start, since only the response shows that input.
+    """
+    profile = CallProfile()
+    # The requests to the stand-in are the output itself.
+    if logs[0].dependency.target is not None:
+        calls = [call for log in logs for call in log.calls]
+        startup_sizes = set() if is_called else _list_startup_sizes(calls, record_count * len(logs))
+        idle_sizes = {call.size for call in calls if call.phase is Phase.IDLE}
+        profile = CallProfile(startup_sizes | idle_sizes, _list_closing_sizes(calls))
+    work = min((list(filter(profile.is_work, log.calls)) for log in logs), key=len)
+    later_record = _locate_later_record(len(work), record_count)
     return profile._replace(
-        work_count=work_count,
-        later_record=_locate_later_record(work_count, record_count),
+        work_count=len(work),
+        later_record=later_record,
+        unusual_calls=_list_unusual_calls(work, later_record),
+        routes=sorted({call.route for call in work if call.route is not None}),
         longest_pause_s=max(_measure_pause(log.calls, profile) for log in logs),
     )
 
 
-def _list_routine_sizes(log: CallLog, record_count: int) -> set[int]:
-    if log.dependency.target is None:
-        # Those calls are the output itself.
-        return set()
-    counts = {phase: Counter(call.size for call in log.calls if call.phase is phase) for phase in Phase}
-    # A pool opens further connections at any time. But what the start shares with most records, as a commit, is work.
-    startup_sizes = {size for size in counts[Phase.STARTUP] if 2 * counts[Phase.WORK][size] <= record_count}
-    responded_sizes = {call.size for call in log.calls if call.has_response}
-    closing_sizes = counts[Phase.WORK].keys() - responded_sizes if responded_sizes else set()
-    return {*counts[Phase.IDLE], *startup_sizes, *closing_sizes}
+def _list_startup_sizes(calls: Sequence[Call], record_count: int) -> set[int]:
+    """A pool opens further connections at any time. But what the start shares with most records is work."""
+    work_counts = Counter(call.size for call in calls if call.phase is Phase.WORK)
+    return {call.size for call in calls if call.phase is Phase.STARTUP and 2 * work_counts[call.size] <= record_count}
+
+
+def _list_closing_sizes(calls: Sequence[Call]) -> set[int]:
+    responded_sizes = {call.size for call in calls if call.has_response}
+    return {call.size for call in calls} - responded_sizes if responded_sizes else set()
+
+
+def _list_unusual_calls(work: Sequence[Call], later_record: range) -> list[int]:
+    first_numbers: dict[int, int] = {}
+    for number in range(later_record.start, len(work) + 1):
+        magnitude = work[number - 1].size.bit_length()
+        first_numbers.setdefault(magnitude, number)
+    return [number for number in first_numbers.values() if number not in later_record][:_MAX_UNUSUAL_CALLS]
 
 
 def _locate_later_record(work_count: int, record_count: int) -> range:

@@ -3,16 +3,27 @@
 from __future__ import annotations
 
 import json
+import re
 import zlib
 from contextlib import suppress
 
 from kafkaproto.records import Record
 
 _GZIP_OR_ZLIB = 32 + zlib.MAX_WBITS
+_FIXED_SEGMENT = re.compile(r"[A-Za-z_.:-]*|v[0-9]+")
+_COUNT_NAME = re.compile("count|size|total|length", re.IGNORECASE)
+_DOCUMENT_STARTS = (b"<", b"--")
+"""The lines of XML and of a multipart body are not items."""
+
+
+def name_route(key: bytes) -> str:
+    """Return the method and the path of a request as one word, with a star for each id, as in ``PUT:/orders/*``."""
+    path, _, _ = key.decode("ascii", "replace").replace(" ", ":").partition("?")
+    return "/".join(segment if _FIXED_SEGMENT.fullmatch(segment) else "*" for segment in path.split("/"))
 
 
 def split_request(key: bytes, body: bytes, *, is_compressed: bool) -> list[Record]:
-    """Return a record for the body, or for each item of a batch in JSON, since a fault regroups the batches."""
+    """Return a record for the body, or for each item of a batch, since a fault regroups the batches."""
     if is_compressed:
         # A gzip header has the time. Any other encoding is compared as it is.
         with suppress(zlib.error):
@@ -21,8 +32,16 @@ def split_request(key: bytes, body: bytes, *, is_compressed: bool) -> list[Recor
         items = [item for document in _parse_documents(body) for item in _list_items(document)]
         values = [json.dumps(item, ensure_ascii=False, sort_keys=True).encode() for item in items]
     except (ValueError, RecursionError):
-        values = []
-    return [Record(value, key=key) for value in values or [body]]
+        values = _split_text(body)
+    is_empty_batch = not values and body.strip() and key.startswith(b"POST ")
+    return [] if is_empty_batch else [Record(value, key=key) for value in values or [body]]
+
+
+def _split_text(body: bytes) -> list[bytes]:
+    is_text = "".join(body.decode("utf-8", "surrogateescape").split()).isprintable()
+    if not is_text or body.lstrip().startswith(_DOCUMENT_STARTS):
+        return [body]
+    return [line for line in body.splitlines() if line.strip()]
 
 
 def _parse_documents(body: bytes) -> list[object]:
@@ -33,12 +52,27 @@ def _parse_documents(body: bytes) -> list[object]:
 
 
 def _list_items(document: object) -> list[object]:
-    """Split an array, or an object around its only array of objects. Each item keeps the other fields."""
+    """Split an array, or an object around its only array of objects. Items keep the other fields, except a count."""
     if isinstance(document, list):
         return document
-    if isinstance(document, dict):
-        arrays = {name: field for name, field in document.items() if isinstance(field, list) and field}
-        match [name for name, array in arrays.items() if len(document) == 1 or isinstance(array[0], dict)]:
-            case [name]:
-                return [{**document, name: [item]} for item in arrays[name]]
-    return [document]
+    if not isinstance(document, dict):
+        return [document]
+    names = [name for name, field in document.items() if _has_objects(field)]
+    if len(document) == 1 and not names:
+        # A batch of plain values, or an empty one.
+        names = [name for name, field in document.items() if isinstance(field, list)]
+    if len(names) != 1:
+        return [document]
+    batch = document[names[0]]
+    items = _list_items(batch)
+    envelope = {
+        name: field for name, field in document.items() if not (_COUNT_NAME.search(name) and field == len(items))
+    }
+    return [{**envelope, names[0]: [item] if isinstance(batch, list) else item} for item in items]
+
+
+def _has_objects(field: object) -> bool:
+    """Whether a field is an array of objects, or contains one."""
+    if isinstance(field, dict):
+        return any(map(_has_objects, field.values()))
+    return isinstance(field, list) and any(isinstance(item, dict) for item in field)

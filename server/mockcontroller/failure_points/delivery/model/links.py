@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
 from mockcontroller.failure_points.delivery.model.parts import VALUE, PartPath, iter_parts, read_part
+from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
 
 _NUMBER = re.compile(r"-?[0-9.]+")
 _SAMPLE_SIZE = 500
@@ -35,23 +36,26 @@ class Link(NamedTuple):
 
 
 class InputIndex:
-    """The inputs of one run by their marks. Without a link, it finds none."""
+    """The inputs of one run by their marks. Without a link, it finds none.
 
-    def __init__(self, link: Link | None, inputs: Sequence[Input]) -> None:
-        self._link = link
-        self.is_certain = link is not None and link.is_certain
+    The lines of a caller have their own ``call_link``. They are printed to be traced, so they do not match by chance.
+    """
+
+    def __init__(self, link: Link | None, inputs: Sequence[Input], call_link: Link | None = None) -> None:
+        self._links = list(filter(None, (link, call_link)))
+        self.is_certain = call_link is not None if link is None else link.is_certain
         self.marked: set[Input] = set()
         """The inputs that have the linked part."""
         self._inputs_by_mark: dict[str, list[Input]] = defaultdict(list)
-        if link is not None:
-            for record in inputs:
-                for mark in read_part(record.entry, link.input_path):
-                    self._inputs_by_mark[mark].append(record)
-                    self.marked.add(record)
+        for record in inputs:
+            own_link = call_link if record.topic == ACCEPTED_CALLS else link
+            for mark in () if own_link is None else read_part(record.entry, own_link.input_path):
+                self._inputs_by_mark[mark].append(record)
+                self.marked.add(record)
 
     def find_marks(self, output: Entry) -> frozenset[str]:
         """Return the marks that an output record has. A batch has several."""
-        texts = () if self._link is None else self._link.read_marks(output)
+        texts = (text for link in self._links for text in link.read_marks(output))
         return frozenset(text for text in texts if text in self._inputs_by_mark)
 
     def list_inputs(self, marks: Iterable[str]) -> tuple[Input, ...]:

@@ -21,6 +21,12 @@ def list_unaccepted_calls(ledger: Ledger, baseline: Baseline) -> list[Input]:
     return [Input(ACCEPTED_CALLS, call.entry._replace(offset=NO_OFFSET)) for call in calls]
 
 
+def has_rejected_last_calls(ledger: Ledger, baseline: Baseline) -> bool:
+    """Whether the service may never have recovered. A fault at the last write explains one such call."""
+    last_values = {call.entry.value for call in baseline.first.ledger.accepted_calls[-2:]}
+    return len(last_values.intersection(call.entry.value for call in list_unaccepted_calls(ledger, baseline))) > 1
+
+
 def is_unaccepted(record: Input) -> bool:
     """Whether an input is such a call."""
     return record.topic == ACCEPTED_CALLS and record.entry.offset == NO_OFFSET
@@ -37,15 +43,25 @@ def find_tracing_gap(baseline: Baseline) -> str | None:
     id_counts = Counter(_read_id(call, baseline) for call in calls)
     if repeated := [call.entry for call in calls if id_counts[_read_id(call, baseline)] > 1]:
         return f"several lines have the id of {_format(repeated)}"
+    if ambiguous := [call.entry for call in calls if _shares_id(call, baseline)]:
+        return f"an input record has the id of {_format(ambiguous)}"
     for source, entries in baseline.first.outputs.items():
         if unmarked := [entry for entry in entries if not traces.indexes[source].find_marks(entry)]:
-            return f"no line can be traced to the output {_format(unmarked)}"
+            return f"no input can be traced to the output {_format(unmarked)}"
     return None
+
+
+def _shares_id(call: Input, baseline: Baseline) -> bool:
+    for source, link in baseline.call_links.items():
+        inputs = baseline.traces.indexes[source].list_inputs(read_part(call.entry, link.input_path))
+        if any(record.topic != ACCEPTED_CALLS for record in inputs):
+            return True
+    return False
 
 
 def _read_id(call: Input, baseline: Baseline) -> object:
     """Return the parts of a line that the outputs repeat. The rest may vary, as a time does."""
-    links = filter(None, (baseline.links[source] for source in baseline.outputs.sources))
+    links = filter(None, (baseline.call_links.get(source) for source in baseline.outputs.sources))
     return tuple(frozenset(read_part(call.entry, link.input_path)) for link in links)
 
 

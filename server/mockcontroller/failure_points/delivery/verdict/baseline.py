@@ -14,7 +14,7 @@ from mockcontroller.failure_points.delivery.model.calls import CallProfile, buil
 from mockcontroller.failure_points.delivery.model.ledger import Entry, Input, Ledger
 from mockcontroller.failure_points.delivery.model.links import Link, find_link
 from mockcontroller.failure_points.delivery.model.output import OutputDifference
-from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS, LINES
+from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS, HTTP_OUTPUT, LINES
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
 from mockcontroller.failure_points.delivery.verdict.last_values import (
     compare_last_values,
@@ -55,7 +55,7 @@ class Baseline:
         """The profile of each dependency, by its name in a point."""
         first, second = self.ledgers
         return {
-            logs[0].dependency.api: build_profile(logs, self._count_processed())
+            logs[0].dependency.api: build_profile(logs, self._count_processed(), is_called=bool(first.accepted_calls))
             for logs in zip(first.call_logs, second.call_logs, strict=True)
         }
 
@@ -90,22 +90,23 @@ class Baseline:
 
         The outputs are those of one run and the inputs those of the other, since a mark must be the same in each run.
         """
-        inputs = self.list_work(self.second.ledger)
-        links = {
+        inputs = [record for record in self.second.ledger.input_records if record.topic in self.work_topics]
+        return {
             source: None if self._compares_last(source) else find_link(inputs, self.first.list_entries(source))
             for source in [*self.outputs.sources, *self.first.ledger.other_topics]
         }
-        if self.work_topics == {ACCEPTED_CALLS}:
-            # The caller prints its ids for this purpose, so even small numbers do not match by chance.
-            for source in self.outputs.sources:
-                if link := links[source]:
-                    links[source] = link._replace(is_certain=True)
-        return links
+
+    @cached_property
+    def call_links(self) -> dict[str, Link]:
+        """The same for the lines of ``--input-command``, where there is one."""
+        calls = self.second.ledger.accepted_calls
+        links = {source: find_link(calls, self.first.list_entries(source)) for source in self.links if calls}
+        return {source: link for source, link in links.items() if link is not None}
 
     @cached_property
     def traces(self) -> Traces:
         """Those of the first run."""
-        return Traces(self.links, self.list_work(self.first.ledger), self.first.outputs)
+        return Traces(self.links, self.call_links, self.list_work(self.first.ledger), self.first.outputs)
 
     @cached_property
     def routes(self) -> set[Route]:
@@ -168,7 +169,8 @@ class Baseline:
         """Whether ``--compare last`` would find no difference in a run that differs."""
         sources = [source for source, difference in self.compare(account).items() if any(difference)]
         pairs = [(self.first.outputs[source], account.outputs[source]) for source in sources]
-        return bool(pairs) and all(have_equal_last_values(*pair) for pair in pairs)
+        # The requests to one path share a key, but the last does not replace the others.
+        return bool(pairs) and HTTP_OUTPUT not in sources and all(have_equal_last_values(*pair) for pair in pairs)
 
     def _compares_last(self, source: str) -> bool:
         return self.settings.has_keyed_lines if source == LINES else self.settings.compares_last

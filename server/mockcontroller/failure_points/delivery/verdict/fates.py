@@ -82,7 +82,7 @@ def assign_fates(
     unaccepted = list_unaccepted_calls(ledger, baseline)
     inputs = [*ledger.inputs, *removed, *unaccepted]
     work = [record for record in inputs if record.topic in baseline.work_topics]
-    traces = Traces(baseline.links, work, account.outputs)
+    traces = Traces(baseline.links, baseline.call_links, work, account.outputs)
     unprocessed = dict.fromkeys(_list_waiting_inputs(ledger, baseline), Fate.NOT_COMMITTED)
     unprocessed.update((record, Fate.EXPIRED) for record in removed if _has_expired(record, ledger))
     unprocessed.update((call, Fate.NOT_ACCEPTED) for call in unaccepted if not traces.has_output(call))

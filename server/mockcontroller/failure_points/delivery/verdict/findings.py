@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, count_texts
 from mockcontroller.failure_points.delivery.model.output import OutputDifference
+from mockcontroller.failure_points.delivery.verdict.accepted_calls import has_rejected_last_calls
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account, RecordState
 from mockcontroller.failure_points.delivery.verdict.dead_letters import DeadLetters
 from mockcontroller.failure_points.delivery.verdict.fates import Fate, Fates, assign_fates
@@ -34,6 +35,7 @@ class Findings(NamedTuple):
     """The topics beside the output that lack records, for no known reason. Their content may depend on restarts."""
     has_unusual_delivery: bool = False
     """Whether an unexpected record results from an input that is committed, but has no output, without faults."""
+    has_rejected_last_calls: bool = False
 
     @property
     def diverted_count(self) -> int:
@@ -84,6 +86,7 @@ def compare_with_baseline(account: Account, baseline: Baseline) -> Findings:
         grown_topics=dead_letters.topics,
         incomplete_topics=tuple(topic for topic, shortfall in shortfalls.items() if shortfall.has_unexplained),
         has_unusual_delivery=any(unexpected.values()) and _has_unusual_delivery(fates, baseline),
+        has_rejected_last_calls=has_rejected_last_calls(ledger, baseline),
     )
 
 

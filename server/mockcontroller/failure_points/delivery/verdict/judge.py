@@ -120,7 +120,7 @@ def _may_be_best_effort(outcome: Outcome, case: Case, findings: Findings, baseli
     links = [baseline.links[source] for source in sources]
     # A running count matches the line numbers that serve as keys.
     shows_input = any(link.is_certain or link.input_path != KEY for link in links if link is not None)
-    return sources <= hit_topics and not shows_input
+    return sources <= hit_topics and not shows_input and sources.isdisjoint(baseline.call_links)
 
 
 def _may_be_aggregation(account: Account, findings: Findings, baseline: Baseline) -> bool:

@@ -18,9 +18,13 @@ class Traces:
     """The route of each input that can be traced."""
 
     def __init__(
-        self, links: Mapping[str, Link | None], inputs: Sequence[Input], outputs: Mapping[str, Sequence[Entry]]
+        self,
+        links: Mapping[str, Link | None],
+        call_links: Mapping[str, Link],
+        inputs: Sequence[Input],
+        outputs: Mapping[str, Sequence[Entry]],
     ) -> None:
-        self.indexes = {source: InputIndex(link, inputs) for source, link in links.items()}
+        self.indexes = {source: InputIndex(link, inputs, call_links.get(source)) for source, link in links.items()}
         found: dict[str, set[Input]] = {}
         has_unlinked_output = False
         for source, entries in outputs.items():

@@ -180,3 +180,24 @@ async def test_other_protocol_is_rejected_and_counted(sink, data):
 async def test_port_of_another_server_is_rejected(sink):
     with pytest.raises(UnjudgedRunError, match=r"--output-http \S+: cannot listen on"):
         Port(sink.context.endpoints["Http"].port.dependency)
+
+
+@pytest.mark.parametrize(("other_rows", "is_reached"), [([], True), (["b"], False)])
+async def test_row_that_appears_between_two_calls_is_stored_elsewhere(sink, other_rows, is_reached):
+    sink.arm("lost-response@Dependency#1")
+
+    async with await sink.connect() as stream:
+        await call(stream, b"a")
+        sink.database.rows += other_rows
+        with pytest.raises(trio.BrokenResourceError):
+            await call(stream, b"COMMIT")
+
+    assert sink.state.fault_log.has_reached_lines == is_reached
+
+
+async def test_route_selects_the_rejected_request(sink):
+    sink.arm("http-503 route=POST:/b@Http#1")
+
+    async with await sink.connect("Http") as stream:
+        assert b" 200 " in await call(stream, POST)
+        assert b" 503 " in await call(stream, POST.replace(b"/a", b"/b"))

@@ -79,9 +79,27 @@ def test_rejected_write_is_not_left_to_a_caller_that_was_told_of_success():
     [
         ({"printed": "abcx"}, "no output can be traced to x"),
         ({"printed": "abca"}, "several lines have the id of a"),
-        ({"rows": "xyz"}, "no line can be traced to the output x"),
+        ({"rows": "xyz"}, "no input can be traced to the output x"),
     ],
 )
 def test_calls_that_cannot_be_traced_give_no_verdict(parts, message):
     with pytest.raises(BaselineFailedError, match=message):
         check_baseline(build_called_baseline(**parts))
+
+
+@pytest.mark.parametrize(("stored", "outcome"), [("bcxyz", "same"), ("bcyz", "lost"), ("cxyz", "lost")])
+def test_service_may_have_records_and_calls_of_different_forms(stored, outcome):
+    inputs = [f'{{"id": "{name}"}}' for name in "xyz"]
+    baseline = build_baseline(build_called_run("abc", "abcxyz", "abcxyz", inputs=inputs), service=True)
+    check_baseline(baseline)
+
+    result, _ = report_run(CRASH, build_called_run("bc", stored, stored, inputs=inputs), baseline)
+
+    assert result.outcome.value == outcome
+
+
+@pytest.mark.parametrize(("accepted", "has_warning"), [("a", True), ("ab", False), ("c", False)])
+def test_service_that_accepts_nothing_after_a_fault_gets_a_warning(accepted, has_warning):
+    _, remarks = report_run(CRASH, build_called_run(accepted, accepted, accepted), build_called_baseline())
+
+    assert any("that the service recovers" in remark.text for remark in remarks) == has_warning

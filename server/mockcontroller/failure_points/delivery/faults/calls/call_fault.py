@@ -9,6 +9,7 @@ from mockcontroller.failure_points.cases.points import CALL_APIS, BaselineReques
 from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault
 
 if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.calls import CallProfile
     from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
@@ -25,16 +26,16 @@ class CallFault(DeliveryFault):
     is_named_if_omitted = False
 
     @classmethod
-    def select_calls(cls, record: range) -> Iterable[int]:
-        """Return those calls of the later record that get it. Each may have its own handling of errors."""
+    def select_calls(cls, profile: CallProfile) -> Iterable[int]:
+        """Return the later calls that get it. Each may have its own handling of errors."""
         half = MAX_CALLS_OF_RECORD // 2
-        return [*record[:half], *record[-half:]]
+        return [*profile.later_record[:half], *profile.later_record[-half:], *profile.unusual_calls]
 
     @classmethod
     def list_own_points(cls, baseline: Baseline) -> Iterator[BaselineRequest]:
         for api, profile in baseline.call_profiles.items():
             if api in cls.only_apis and profile.work_count:
-                for nth in sorted({1, *cls.select_calls(profile.later_record)}):
+                for nth in sorted({1, *cls.select_calls(profile)}):
                     yield BaselineRequest(Point(api, nth), refusal=None)
 
     @classmethod

@@ -18,7 +18,7 @@ from mockcontroller.failure_points.delivery.run.run_context import Hold, RunCont
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.faults.delivery_fault import FaultCoverage
-    from mockcontroller.failure_points.delivery.model.calls import Call
+    from mockcontroller.failure_points.delivery.model.calls import Call, CallProfile
     from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
 
@@ -81,8 +81,8 @@ class CrashInCall(_Interruption):
     default_delay_s = AUTO_COMMIT_WAIT_S
 
     @classmethod
-    def select_calls(cls, record: range) -> Iterable[int]:
-        return record[0], record[-1]
+    def select_calls(cls, profile: CallProfile) -> Iterable[int]:
+        return profile.later_record[0], profile.later_record[-1]
 
     @property
     def is_fatal_error(self) -> bool:
@@ -133,6 +133,8 @@ class Outage(_Interruption):
 
     @classmethod
     def list_omissions(cls, coverage: FaultCoverage) -> Iterator[str]:
+        if coverage.faults:
+            yield "an outage at the calls of other records, or at one that looks like a check"
         for api, profile in coverage.baseline.call_profiles.items():
             if len(profile.later_record) > MAX_CALLS_OF_RECORD:
                 yield f"some of a record's {len(profile.later_record)} calls ({cls.name}@{api}#N)"

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 import trio
 
+from kafkaupgrade.text.wording import format_list
 from mockcontroller.failure_points.cases.points import HTTP_API
 from mockcontroller.failure_points.delivery.faults.calls.call_fault import CallFault
 from mockcontroller.failure_points.delivery.faults.calls.stored_output import StoredOutput
@@ -15,10 +17,14 @@ from mockcontroller.failure_points.delivery.run.dependencies.endpoint import Cal
 from mockcontroller.failure_points.delivery.run.dependencies.http_api import UnavailableError
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.delivery.model.calls import Call
+    from mockcontroller.failure_points.delivery.faults.delivery_fault import FaultCoverage
+    from mockcontroller.failure_points.delivery.model.calls import Call, CallProfile
     from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
+_UNAVAILABLE_FORM = re.compile(r"http-503(?:\s+route=(?P<route>\S+))?")
+_MAX_ROUTES = 6
 _SEARCH_S = 20.0
 """For how long in total the responses may wait for the output command."""
 
@@ -29,8 +35,8 @@ class LostCallResponse(CallFault):
     name = "lost-response"
 
     @classmethod
-    def select_calls(cls, record: range) -> Iterable[int]:
-        return record[-1:]
+    def select_calls(cls, profile: CallProfile) -> Iterable[int]:
+        return profile.later_record[-1:]
 
     def arm(self, run: RunContext, nursery: trio.Nursery) -> CallTrigger:
         can_see_writes = run.outputs.has_command and self.point.api != HTTP_API
@@ -42,17 +48,53 @@ class Unavailable(CallFault):
 
     name = "http-503"
     default_apis = only_apis = (HTTP_API,)
+    usage = "'http-503 [route=METHOD:PATH]'"
+
+    @classmethod
+    def recognizes(cls, fault: str) -> bool:
+        return _UNAVAILABLE_FORM.fullmatch(fault) is not None
+
+    @classmethod
+    def list_forms(cls) -> list[str]:
+        return [cls.name, f"{cls.name} route=METHOD:PATH"]
+
+    @classmethod
+    def list_required_cases(cls, baseline: Baseline) -> Sequence[str]:
+        """Add a case for each of several routes, since an application may check the status of only some."""
+        routes = _list_routes(baseline)[:_MAX_ROUTES]
+        route_cases = [f"{cls.name} route={route}@{HTTP_API}#1" for route in routes if len(routes) > 1]
+        return [*super().list_required_cases(baseline), *route_cases]
+
+    @classmethod
+    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[str]:
+        if routes := _list_routes(coverage.baseline)[_MAX_ROUTES:]:
+            yield f"{cls.name} at {format_list(routes, _MAX_ROUTES)}"
+
+    @property
+    def route(self) -> str | None:
+        """The only route whose requests are counted, if it names one."""
+        match = _UNAVAILABLE_FORM.fullmatch(self.fault)
+        assert match is not None
+        return match["route"]
+
+    @property
+    def headings(self) -> tuple[str, str]:
+        return str(self.point) if self.route is None else f"{self.point} to {self.route}", self.name
 
     def arm(self, run: RunContext, nursery: trio.Nursery) -> CallTrigger:
-        return _Rejection(run, self)
+        return _Rejection(run, self, self.route)
 
     def explain_loss(self, ledger: Ledger) -> str | None:
         return "it does not check the status of a response, or goes on after an error; retry, or exit before the commit"
 
 
+def _list_routes(baseline: Baseline) -> list[str]:
+    return [route for profile in baseline.call_profiles.values() for route in profile.routes]
+
+
 class _SingleHit(CallTrigger):
-    def __init__(self, run: RunContext, fault: CallFault) -> None:
-        super().__init__(run.endpoints[fault.point.api], fault.point.nth)
+    def __init__(self, run: RunContext, fault: CallFault, route: str | None = None) -> None:
+        super().__init__(run.endpoints[fault.point.api], fault.point.nth, route)
         self._run = run
         self._fault = fault
 
@@ -89,22 +131,32 @@ class _LostWriteResponse(_LostResponse):
         self._lock = trio.Lock()
         self._earlier_lines: Counter[str] | None = None
         self._search_s = 0.0
+        self._is_bypassed = False
+        """Whether the lines have changed between two calls, and so are stored somewhere else."""
+        self._latest_call: Call | None = None
 
     async def pass_request(self, call: Call) -> None:
         async with self._lock:
             if self._earlier_lines is None:
                 self._earlier_lines = await self._read_lines(call) or Counter()
+            elif self.is_armed and call is not self._latest_call and self.endpoint.pending_count == 1:
+                self._is_bypassed = await self._has_changed(call)
+            self._latest_call = call
 
     async def pass_response(self, call: Call) -> None:
         async with self._lock:
             if not self.is_armed or self._earlier_lines is None:
                 return
-            if await self._read_lines(call) not in (None, self._earlier_lines):
-                self._run.state.record_reached_lines()
+            if await self._has_changed(call):
+                if not self._is_bypassed:
+                    self._run.state.record_reached_lines()
                 self._drop()
             elif self._search_s > _SEARCH_S:
                 self.failure = "--output-command showed no change soon after that call"
                 self.remove()
+
+    async def _has_changed(self, call: Call) -> bool:
+        return await self._read_lines(call) not in (None, self._earlier_lines)
 
     async def _read_lines(self, call: Call) -> Counter[str] | None:
         start_time = trio.current_time()

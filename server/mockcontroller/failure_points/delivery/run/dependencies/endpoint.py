@@ -30,13 +30,17 @@ class Endpoint:
         self._has_work: Callable[[], bool] = lambda: False
         self._phase = Phase.STARTUP
         self._calls: list[Call] = []
-        self._work_count = 0
         self._invalid_count = 0
 
     @property
     def log(self) -> CallLog:
         """The calls so far."""
         return CallLog(self.port.dependency, list(self._calls), self._invalid_count)
+
+    @property
+    def pending_count(self) -> int:
+        """The number of calls that still wait for their response."""
+        return sum(not call.has_response and call.size not in self.profile.closing_sizes for call in self._calls)
 
     def open(self) -> None:
         """Accept connections."""
@@ -58,15 +62,15 @@ class Endpoint:
         """Serve a connection. Raises ``trio.BrokenResourceError`` if it breaks."""
         raise NotImplementedError
 
-    def _begin_call(self, size: int) -> Call:
+    def _begin_call(self, size: int, *, previous: Call | None = None, route: str | None = None) -> Call:
         if self._phase is Phase.STARTUP and self._has_work():
             self._phase = Phase.WORK
-        call = Call(size, trio.current_time(), self._phase)
+        previous_size = None if previous is None else previous.size
+        call = Call(size, trio.current_time(), self._phase, previous_size=previous_size, route=route)
         self._calls.append(call)
-        self._work_count += self.profile.is_work(call)
-        for trigger in self.triggers:
-            if trigger.call is None and trigger.nth == self._work_count:
-                trigger.call = call
+        if self.profile.is_work(call):
+            for trigger in self.triggers:
+                trigger.count(call)
         return call
 
     async def _pass_request(self, call: Call) -> None:
@@ -74,9 +78,9 @@ class Endpoint:
             await trigger.pass_request(call)
 
     async def _pass_response(self, call: Call) -> None:
-        call.has_response = True
         for trigger in self._list_started():
             await trigger.pass_response(call)
+        call.has_response = True
 
     def _list_started(self) -> list[CallTrigger]:
         return [trigger for trigger in self.triggers if trigger.call is not None]
@@ -85,9 +89,10 @@ class Endpoint:
 class CallTrigger:
     """An armed fault. From the ``nth`` call that is work until its removal, it sees the data of all connections."""
 
-    def __init__(self, endpoint: Endpoint, nth: int) -> None:
+    def __init__(self, endpoint: Endpoint, nth: int, route: str | None = None) -> None:
         self.endpoint = endpoint
-        self.nth = nth
+        self._calls_left = nth
+        self._route = route
         self.call: Call | None = None
         """That call, once it has come."""
         self.hits = 0
@@ -98,6 +103,13 @@ class CallTrigger:
     def is_armed(self) -> bool:
         """Whether it has not been removed."""
         return self in self.endpoint.triggers
+
+    def count(self, call: Call) -> None:
+        """Take in a call that is work. With a route, only the calls of that one count."""
+        if self.call is None and self._route in (None, call.route):
+            self._calls_left -= 1
+            if not self._calls_left:
+                self.call = call
 
     async def pass_request(self, call: Call) -> None:
         """Return once the dependency may get the data."""

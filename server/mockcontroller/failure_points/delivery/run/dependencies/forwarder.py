@@ -48,7 +48,7 @@ class Forwarder(Endpoint):
             nursery.start_soon(forward_responses)
             async for data in client:
                 if call is None or call.has_response:
-                    call = self._begin_call(len(data))
+                    call = self._begin_call(len(data), previous=call)
                 await self._pass_request(call)
                 await server.send_all(data)
             await server.send_eof()

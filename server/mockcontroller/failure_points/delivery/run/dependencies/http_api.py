@@ -7,7 +7,7 @@ from http import HTTPStatus
 import h11
 import trio
 
-from mockcontroller.failure_points.delivery.model.http_records import split_request
+from mockcontroller.failure_points.delivery.model.http_records import name_route, split_request
 from mockcontroller.failure_points.delivery.run.dependencies.endpoint import Endpoint
 
 _SAFE_METHODS = (b"GET", b"HEAD", b"OPTIONS", b"TRACE")
@@ -36,15 +36,16 @@ class HttpApi(Endpoint):
                 await connection.respond(HTTPStatus.BAD_REQUEST, has_body=False)
 
     async def _handle(self, request: h11.Request, body: bytes) -> HTTPStatus:
-        if request.method in _SAFE_METHODS:
+        key = request.method + b" " + request.target
+        records = split_request(key, body, is_compressed=b"content-encoding" in dict(request.headers))
+        if request.method in _SAFE_METHODS or not records:
             return HTTPStatus.OK
-        call = self._begin_call(len(body))
+        call = self._begin_call(len(body), route=name_route(key))
         try:
             await self._pass_request(call)
         except UnavailableError:
             return HTTPStatus.SERVICE_UNAVAILABLE
-        is_compressed = b"content-encoding" in dict(request.headers)
-        self.stored += split_request(request.method + b" " + request.target, body, is_compressed=is_compressed)
+        self.stored += records
         await self._pass_response(call)
         return HTTPStatus.OK
 
