@@ -30,9 +30,13 @@ _ASSIGNMENT = re.compile(rf"(?:{_PROPERTY_PREFIX}|{_FLAG_PREFIX}){_VALUE}", re.I
 _SECRET_NAME = re.compile(rf"[\w.-]*{_NAME}", re.IGNORECASE)
 # The password in `scheme://user:password@host`
 _URL_PASSWORD = re.compile(r"://[^\s/:@]*:([^\s/@]+)@")
-# A parameter of a query or a form, or a field of JSON. The report may have cut its value.
+# A parameter of a query or a form, or a field of JSON or XML. The report may have cut its value.
 _REQUEST_FIELD = re.compile(
-    rf"""((?:{_NAME}|api[_-]?key)(?:=|": "))(?:(?<=")(?:\\++.|[^"\\\n])*|[^\s&'"]+)""", re.IGNORECASE
+    rf"""
+    ( (?: {_NAME} | (?:api|access)[_-]?key ) [\w%\]-]{{0,20}} (?: = | > | \\*+":\ ? ) (?: \\*+" )? )
+    (?: (?<=") (?: \\++. | [^"\\\n] )* | [^\s&'"<]+ )
+    """,
+    re.IGNORECASE | re.VERBOSE,
 )
 _NEVER_MATCHES = "(?!)"
 _MIN_DISTINCTIVE_LENGTH = 8

@@ -36,6 +36,14 @@ def build_log(work, startup=(), idle=()):
     return CallLog(DATABASE, [Call(size, time, phase, has_response=True) for time, (size, phase) in enumerate(calls)])
 
 
+def build_connection_log(work, idle=()):
+    """All calls share a connection."""
+    log = build_log(work, idle=idle)
+    for previous, call in pairwise(log.calls):
+        call.previous_size = previous.size
+    return log
+
+
 def build_sink_run(rows="abcd", log=None, **fields):
     logs = [log or build_log(TRANSACTION * 4)]
     return build_run(rows, inputs="abcd", prints=True, outputs=Outputs(has_command=True), call_logs=logs, **fields)
@@ -137,6 +145,9 @@ def test_risk_remains_until_a_fault_has_affected_the_rows(faults, places):
     [
         (b"", [b""]),
         (b"[]", []),
+        (b"Hello,\n\norder 7", [b"Hello,\n\norder 7"]),
+        (b'{"account_id":1,"batch_size":5,"l":[{"a":1}]}', [b'{"account_id": 1, "l": [{"a": 1}]}']),
+        (b'{"l":[{},{}],"m":{"t":[{}]}}', [b'{"l": [{}], "m": {"t": [{}]}}'] * 2),
         (b'{"items": []}', []),
         (b"a 1\nb 2\n", [b"a 1", b"b 2"]),
         (b"<a>\n</a>", [b"<a>\n</a>"]),
@@ -157,13 +168,35 @@ def test_each_item_of_a_batch_is_a_record(body, values, is_compressed):
 
 def test_commit_of_a_batch_gets_a_fault_although_a_check_commits_too():
     large_insert = 100
-    log = build_log([*[large_insert] * 20, COMMIT, PING, COMMIT], idle=[PING, COMMIT])
-    for previous, call in pairwise(log.calls):
-        call.previous_size = previous.size
+    log = build_connection_log([*[large_insert] * 20, COMMIT, PING, COMMIT], idle=[PING, COMMIT])
 
     profile = build_profile([log, log], record_count=20)
 
     assert (profile.work_count, profile.unusual_calls) == (21, [21])
+
+
+@pytest.mark.parametrize("batch_size", range(1, 21))
+def test_commit_gets_a_fault_with_any_size_of_batches(batch_size):
+    begin, insert, commit = 11, 100, 12
+    counts = [min(batch_size, 20 - start) for start in range(0, 20, batch_size)]
+    sizes = [size for count in counts for size in (begin, *[insert] * count, commit)]
+
+    profile = build_profile([build_connection_log(sizes)], record_count=20)
+
+    assert commit in {sizes[number - 1] for number in [*profile.later_record, *profile.unusual_calls]}
+
+
+@pytest.mark.parametrize("key", [b"POST /orders/7/items", b"POST /items?order=7", b"PUT /items"])
+def test_empty_list_that_may_replace_a_value_is_a_record(key):
+    assert len(split_request(key, b"[]", is_compressed=False)) == 1
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["secret_key=123", "access_key=123", "user[password]=123", '"secretKey": 123', "<password>123", r"\"token\":\"123"],
+)
+def test_secret_is_hidden_in_any_usual_form(text):
+    assert Redactor({}, has_requests=True).text(text) == text.replace("123", HIDDEN)
 
 
 def test_blocked_lookup_does_not_clear_the_risk_for_the_rows():

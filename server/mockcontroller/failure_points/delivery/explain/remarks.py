@@ -57,7 +57,7 @@ def _list_run_remarks(case: Case, account: Account, findings: Findings) -> Itera
         yield Remark("missing records do not count as lost, since their inputs are not committed yet")
     if findings.has_rejected_last_calls:
         text = "the last calls of --input-command failed, so it was not checked that the service recovers"
-        yield Remark(text, "let the command pause after a failure")
+        yield Remark(text, "let the command pause after a failure, and if it does, check that the service reconnects")
     if findings.fates.select_missing(Fate.EXPIRED):
         yield Remark("missing records do not count as lost, since their inputs expired before they were read")
     if any(record.is_certain for record in findings.fates.select_missing(Fate.DEAD_LETTER)):

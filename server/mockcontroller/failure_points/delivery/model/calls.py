@@ -40,7 +40,7 @@ class Call:
     phase: Phase
     has_response: bool = False
     previous_size: int | None = None
-    """That of the call before it on its connection."""
+    """The size of the previous call on its connection."""
     route: str | None = None
     """The kind of a request to ``--output-http``."""
 
@@ -87,9 +87,9 @@ def build_profile(logs: Sequence[CallLog], record_count: int, *, is_called: bool
     # The requests to the stand-in are the output itself.
     if logs[0].dependency.target is not None:
         calls = [call for log in logs for call in log.calls]
-        startup_sizes = set() if is_called else _list_startup_sizes(calls, record_count * len(logs))
+        startup_sizes = set() if is_called else _collect_startup_sizes(calls, record_count * len(logs))
         idle_sizes = {call.size for call in calls if call.phase is Phase.IDLE}
-        profile = CallProfile(startup_sizes | idle_sizes, _list_closing_sizes(calls))
+        profile = CallProfile(startup_sizes | idle_sizes, _collect_closing_sizes(calls))
     work = min((list(filter(profile.is_work, log.calls)) for log in logs), key=len)
     later_record = _locate_later_record(len(work), record_count)
     return profile._replace(
@@ -101,22 +101,24 @@ def build_profile(logs: Sequence[CallLog], record_count: int, *, is_called: bool
     )
 
 
-def _list_startup_sizes(calls: Sequence[Call], record_count: int) -> set[int]:
+def _collect_startup_sizes(calls: Sequence[Call], record_count: int) -> set[int]:
     """A pool opens further connections at any time. But what the start shares with most records is work."""
     work_counts = Counter(call.size for call in calls if call.phase is Phase.WORK)
     return {call.size for call in calls if call.phase is Phase.STARTUP and 2 * work_counts[call.size] <= record_count}
 
 
-def _list_closing_sizes(calls: Sequence[Call]) -> set[int]:
+def _collect_closing_sizes(calls: Sequence[Call]) -> set[int]:
     responded_sizes = {call.size for call in calls if call.has_response}
     return {call.size for call in calls} - responded_sizes if responded_sizes else set()
 
 
 def _list_unusual_calls(work: Sequence[Call], later_record: range) -> list[int]:
-    first_numbers: dict[int, int] = {}
+    first_numbers: dict[object, int] = {}
     for number in range(later_record.start, len(work) + 1):
-        magnitude = work[number - 1].size.bit_length()
-        first_numbers.setdefault(magnitude, number)
+        call = work[number - 1]
+        # A begin is as small as a commit, but does not follow a write.
+        magnitudes = (call.size.bit_length(), (call.previous_size or 0).bit_length())
+        first_numbers.setdefault(magnitudes, number)
     return [number for number in first_numbers.values() if number not in later_record][:_MAX_UNUSUAL_CALLS]
 
 

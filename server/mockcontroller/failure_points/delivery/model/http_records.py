@@ -10,8 +10,9 @@ from contextlib import suppress
 from kafkaproto.records import Record
 
 _GZIP_OR_ZLIB = 32 + zlib.MAX_WBITS
-_FIXED_SEGMENT = re.compile(r"[A-Za-z_.:-]*|v[0-9]+")
-_COUNT_NAME = re.compile("count|size|total|length", re.IGNORECASE)
+_FIXED_SEGMENT = re.compile(r"[A-Za-z_.:-]*(?:v[0-9])?")
+_COUNT_NAME = re.compile(r"(?:\w+_)?count|\w*Count|batch_size|batchSize|size|length")
+_SEPARATOR = re.compile(rb"[^\w.-]")
 _DOCUMENT_STARTS = (b"<", b"--")
 """The lines of XML and of a multipart body are not items."""
 
@@ -33,7 +34,9 @@ def split_request(key: bytes, body: bytes, *, is_compressed: bool) -> list[Recor
         values = [json.dumps(item, ensure_ascii=False, sort_keys=True).encode() for item in items]
     except (ValueError, RecursionError):
         values = _split_text(body)
-    is_empty_batch = not values and body.strip() and key.startswith(b"POST ")
+    # An empty list can be the new value of whatever an id or a query names.
+    is_collection = key.startswith(b"POST ") and b"?" not in key and "*" not in name_route(key)
+    is_empty_batch = is_collection and not values and body.strip()
     return [] if is_empty_batch else [Record(value, key=key) for value in values or [body]]
 
 
@@ -41,7 +44,10 @@ def _split_text(body: bytes) -> list[bytes]:
     is_text = "".join(body.decode("utf-8", "surrogateescape").split()).isprintable()
     if not is_text or body.lstrip().startswith(_DOCUMENT_STARTS):
         return [body]
-    return [line for line in body.splitlines() if line.strip()]
+    lines = body.strip().splitlines()
+    # Unlike the lines of a letter, those of a batch have one form.
+    first_separators = {tuple(_SEPARATOR.findall(line)[:1]) for line in lines}
+    return lines if len(first_separators) == 1 else [body]
 
 
 def _parse_documents(body: bytes) -> list[object]:
@@ -58,6 +64,7 @@ def _list_items(document: object) -> list[object]:
     if not isinstance(document, dict):
         return [document]
     names = [name for name, field in document.items() if _has_objects(field)]
+    names = [name for name in names if isinstance(document[name], list)] or names
     if len(document) == 1 and not names:
         # A batch of plain values, or an empty one.
         names = [name for name, field in document.items() if isinstance(field, list)]
@@ -65,9 +72,7 @@ def _list_items(document: object) -> list[object]:
         return [document]
     batch = document[names[0]]
     items = _list_items(batch)
-    envelope = {
-        name: field for name, field in document.items() if not (_COUNT_NAME.search(name) and field == len(items))
-    }
+    envelope = {name: field for name, field in document.items() if not _COUNT_NAME.fullmatch(name)}
     return [{**envelope, names[0]: [item] if isinstance(batch, list) else item} for item in items]
 
 

@@ -38,12 +38,12 @@ class Link(NamedTuple):
 class InputIndex:
     """The inputs of one run by their marks. Without a link, it finds none.
 
-    The lines of a caller have their own ``call_link``. They are printed to be traced, so they do not match by chance.
+    The lines of a caller have their own ``call_link``.
     """
 
     def __init__(self, link: Link | None, inputs: Sequence[Input], call_link: Link | None = None) -> None:
         self._links = list(filter(None, (link, call_link)))
-        self.is_certain = call_link is not None if link is None else link.is_certain
+        self.is_certain = bool(self._links) and all(each.is_certain for each in self._links)
         self.marked: set[Input] = set()
         """The inputs that have the linked part."""
         self._inputs_by_mark: dict[str, list[Input]] = defaultdict(list)

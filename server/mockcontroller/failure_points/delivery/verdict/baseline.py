@@ -98,10 +98,14 @@ class Baseline:
 
     @cached_property
     def call_links(self) -> dict[str, Link]:
-        """The same for the lines of ``--input-command``, where there is one."""
+        """The links from the lines of ``--input-command``. Each output must have their ids, so that is no chance."""
         calls = self.second.ledger.accepted_calls
         links = {source: find_link(calls, self.first.list_entries(source)) for source in self.links if calls}
-        return {source: link for source, link in links.items() if link is not None}
+        return {
+            source: link._replace(is_certain=link.is_certain or source in self.outputs.sources)
+            for source, link in links.items()
+            if link is not None
+        }
 
     @cached_property
     def traces(self) -> Traces:
