@@ -32,7 +32,7 @@ TRANSACTION = [BEGIN, INSERT, COMMIT]
 
 def build_log(work, startup=(), idle=()):
     """A call comes each second."""
-    calls = [(size, phase) for phase, sizes in zip(Phase, (startup, work, idle), strict=True) for size in sizes]
+    calls = [(size, phase) for phase, sizes in zip(Phase, (startup, work, idle, ()), strict=True) for size in sizes]
     return CallLog(DATABASE, [Call(size, time, phase, has_response=True) for time, (size, phase) in enumerate(calls)])
 
 
@@ -228,3 +228,10 @@ def test_secrets_of_a_request_are_hidden():
     text = """key='POST /x?token=xyz&id=7' value='{"api_key": "xyz", "id": 7, "password": "xyz"""
 
     assert Redactor({}, has_requests=True).text(text) == text.replace("xyz", HIDDEN)
+
+
+def test_last_call_without_a_response_gets_no_case():
+    log = build_log([INSERT] * 21)
+    log.calls[-1].has_response = False
+
+    assert build_profile([log], record_count=20).work_count == 20

@@ -29,6 +29,8 @@ class Phase(enum.Enum):
     WORK = enum.auto()
     IDLE = enum.auto()
     """After its last read, write or commit."""
+    SHUTDOWN = enum.auto()
+    """After its stop, if it had nothing left to flush. With TLS, even a close gets a response."""
 
 
 @dataclass(eq=False)
@@ -91,6 +93,9 @@ def build_profile(logs: Sequence[CallLog], record_count: int, *, is_called: bool
         idle_sizes = {call.size for call in calls if call.phase is Phase.IDLE}
         profile = CallProfile(startup_sizes | idle_sizes, _collect_closing_sizes(calls))
     work = min((list(filter(profile.is_work, log.calls)) for log in logs), key=len)
+    while len(work) > 1 and work[0].has_response and not work[-1].has_response:
+        # It has only closed a statement or a connection.
+        work.pop()
     later_record = _locate_later_record(len(work), record_count)
     return profile._replace(
         work_count=len(work),

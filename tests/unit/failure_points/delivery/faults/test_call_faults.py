@@ -201,3 +201,14 @@ async def test_route_selects_the_rejected_request(sink):
     async with await sink.connect("Http") as stream:
         assert b" 200 " in await call(stream, POST)
         assert b" 503 " in await call(stream, POST.replace(b"/a", b"/b"))
+
+
+@pytest.mark.parametrize("may_flush", [False, True])
+async def test_call_at_shutdown_is_work_only_if_output_is_missing(sink, may_flush):
+    endpoint = sink.context.endpoints["Dependency"]
+    endpoint.record_stop(trio.current_time(), may_flush=may_flush)
+
+    async with await sink.connect() as stream:
+        await call(stream, b"a")
+
+    assert list(map(endpoint.profile.is_work, endpoint.log.calls)) == [may_flush]

@@ -52,10 +52,12 @@ class Endpoint:
         self._calls.clear()
         self.stored.clear()
 
-    def record_idle_time(self, start_time: float) -> None:
-        """Note that the application has had nothing to do since then."""
+    def record_stop(self, idle_since: float, *, may_flush: bool) -> None:
+        """Note that a service is stopped, and since when it has had nothing to do."""
+        if not may_flush:
+            self._phase = Phase.SHUTDOWN
         for call in self._calls:
-            if call.time > start_time + _CLEANUP_S:
+            if call.time > idle_since + _CLEANUP_S:
                 call.phase = Phase.IDLE
 
     async def serve(self, client: trio.SocketStream) -> None:

@@ -203,8 +203,9 @@ class ServiceWatch:
             return ServiceStop(reason, pace.describe_unfinished(status), may_go_on=status.is_fetched and is_polling)
         if self._is_baseline:
             pace.learn_end(status)
+            idle_since = self._clock.get_last_change(self._sources)
             for endpoint in self._run.endpoints.values():
-                endpoint.record_idle_time(self._clock.get_last_change(self._sources))
+                endpoint.record_stop(idle_since, may_flush=status.output_count < status.input_count)
         gaps = self._clock.list_gaps(self._sources)
         pauses = [0.0]
         commit_wait_s = 0.0
