@@ -23,6 +23,7 @@ class Database:
 
     def __init__(self):
         self.rows = []
+        self.failures_left = 0
 
     async def serve(self, stream):
         pending = []
@@ -35,6 +36,9 @@ class Database:
                 await stream.send_all(data)
 
     async def peek(self, _workspace):
+        if self.failures_left:
+            self.failures_left -= 1
+            return None
         return build_entries(self.rows)
 
 
@@ -212,3 +216,26 @@ async def test_call_at_shutdown_is_work_only_if_output_is_missing(sink, may_flus
         await call(stream, b"a")
 
     assert list(map(endpoint.profile.is_work, endpoint.log.calls)) == [may_flush]
+
+
+async def test_failed_output_command_does_not_make_old_rows_a_change(sink):
+    sink.database.rows = ["b"]
+    sink.database.failures_left = 1
+    sink.arm("lost-response@Dependency#1")
+
+    async with await sink.connect() as stream:
+        assert await call(stream, b"a") == b"a"
+        with pytest.raises(trio.BrokenResourceError):
+            await call(stream, b"COMMIT")
+
+
+async def test_failed_output_command_does_not_show_that_an_outage_has_reached_the_rows(sink):
+    sink.database.failures_left = 2
+    sink.arm("outage delay=600@Dependency#1")
+
+    async with await sink.connect() as stream:
+        with pytest.raises(trio.BrokenResourceError):
+            await call(stream, b"a")
+    await sink.end_process()
+
+    assert not sink.state.fault_log.has_reached_lines

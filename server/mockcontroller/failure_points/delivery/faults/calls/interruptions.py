@@ -60,7 +60,8 @@ class _Interruption(CallFault):
         async with run.state.change_cluster():
             await self._interrupt(run, process, self.words["delay"] + held.endpoint.profile.longest_pause_s)
             held.endpoint.port.refuse()
-            if (await StoredOutput.read(run, process)).lacks_lines:
+            stored = await StoredOutput.read(run, process)
+            if stored.lines is not None and stored.lacks_lines:
                 run.state.record_reached_lines()
             held.remove()
             held.endpoint.open()

@@ -137,15 +137,17 @@ class _LostWriteResponse(_LostResponse):
 
     async def pass_request(self, call: Call) -> None:
         async with self._lock:
+            if not self.is_armed:
+                return
             if self._earlier_lines is None:
-                self._earlier_lines = await self._read_lines(call) or Counter()
-            elif self.is_armed and call is not self._latest_call and self.endpoint.pending_count == 1:
-                self._is_bypassed = await self._has_changed(call)
+                self._earlier_lines = await self._read_lines(call)
+            elif call is not self._latest_call and self.endpoint.pending_count == 1:
+                self._is_bypassed |= await self._has_changed(call)
             self._latest_call = call
 
     async def pass_response(self, call: Call) -> None:
         async with self._lock:
-            if not self.is_armed or self._earlier_lines is None:
+            if not self.is_armed:
                 return
             if await self._has_changed(call):
                 if not self._is_bypassed:
@@ -156,6 +158,8 @@ class _LostWriteResponse(_LostResponse):
                 self.remove()
 
     async def _has_changed(self, call: Call) -> bool:
+        if self._earlier_lines is None:
+            return False
         return await self._read_lines(call) not in (None, self._earlier_lines)
 
     async def _read_lines(self, call: Call) -> Counter[str] | None:
