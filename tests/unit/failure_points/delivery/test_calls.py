@@ -8,6 +8,7 @@ import pytest
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.secrets import HIDDEN
 from mockcontroller.failure_points.cases.points import format_case
+from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.explain.summary import Summary
 from mockcontroller.failure_points.delivery.model.calls import Call, CallLog, Phase, build_profile
 from mockcontroller.failure_points.delivery.model.dependencies import parse_dependencies
@@ -235,3 +236,17 @@ def test_last_call_without_a_response_gets_no_case():
     log.calls[-1].has_response = False
 
     assert build_profile([log], record_count=20).work_count == 20
+
+
+def test_each_member_of_a_gzip_body_is_read():
+    records = split_request(b"POST /", gzip.compress(b"1\n") + gzip.compress(b"2\n"), is_compressed=True)
+
+    assert [record.value for record in records] == [b"1", b"2"]
+
+
+def test_invalid_request_after_a_fault_is_reported():
+    ledger = build_sink_run(log=build_log([])._replace(invalid_count=1))
+
+    _, remarks = report_run(build_case("http-503@Http#1"), ledger, build_sink_baseline())
+
+    assert any("rejected and not checked" in remark.text for remark in remarks)

@@ -67,6 +67,8 @@ def _list_run_remarks(case: Case, account: Account, findings: Findings) -> Itera
         yield Remark(f"topic {topic} is not judged, but lacks records that were sent or that it has without faults")
     for topic in sorted({record.write.topic for record in account.select(RecordState.CLEANED, RecordState.DELETED)}):
         yield Remark(f"acknowledged records of topic {topic} were not checked, since they were deleted or compacted")
+    if any(log.invalid_count for log in ledger.call_logs):
+        yield Remark("requests to --output-http were rejected and not checked, since they are not valid HTTP/1")
     for topic, reason in ledger.unreadable.items():
         yield Remark(f"records of topic {topic} were not checked, since they cannot be decoded", reason)
 

@@ -43,6 +43,9 @@ def find_tracing_gap(baseline: Baseline) -> str | None:
     id_counts = Counter(_read_id(call, baseline) for call in calls)
     if repeated := [call.entry for call in calls if id_counts[_read_id(call, baseline)] > 1]:
         return f"several lines have the id of {_format(repeated)}"
+    second_calls = baseline.second.ledger.accepted_calls
+    if further := [call.entry for call in second_calls if _read_id(call, baseline) not in id_counts]:
+        return f"only the second run has printed {_format(further)}"
     if ambiguous := [call.entry for call in calls if _shares_id(call, baseline)]:
         return f"an input record has the id of {_format(ambiguous)}"
     for source, entries in baseline.first.outputs.items():

@@ -103,3 +103,10 @@ def test_service_that_accepts_nothing_after_a_fault_gets_a_warning(accepted, has
     _, remarks = report_run(CRASH, build_called_run(accepted, accepted, accepted), build_called_baseline())
 
     assert any("that the service recovers" in remark.text for remark in remarks) == has_warning
+
+
+def test_line_of_only_the_second_run_gives_no_verdict():
+    baseline = build_baseline(*(build_called_run(printed, "abc", "abc") for printed in ("abc", "abcx")), service=True)
+
+    with pytest.raises(BaselineFailedError, match="only the second run has printed x"):
+        check_baseline(baseline)
