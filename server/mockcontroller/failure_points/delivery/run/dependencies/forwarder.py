@@ -16,8 +16,6 @@ if TYPE_CHECKING:
 class Forwarder(Endpoint):
     """Opens a connection to the target for each one of the application."""
 
-    _has_failed = False
-
     async def serve(self, client: trio.SocketStream) -> None:
         target = self.port.dependency.target
         assert target is not None
@@ -25,9 +23,9 @@ class Forwarder(Endpoint):
             server = await trio.open_tcp_stream(*target)
         except OSError:
             # This ends the run, since the application is not to blame. Only one connection reports that.
-            if self._has_failed:
+            if self._nursery.cancel_scope.cancel_called:
                 return
-            self._has_failed = True
+            self._nursery.cancel_scope.cancel()
             problem = f"cannot connect to {target}; check that its server is running"
             raise UnjudgedRunError(f"{self.port.dependency}: {problem}") from None
         async with server:
