@@ -36,10 +36,6 @@ class Database(NamedTuple):
         """Return a command that runs SQL, and prints only a line for each row."""
         return self.build_client_command(self.port, sql)
 
-    def execute(self, sql: str) -> list[str]:
-        """Run SQL, and return a line for each row."""
-        return subprocess.check_output(self.build_command(sql), text=True, timeout=_TIMEOUT_SECONDS).splitlines()
-
 
 def format_postgres_url(port: int | str, ca_file: Path | str | None = None) -> str:
     """Return the URL of the database of `start_postgres`, at its own port or at one that forwards to it."""

@@ -8,12 +8,12 @@ be ``application/json``, which no HTML form can send. Remote clients need the to
 from __future__ import annotations
 
 import hmac
-from ipaddress import ip_address
 from typing import TYPE_CHECKING
 
 from starlette.exceptions import HTTPException
 
 from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.protocol.addresses import Address
 
 if TYPE_CHECKING:
     from starlette.requests import Request
@@ -25,10 +25,7 @@ _LOOPBACK_HOSTS = ("127.0.0.1", "localhost", "[::1]")
 
 def is_loopback(host: str) -> bool:
     """Whether only programs of the same machine reach that host."""
-    try:
-        return ip_address(host).is_loopback
-    except ValueError:
-        return host == "localhost"
+    return Address(host, 0).is_loopback
 
 
 def check_token(address: Address, token: str | None) -> None:

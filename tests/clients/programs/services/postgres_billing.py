@@ -95,7 +95,6 @@ def store_in_worker(consumer: Consumer, store: Callable[[Message], None]) -> Non
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--bootstrap-server", default="localhost:9092")
     parser.add_argument("--dsn", default="postgresql://postgres@127.0.0.1:15432/postgres")
     parser.add_argument("--upsert", action="store_true", help="ignore an order that is already stored")
     parser.add_argument("--pool", action="store_true", help="use psycopg_pool, with checks")
@@ -108,7 +107,7 @@ def main() -> None:
     options = parse_arguments()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
     config = {
-        "bootstrap.servers": options.bootstrap_server,
+        "bootstrap.servers": "localhost:9092",
         "group.id": "billing",
         "auto.offset.reset": "earliest",
         "enable.auto.commit": options.worker,

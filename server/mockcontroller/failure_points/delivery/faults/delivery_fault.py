@@ -73,6 +73,7 @@ class DeliveryFault(Injection):
     """The faults that its name stands for, if there are several. Each can be named too."""
     delayed_form: ClassVar[str | None] = None
     """The name or variant that takes ``delay=SECONDS``. An instance has that in ``words``."""
+    default_delay_s: ClassVar[float | None] = None
     usage: ClassVar[str | None] = None
     """How the help of ``--faults`` lists it, if not by its name."""
 
@@ -89,10 +90,10 @@ class DeliveryFault(Injection):
 
     @classmethod
     def read_delay(cls, fault: str) -> float | None:
-        """Return the delay of such an entry, if it has one. Raises `OptionError`."""
+        """Return the delay of such an entry, or else the default. Raises `OptionError`."""
         match = cls._match_delay(fault)
         try:
-            return None if match is None else parse_seconds(match["seconds"])
+            return cls.default_delay_s if match is None else parse_seconds(match["seconds"])
         except ValueError as error:
             raise OptionError(f"--faults {fault}: delay: {error}") from None
 

@@ -15,15 +15,14 @@ from mockcontroller.faults.fault import Fault
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Ledger
 
-_DEFAULT_HOLD_S = 10.0
-"""Longer than the time for which services commonly flush before they give up."""
-
 
 class Sigterm(DeliveryFault):
     """While a request is held, a service gets SIGTERM, and then starts again. That finds a commit at shutdown."""
 
     name = delayed_form = "sigterm"
     usage = "'sigterm [delay=SECONDS]'"
+    default_delay_s = 10.0
+    """Longer than the time for which services commonly flush before they give up."""
     default_apis = ("Produce",)
     needs_service = True
     is_named_if_omitted = False
@@ -33,11 +32,6 @@ class Sigterm(DeliveryFault):
         Rank(300, "Fetch", Place.MIDDLE),
         Rank(340, "ShareFetch", Place.MIDDLE),
     )
-
-    @classmethod
-    def read_delay(cls, fault: str) -> float:
-        delay = super().read_delay(fault)
-        return _DEFAULT_HOLD_S if delay is None else delay
 
     @classmethod
     def list_service_entries(cls, apis: Collection[str]) -> Sequence[str]:

@@ -6,7 +6,7 @@ They affect all connections, since a pool would otherwise get past them with ano
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import TYPE_CHECKING, ClassVar
+from typing import TYPE_CHECKING
 
 import trio
 
@@ -37,13 +37,6 @@ class _HeldCalls(CallTrigger):
 
 
 class _Interruption(CallFault):
-    default_delay_s: ClassVar[float]
-
-    @classmethod
-    def read_delay(cls, fault: str) -> float:
-        delay = super().read_delay(fault)
-        return cls.default_delay_s if delay is None else delay
-
     def arm(self, run: RunContext, nursery: trio.Nursery) -> CallTrigger:
         held = _HeldCalls(run.endpoints[self.point.api], self.point.nth)
         nursery.start_soon(self._interrupt_when_held, run, held)
