@@ -1,4 +1,4 @@
-"""The inputs and outputs that are no topics. Their names stand where a topic's is expected."""
+"""The inputs and outputs that are not topics. Their names stand where a topic's is expected."""
 
 from __future__ import annotations
 

@@ -28,7 +28,7 @@ def has_rejected_last_calls(ledger: Ledger, baseline: Baseline) -> bool:
 
 
 def is_unaccepted(record: Input) -> bool:
-    """Whether an input is such a call."""
+    """Whether an input is a call that the caller has not printed."""
     return record.topic == ACCEPTED_CALLS and record.entry.offset == NO_OFFSET
 
 

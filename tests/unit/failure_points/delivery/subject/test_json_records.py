@@ -5,9 +5,12 @@ import re
 import pytest
 
 from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.records import iter_batches
+from mockcontroller.failure_points.delivery.kafka.topics import TopicAccess
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.subject.input_records import load_input_records
 from mockcontroller.failure_points.delivery.subject.key_hash import hash_key
+from tests.unit.failure_points.delivery.simulated_run import INPUT, SimulatedBroker
 
 
 def load(directory, *lines):
@@ -58,3 +61,12 @@ def test_records_are_partitioned_by_key_or_else_in_turn(tmp_path):
 def test_invalid_line_is_rejected_with_its_number(tmp_path, line, message):
     with pytest.raises(OptionError, match=re.escape(f"orders.jsonl: line 3: {message}")):
         load(tmp_path, '{"value": "a"}', "", line)
+
+
+async def test_headers_and_nulls_reach_the_broker(tmp_path):
+    broker = SimulatedBroker()
+
+    await TopicAccess(broker).fill(INPUT, load(tmp_path, '{"value": null, "headers": {"type": "order"}}'))
+
+    ((record,),) = iter_batches(*broker.batches[INPUT])
+    assert (record.key, record.value, list(record.headers)) == (None, None, [("type", b"order")])
