@@ -18,7 +18,6 @@ from kafkaproto.protocol.addresses import Address
 if TYPE_CHECKING:
     from starlette.requests import Request
 
-    from kafkaproto.protocol.addresses import Address
 
 _LOOPBACK_HOSTS = ("127.0.0.1", "localhost", "[::1]")
 
