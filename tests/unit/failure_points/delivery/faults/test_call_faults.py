@@ -1,14 +1,17 @@
 """The faults at calls, on real sockets. A test acts as the application."""
 
-from contextlib import closing, suppress
+import socket
+from contextlib import ExitStack, closing, suppress
 from dataclasses import replace
 from functools import partial
 
 import pytest
 import trio
 
+from kafkaproto.event_loops import unwrap_exception_group
 from mockcontroller.failure_points.cases.errors import UnjudgedRunError
 from mockcontroller.failure_points.delivery.model.calls import CallProfile
+from mockcontroller.failure_points.delivery.model.dependencies import parse_dependencies
 from mockcontroller.failure_points.delivery.run.dependencies.endpoints import open_endpoints
 from mockcontroller.failure_points.delivery.run.dependencies.port import Port
 from mockcontroller.real_kafka.process import reserve_port
@@ -239,3 +242,19 @@ async def test_failed_output_command_does_not_show_that_an_outage_has_reached_th
     await sink.end_process()
 
     assert not sink.state.fault_log.has_reached_lines
+
+
+@pytest.mark.parametrize("count", [1, 3])
+async def test_targets_that_are_away_end_the_run_with_one_error(count):
+    entries = [f"127.0.0.1:{reserve_port()}=127.0.0.1:{reserve_port()}" for _ in range(count)]
+
+    async def connect_to_each(stack):
+        ports = [stack.enter_context(closing(Port(dependency))) for dependency in parse_dependencies(entries, None)]
+        async with trio.open_nursery() as nursery:
+            with open_endpoints(ports, {}, nursery):
+                for port in ports:
+                    stack.enter_context(socket.create_connection(port.dependency.listen))
+                await trio.sleep_forever()
+
+    with ExitStack() as stack, pytest.raises(UnjudgedRunError, match="server is running"), unwrap_exception_group():
+        await connect_to_each(stack)

@@ -22,14 +22,16 @@ class Forwarder(Endpoint):
         try:
             server = await trio.open_tcp_stream(*target)
         except OSError:
-            # This ends the run, since the application is not to blame. Only one connection reports that.
-            if self._nursery.cancel_scope.cancel_called:
-                return
-            self._nursery.cancel_scope.cancel()
-            problem = f"cannot connect to {target}; check that its server is running"
-            raise UnjudgedRunError(f"{self.port.dependency}: {problem}") from None
+            # In this task, a cancellation while the connection is closed would replace the error.
+            self._nursery.start_soon(self._end_run, f"cannot connect to {target}; check that its server is running")
+            return
         async with server:
             await self._forward(client, server)
+
+    async def _end_run(self, problem: str) -> None:
+        """Raise the first such problem of any dependency. The application is not to blame for it."""
+        if not self._nursery.cancel_scope.cancel_called:
+            raise UnjudgedRunError(f"{self.port.dependency}: {problem}")
 
     async def _forward(self, client: trio.SocketStream, server: trio.SocketStream) -> None:
         call: Call | None = None
