@@ -1,6 +1,6 @@
 """Runs ``every-fault --service`` with each service, and writes the table of ``docs/reference/services.md``.
 
-This fails unless each gets the verdict that its design implies. The ports 9092 and 8083 must be free.
+This fails unless each gets the verdict that its design implies. The port 9092 must be free.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from pathlib import Path
 from tests.clients.selection import parse_selection
 from tests.clients.services.catalog import SERVICES
 from tests.clients.services.installation import Installation
+from tests.clients.services.instances import INSTANCE_OPTIONS, list_instance_surprises, run_two_instances
 from tests.clients.services.page import update_page
 from tests.clients.services.runs import build_command, list_surprises, run_service
 
@@ -21,6 +22,9 @@ def _parse_arguments() -> tuple[argparse.Namespace, list[Installation]]:
     parser = argparse.ArgumentParser(prog="python -m tests.clients.services", description=__doc__)
     parser.add_argument("--runs", type=int, default=1, metavar="N", help="judge each correct service N times")
     parser.add_argument("--slow", action="store_true", help="include Kafka Streams with its defaults")
+    parts = parser.add_mutually_exclusive_group()
+    parts.add_argument("--single", action="store_true", help="run only the default cases, with one instance")
+    parts.add_argument("--instances", action="store_true", help="run only the cases with two instances")
     modes = parser.add_mutually_exclusive_group()
     modes.add_argument("--print", action="store_true", help="only print the shell commands")
     modes.add_argument("--install", action="store_true", help="only install the services")
@@ -30,6 +34,10 @@ def _parse_arguments() -> tuple[argparse.Namespace, list[Installation]]:
     services = [service for service in services if options.slow or not service.is_slow]
     if not services:
         parser.error("--only: matches only slow services; add --slow")
+    if options.instances:
+        services = [service for service in services if service.runs_with_two_instances]
+        if not services:
+            parser.error("--instances: --only matches no correct service that can have two instances")
     return options, [Installation(service, options.directory) for service in services]
 
 
@@ -41,19 +49,33 @@ def _check_service(installation: Installation, run_count: int) -> Iterator[str]:
         yield from (f"{service.name}: {line}" for line in list_surprises(service, run))
 
 
+def _check_two_instances(installation: Installation) -> Iterator[str]:
+    """Print the result of the run with two instances, and yield what was not expected."""
+    label = f"{installation.service.name}, two instances"
+    run = run_two_instances(installation)
+    print(f"{label}: {run.summarize()}", flush=True)
+    yield from (f"{label}: {line}" for line in list_instance_surprises(installation.service, run))
+
+
 def main() -> None:
     """Install and judge the selected services, or print their commands."""
     options, installations = _parse_arguments()
     if options.print:
+        extra_options = INSTANCE_OPTIONS if options.instances else ()
         for installation in installations:
-            print(f"# {installation.service.name}\n{shlex.join(build_command(installation))}")
+            print(f"# {installation.service.name}\n{shlex.join(build_command(installation, *extra_options))}")
         return
     for installation in installations:
         installation.update()
     if options.install:
         return
 
-    surprises = [line for installation in installations for line in _check_service(installation, options.runs)]
+    surprises: list[str] = []
+    for installation in installations:
+        if not options.instances:
+            surprises += _check_service(installation, options.runs)
+        if not options.single and installation.service.runs_with_two_instances:
+            surprises += _check_two_instances(installation)
     update_page(options.directory)
     if surprises:
         raise SystemExit("\n".join(surprises))

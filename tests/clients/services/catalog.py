@@ -26,11 +26,15 @@ class Program(NamedTuple):
     packages: Sequence[str] = ()
     """Requirements of pip, or Maven coordinates. Node installs the framework alone, and Go follows ``go.mod``."""
     arguments: Sequence[str] = ()
-    """For Java, they start with the main class."""
+    """For Java, they start with the JVM's options and the main class."""
     environment: Sequence[str] = ()
     options: Sequence[str] = ("--output-topic", "invoices")
     """The options of ``every-fault`` that describe its output."""
     input_options: Sequence[str] = ("--input-topic", "orders")
+    replacement_jar: str = ""
+    """The Maven coordinates of a jar that replaces another version of it in `packages`. Its POM is not needed."""
+    shares_partitions: bool = True
+    """Whether two instances divide the input between them, as the members of a group do."""
 
 
 class Service(NamedTuple):
@@ -50,6 +54,11 @@ class Service(NamedTuple):
     is_slow: bool = False
     """Whether it runs only on request."""
 
+    @property
+    def runs_with_two_instances(self) -> bool:
+        """Whether it is also judged with ``--instances 2``."""
+        return self.program.shares_partitions and not self.lossy_cases
+
 
 CONFLUENT_PACKAGE = f"{CONFLUENT_KAFKA.name}=={CONFLUENT_KAFKA.version}"
 JAVA_LOGGER = "org.slf4j:slf4j-simple:1.7.36"
@@ -58,6 +67,8 @@ _QUIX_VERSION = "3.28.1"
 _CONNECT_VERSION = "4.3.1"
 _FLINK_VERSION = "2.0.1"
 _BYTEWAX_VERSION = "0.21.1"
+_SPARK_VERSION = "4.0.5"
+_PARALLEL_CONSUMER_ARTIFACT = "io.confluent.parallelconsumer:parallel-consumer-core"
 _DATABASE = "{work_dir}/billing.db"
 _COMMIT_INTERVAL = "commit.interval.ms=5000"
 
@@ -100,12 +111,34 @@ _FLINK = Program(
               "org.apache.flink:flink-connector-kafka:4.0.1-2.0"],
     arguments=["BillingJob", "{work_dir}"],
     options=["--output-topic", "invoices", "--timeout", "120"],
+    shares_partitions=False,
+)  # fmt: skip
+_SPARK = Program(
+    Library("Spark Structured Streaming", _SPARK_VERSION, "Java"), "services/spark",
+    packages=[f"org.apache.spark:spark-{name}_2.13:{_SPARK_VERSION}" for name in ("sql", "sql-kafka-0-10")],
+    # The first two options shorten its start.
+    arguments=["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "--add-opens=java.base/sun.nio.ch=ALL-UNNAMED",
+               "BillingQuery", "{work_dir}"],
+    environment=["SPARK_LOCAL_IP=127.0.0.1", "SPARK_LOCAL_HOSTNAME=localhost"],
+    options=["--output-topic", "invoices", "--timeout", "120"],
+    shares_partitions=False,
 )  # fmt: skip
 _BYTEWAX = Program(
     Library("Bytewax", _BYTEWAX_VERSION, "Python"), "services/bytewax_billing.py",
     packages=[f"bytewax=={_BYTEWAX_VERSION}", CONFLUENT_PACKAGE],
     arguments=["{work_dir}"],
+    shares_partitions=False,
 )  # fmt: skip
+_PARALLEL_CONSUMER = Program(
+    Library("Parallel Consumer", "0.3.0.1", "Java"), "services/parallel-consumer",
+    packages=[f"{_PARALLEL_CONSUMER_ARTIFACT}:0.3.0.1", JAVA_LOGGER],
+    arguments=["ParallelBilling"],
+)  # fmt: skip
+# Maven cannot resolve the dependencies of this release, since its parent POM is missing.
+_OLD_PARALLEL_CONSUMER = _PARALLEL_CONSUMER._replace(
+    framework=_PARALLEL_CONSUMER.framework._replace(version="0.3.0.0"),
+    replacement_jar=f"{_PARALLEL_CONSUMER_ARTIFACT}:0.3.0.0",
+)
 _KAFKAJS = Program(Library("KafkaJS", read_pinned_version("kafkajs", "Node"), "Node"), "services/kafkajs_billing.mjs")
 _FRANZ_GO = Program(FRANZ_GO, "go/services/franz-billing")
 _SQLITE = Program(
@@ -140,6 +173,11 @@ SERVICES: Sequence[Service] = (
     Service("flink-exactly-once", _FLINK, "`EXACTLY_ONCE`", ["EXACTLY_ONCE"], exactly_once=True),
     Service("flink-no-guarantee", _FLINK, "`NONE`", ["NONE"], lossy_cases="crash=*"),
     Service("bytewax", _BYTEWAX, "`KafkaSink`", lossy_cases=f"{RejectedBatch.name}@*"),
+    Service("spark", _SPARK, "defaults, with a checkpoint"),
+    # This release resumes one record after its committed offset.
+    Service("parallel-consumer-old", _OLD_PARALLEL_CONSUMER, "`KEY` order, waits for each send",
+            lossy_cases="resume@*"),
+    Service("parallel-consumer", _PARALLEL_CONSUMER, "`KEY` order, waits for each send"),
     Service("kafkajs-await", _KAFKAJS, "waits for each send"),
     Service("kafkajs-no-await", _KAFKAJS, "does not wait for sends", ["--no-await"], lossy_cases="*"),
     Service("franz-go-sync", _FRANZ_GO, "auto-commit, `ProduceSync`"),

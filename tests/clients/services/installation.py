@@ -18,6 +18,8 @@ from tests.clients.installation import DRIVERS_DIRECTORY, install_node_package, 
 from tests.clients.services.catalog import INSTALL_DIR, Program, Service
 
 _COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
+_COPY_JAR = "org.apache.maven.plugins:maven-dependency-plugin:2.8:copy"
+"""Unlike 3.8.1, this version does not read the jar's POM."""
 _DEPENDENCY = "<dependency><groupId>{}</groupId><artifactId>{}</artifactId><version>{}</version></dependency>"
 _POM = """\
 <project>
@@ -72,6 +74,8 @@ class Installation:
                 install_python_packages(self._packages, self._program.packages)
             case "Java":
                 _install_jars(self._packages, self._program.packages)
+                if self._program.replacement_jar:
+                    _replace_jar(self._packages, self._program.replacement_jar)
             case "Go":
                 # The build downloads modules into Go's own cache.
                 self._packages.mkdir(parents=True)
@@ -85,7 +89,9 @@ class Installation:
         match self._program.framework.language:
             case "Java" if sources := sorted(self._build.glob("*.java")):
                 javac = find_java().resolve().with_name("javac")
-                subprocess.run([javac, "-cp", self._packages / "*", "-d", self._build, *sources], check=True)
+                # By default javac starts the plugins among the jars, and that of Parallel Consumer fails on Java 17.
+                paths = ["-cp", str(self._packages / "*"), "--processor-path", str(self._build)]
+                subprocess.run([javac, *paths, "-d", self._build, *sources], check=True)
             case "Go":
                 subprocess.run(["go", "build", "-o", self._build, "."], cwd=self._source, check=True)
             case "Node":
@@ -117,5 +123,16 @@ def _install_jars(directory: Path, coordinates: Sequence[str]) -> None:
     directory.mkdir(parents=True)
     dependencies = "".join(_DEPENDENCY.format(*artifact.split(":")) for artifact in coordinates)
     (directory / "pom.xml").write_text(_POM.format(dependencies), "utf-8")
-    command = ["mvn", "--quiet", "--batch-mode", _COPY_DEPENDENCIES, f"-DoutputDirectory={directory}"]
-    subprocess.run(command, cwd=directory, check=True)
+    _run_maven(directory, _COPY_DEPENDENCIES)
+
+
+def _replace_jar(directory: Path, coordinates: str) -> None:
+    _, artifact, _ = coordinates.split(":")
+    (installed_jar,) = directory.glob(f"{artifact}-[0-9]*.jar")
+    installed_jar.unlink()
+    _run_maven(directory, _COPY_JAR, f"-Dartifact={coordinates}")
+
+
+def _run_maven(directory: Path, goal: str, *options: str) -> None:
+    command = ["mvn", "--quiet", "--batch-mode", goal, f"-DoutputDirectory={directory}"]
+    subprocess.run([*command, *options], cwd=directory, check=True)

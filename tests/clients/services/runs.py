@@ -10,6 +10,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from mockcontroller.failure_points.cases.risks import RiskCode
 from tests.clients.delivery import BROKER_COUNT, MOCK_CONTROLLER
 from tests.clients.delivery_page import format_case
 from tests.clients.services.catalog import Service
@@ -43,6 +44,11 @@ class Run(NamedTuple):
     def wrong_cases(self) -> list[dict[str, Any]]:
         """The cases that the service failed."""
         return [case for case in self.cases if not case["right"]]
+
+    @property
+    def risk_codes(self) -> list[str]:
+        """The risks of the service. That of the default input is left out, since it describes the trial."""
+        return [risk["code"] for risk in self.report["risks"] if risk["code"] != RiskCode.DEFAULT_INPUT]
 
     def summarize(self) -> str:
         """Return the number of wrong cases and the time."""
@@ -82,10 +88,20 @@ def run_once(installation: Installation, *options: str) -> Run:
 
 def store_run(installation: Installation, name: str, run: Run) -> None:
     """Write a run to ``run-NAME.json`` in the directory of its service."""
+    write_run(installation.directory / f"run-{name}.json", run)
+
+
+def write_run(path: Path, run: Run) -> None:
+    """Replace a file with a run."""
     # Another process may be reading the runs for the page.
-    partial_path = installation.directory / "run.partial"
+    partial_path = path.with_suffix(".partial")
     partial_path.write_text(json.dumps(run._asdict(), indent=2), "utf-8")
-    partial_path.replace(installation.directory / f"run-{name}.json")
+    partial_path.replace(path)
+
+
+def read_run(path: Path) -> Run:
+    """Return the run in a file."""
+    return Run(**json.loads(path.read_text("utf-8")))
 
 
 def delete_runs(installation: Installation) -> None:
@@ -96,7 +112,7 @@ def delete_runs(installation: Installation) -> None:
 
 def load_runs(installation: Installation) -> list[Run]:
     """Return the stored runs of a service."""
-    return [Run(**json.loads(path.read_text("utf-8"))) for path in _list_run_files(installation)]
+    return [read_run(path) for path in _list_run_files(installation)]
 
 
 def _list_run_files(installation: Installation) -> list[Path]:
@@ -110,9 +126,8 @@ def list_surprises(service: Service, run: Run) -> Iterator[str]:
         return
     if bool(run.exit_code) != bool(run.wrong_cases):
         yield f"exit code {run.exit_code} with {len(run.wrong_cases)} wrong cases"
-    codes = [risk["code"] for risk in run.report["risks"]]
-    if not service.lossy_cases and len(codes) > _MAX_RISKS:
-        yield f"too many risks: {', '.join(codes)}"
+    if not service.lossy_cases and len(run.risk_codes) > _MAX_RISKS:
+        yield f"too many risks: {', '.join(run.risk_codes)}"
     outcomes = {format_case(case): case["outcome"] for case in run.wrong_cases}
     found_names = [name for name, outcome in outcomes.items() if outcome == service.wrong_outcome]
     if service.lossy_cases and not any(fnmatchcase(name, service.lossy_cases) for name in found_names):
