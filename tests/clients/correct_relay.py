@@ -1,6 +1,7 @@
 """Runs all default cases of ``every-fault --real-brokers`` on a correct relay, and fails if any case is wrong.
 
 The plain and the transactional relay run three times each, the last time on a busy machine.
+Then each defect of a situation gets all default cases, of which only the expected ones may find it.
 """
 
 from __future__ import annotations
@@ -16,7 +17,15 @@ from typing import NamedTuple
 
 from mockcontroller import every_fault
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from tests.clients.relay_defects import PLAIN, TRANSACTIONAL, Mode
+from tests.clients.relay_defects import (
+    INSTANCE_DEFECTS,
+    PLAIN,
+    SITUATION_DEFECTS,
+    TRANSACTIONAL,
+    Mode,
+    SituationDefect,
+    name_case,
+)
 
 BROKER_COUNT = 2
 """The fewest with which the default cases move leaders and coordinators."""
@@ -30,13 +39,17 @@ class Run(NamedTuple):
 
     name: str
     mode: Mode
-    is_busy: bool
+    is_busy: bool = False
+    defect: SituationDefect | None = None
 
 
 RUNS = [
     Run(f"{mode.name}-{label}", mode, is_busy=label == "busy")
     for mode in (PLAIN, TRANSACTIONAL)
     for label in ("1", "2", "busy")
+]
+RUNS += [
+    Run(f"defect-{defect.situation}", defect.mode, defect=defect) for defect in (*SITUATION_DEFECTS, *INSTANCE_DEFECTS)
 ]
 
 
@@ -51,19 +64,27 @@ def occupy_cores() -> Iterator[None]:
 
 
 def check_run(run: Run) -> bool:
-    """Run all default cases, print the result, and return whether the relay has passed."""
+    """Run all default cases, print the result, and return whether it is the expected one."""
+    command = run.mode.build_command(switch=run.defect.switch if run.defect else None)
     try:
         with occupy_cores() if run.is_busy else nullcontext():
-            report = every_fault(run.mode.build_command(), real_brokers=BROKER_COUNT, **run.mode.options)
+            report = every_fault(command, real_brokers=BROKER_COUNT, **run.mode.options)
     except BaselineFailedError as error:
         print(f"{run.name}: no verdict: {error}", flush=True)
         return False
     untriggered_count = sum(not result.is_counted for result in report.results)
     totals = f"{len(report.wrong)} of {len(report.results)} wrong, {untriggered_count} not met"
     print(f"{run.name}: {totals}, in {report.seconds:.0f} s", flush=True)
-    if report.wrong:
+    finding_cases = {result.name for result in report.wrong}
+    if run.defect is None:
+        is_expected = not finding_cases
+    else:
+        finding_cases.update(case for risk in report.risks if risk.code == run.defect.risk for case in risk.cases)
+        print(f"{run.name}: found by {', '.join(sorted(finding_cases)) or 'no case'}", flush=True)
+        is_expected = finding_cases - set(map(name_case, run.defect.other_situations)) == {run.defect.case}
+    if not is_expected:
         print(report, flush=True)
-    return not report.wrong
+    return is_expected
 
 
 def main() -> None:
@@ -81,7 +102,7 @@ def main() -> None:
 
     failed_names = [run.name for run in runs if not check_run(run)]
     if failed_names:
-        raise SystemExit(f"the correct relay did not pass in {', '.join(failed_names)}")
+        raise SystemExit(f"the relay did not get the expected verdict in {', '.join(failed_names)}")
 
 
 if __name__ == "__main__":

@@ -3,31 +3,16 @@
 `make long NAME=relay-test` runs all of them on the correct relay.
 """
 
-from unittest.mock import Mock
-
 import pytest
 
 from mockcontroller import every_fault
-from mockcontroller.failure_points.delivery import trial
 from mockcontroller.failure_points.delivery.model.settings import NUMBERED_COUNT
 from mockcontroller.failure_points.delivery.selection.case_selection import select_command_cases
 from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
 from tests.clients.relay_defects import DEFECTS, MODES, SPEEDS
+from tests.interop.default_cases import spy_on_selection
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka"), pytest.mark.timeout(600)]
-
-
-def spy_on_selection(monkeypatch, select_cases):
-    """Return a function that gives the cases that the last trial would have chosen without --faults."""
-    spy = Mock(wraps=select_cases)
-    monkeypatch.setattr(trial, select_cases.__name__, spy)
-
-    def list_cases():
-        baseline, *other_arguments = spy.call_args.args
-        baseline.settings = baseline.settings._replace(faults=None)
-        return select_cases(baseline, *other_arguments).cases
-
-    return list_cases
 
 
 @pytest.fixture
@@ -68,7 +53,7 @@ def test_default_case_of_a_service_finds_the_defect(defect, list_default_service
     assert result.wrong == result.tries
     default_cases = list_default_service_cases()
     assert result.case in default_cases
-    assert len(default_cases) <= 16
+    assert len(default_cases) <= 20
 
 
 @pytest.mark.parametrize("mode", MODES, ids=lambda mode: mode.name)

@@ -9,11 +9,13 @@ import signal
 import threading
 import time
 from collections.abc import Callable
+from pathlib import Path
 
 from confluent_input import list_next_offsets
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Message, Producer, TopicPartition
+from confluent_kafka import KafkaError, KafkaException, Message, Producer
+from relay_input import Input
+from situation_relays import SITUATION_RELAYS, SituationRelay
 
-POLL_TIMEOUT_S = 0.2
 SHORT_FLUSH_TIMEOUT_S = 4
 WORK_S = {"fast": 0.0, "slow": 0.55}
 """The time for each record. At the slow speed, 20 records span two auto-commits of the default interval, 5 s."""
@@ -52,58 +54,6 @@ UNSAFE_PRODUCER_SETTINGS = {
 }
 
 
-class Input:
-    """The consumer, and how far it has read."""
-
-    def __init__(self, options: argparse.Namespace) -> None:
-        self.consumer = Consumer(
-            {
-                "bootstrap.servers": options.bootstrap_server,
-                "group.id": options.group,
-                "auto.offset.reset": "earliest",
-                "isolation.level": "read_committed",
-                "enable.auto.commit": options.defect in (Defect.AUTO_COMMIT, Defect.HIDDEN_AUTO_COMMIT),
-                "enable.partition.eof": True,
-                # The client reports a partition's end only after an empty response.
-                "fetch.wait.max.ms": 100,
-            }
-        )
-        self._partitions_at_end: set[int] = set()
-
-    def subscribe(self, topic: str) -> None:
-        self.consumer.subscribe([topic], on_assign=lambda *_: self._partitions_at_end.clear())
-
-    @property
-    def is_caught_up(self) -> bool:
-        assigned = {partition.partition for partition in self.consumer.assignment()}
-        return bool(assigned) and assigned <= self._partitions_at_end
-
-    def poll(self) -> Message | None:
-        message = self.consumer.poll(POLL_TIMEOUT_S)
-        if message is None:
-            return None
-        if message.error() is None:
-            self._partitions_at_end.discard(message.partition())
-            return message
-        if message.error().code() != KafkaError._PARTITION_EOF:
-            raise KafkaException(message.error())
-        self._partitions_at_end.add(message.partition())
-        return None
-
-    def commit(self, offsets: list[TopicPartition]) -> None:
-        check_partitions(self.consumer.commit(offsets=offsets, asynchronous=False))
-
-    def rewind(self) -> None:
-        """Seek back to the committed offsets."""
-        self._partitions_at_end.clear()
-        committed = self.consumer.committed(self.consumer.assignment())
-        check_partitions(committed)
-        for partition in committed:
-            if partition.offset < 0:
-                partition.offset = OFFSET_BEGINNING
-            self.consumer.seek(partition)
-
-
 class PlainRelay:
     """Writes a record, checks the result, and then commits. It exits on any error, and so delivers at least once."""
 
@@ -120,11 +70,9 @@ class PlainRelay:
         match self._defect:
             case Defect.COMMIT_FIRST:
                 self._source.commit(list_next_offsets([message]))
-                self._write(message)
-                self._check_writes()
+                self.write_with_check(message)
             case Defect.AUTO_COMMIT:
-                self._write(message)
-                self._check_writes()
+                self.write_with_check(message)
             case Defect.IGNORED_ERRORS:
                 self._write(message)
                 self._source.commit(list_next_offsets([message]))
@@ -139,8 +87,7 @@ class PlainRelay:
                 if not self._failed_writes:
                     self._commit_backlog()
             case _:
-                self._write(message)
-                self._check_writes()
+                self.write_with_check(message)
                 self._source.commit(list_next_offsets([message]))
 
     def finish_backlog(self) -> None:
@@ -151,6 +98,10 @@ class PlainRelay:
                 self._write(message)
             self._check_writes()
         self._commit_backlog()
+
+    def write_with_check(self, message: Message) -> None:
+        self._write(message)
+        self._check_writes()
 
     def _write(self, message: Message) -> None:
         self._producer.produce(self._topic, key=message.key(), value=message.value(), on_delivery=self._record_result)
@@ -180,7 +131,9 @@ class TransactionalRelay:
         self._source = source
         self._topic = options.output_topic
         self._defect = options.defect
-        self._producer = create_producer(options.bootstrap_server, {"transactional.id": options.group})
+        # Instances with the same id would fence each other.
+        transactional_id = f"{options.group}-{options.instance}" if options.instance else options.group
+        self._producer = create_producer(options.bootstrap_server, {"transactional.id": transactional_id})
         call_with_retries(self._producer.init_transactions)
 
     def copy(self, message: Message) -> None:
@@ -216,12 +169,6 @@ def create_producer(bootstrap_server: str, settings: dict[str, object]) -> Produ
     return Producer({"bootstrap.servers": bootstrap_server, "metadata.recovery.strategy": "none", **settings})
 
 
-def check_partitions(partitions: list[TopicPartition]) -> None:
-    for partition in partitions:
-        if partition.error is not None:
-            raise KafkaException(partition.error)
-
-
 def call_with_retries(call: Callable[..., None], *arguments: object) -> None:
     while True:
         try:
@@ -235,26 +182,44 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     for name in ("bootstrap_server", "input_topic", "output_topic", "group"):
         parser.add_argument(name)
-    parser.add_argument("--defect", type=Defect, choices=list(Defect))
+    parser.add_argument("--defect", choices=[*Defect, *SITUATION_RELAYS])
+    parser.add_argument("--instance", default="", help="tells this process from others of its group")
+    parser.add_argument("--work-dir", type=Path, help="a directory that all instances share")
     parser.add_argument("--speed", choices=WORK_S, default="fast")
     parser.add_argument("--transactional", action="store_true")
     parser.add_argument("--service", action="store_true", help="run until SIGTERM")
     options = parser.parse_args()
+    if options.defect in list(Defect):
+        options.defect = Defect(options.defect)
     if options.defect is not None and options.transactional != (options.defect in TRANSACTION_DEFECTS):
         relation = "conflicts with" if options.transactional else "requires"
         parser.error(f"--defect {options.defect}: {relation} --transactional")
     return options
 
 
+def create_input(options: argparse.Namespace) -> Input:
+    if options.defect in SITUATION_RELAYS:
+        return Input(options, SITUATION_RELAYS[options.defect].consumer_settings)
+    return Input(options, {"enable.auto.commit": options.defect in (Defect.AUTO_COMMIT, Defect.HIDDEN_AUTO_COMMIT)})
+
+
+def create_relay(source: Input, options: argparse.Namespace) -> PlainRelay | TransactionalRelay | SituationRelay:
+    if options.transactional:
+        return TransactionalRelay(source, options)
+    relay = PlainRelay(source, options)
+    if options.defect in SITUATION_RELAYS:
+        return SITUATION_RELAYS[options.defect](source, relay.write_with_check, options)
+    return relay
+
+
 def main() -> None:
     options = parse_options()
     is_stopping = threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: is_stopping.set())
-    source = Input(options)
-    relay_class = TransactionalRelay if options.transactional else PlainRelay
+    source = create_input(options)
     try:
         # This comes first, because it ends the open transaction of an earlier run, which blocks reading the offsets.
-        relay = relay_class(source, options)
+        relay = create_relay(source, options)
         source.subscribe(options.input_topic)
         while not is_stopping.is_set():
             message = source.poll()
@@ -266,7 +231,7 @@ def main() -> None:
                 if not options.service:
                     return
     finally:
-        source.consumer.close()
+        source.close()
 
 
 if __name__ == "__main__":
