@@ -258,7 +258,7 @@ FORMS = (
     Form(
         name="relay-test",
         area="every-fault",
-        summary="all default cases on a correct relay, plain and transactional, also on a busy machine",
+        summary="all default cases on a correct relay, also on a busy machine, and on the defect of each situation",
         command="python -m tests.clients.correct_relay",
         needs=KAFKA,
     ),

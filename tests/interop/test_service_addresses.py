@@ -35,7 +35,7 @@ def ipv6():
 def test_correct_service_passes_its_default_cases(every_fault, address, recwarn):
     report = every_fault(build_command("billing_service.py", servers=address), broker_listen=address, **SERVICE_OPTIONS)
 
-    assert 10 <= len(report.results) <= 16
+    assert 10 <= len(report.results) <= 20
     assert all(result.right and result.is_counted for result in report.results), report
     assert list_verdicts(report)["sigterm@Produce#1"] == "ok"
     assert (report.coverage.judged_topics, report.record_count) == (["invoices"], 20)

@@ -63,6 +63,7 @@ placeholders in the command:
   {output_topic}          with --real-brokers, a new topic to judge; without any other output, printed lines are judged
   {group}                 with --real-brokers, a new name for a group or a transactional id
   {work_dir}              with --real-brokers, a new directory, which lasts through the restarts of a run
+  {instance}              with --instances, 1 or 2, for a port or an id that each process needs for itself
 
 exit codes:
   0      all cases passed
@@ -125,6 +126,13 @@ def _add_application_options(parser: argparse.ArgumentParser) -> None:
         action="append",
         help="forward TCP to a throwaway database or other server, and inject faults there; point only the "
         "application at LISTEN; both are HOST:PORT on loopback; repeatable; default: none",
+    )
+    group.add_argument(
+        "--instances",
+        metavar="N",
+        type=int,
+        help="with 2, add cases in which a second process of the service joins its group, and leaves or crashes; "
+        "default: one process",
     )
     group.add_argument(
         "--quiet-time",

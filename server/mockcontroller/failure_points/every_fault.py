@@ -75,6 +75,7 @@ if TYPE_CHECKING:
         dependency: str | Sequence[str]
         output_http: str
         input_command: str | Sequence[str]
+        instances: int
 
 
 TYPICAL_IDS = (3000, 3001, 3002)

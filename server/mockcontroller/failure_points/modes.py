@@ -63,7 +63,7 @@ def _build_delivery_settings(values: Mapping[str, Any]) -> DeliverySettings:
     settings = DeliverySettings(**{name: values[name] for name in DeliverySettings._fields})
     settings.check()
     if settings.named_faults is not None:
-        check_delivery_faults(settings.named_faults, is_service=settings.service)
+        check_delivery_faults(settings.named_faults, is_service=settings.service, instances=settings.instances)
         check_call_faults(settings.named_faults, settings.list_dependencies())
     return settings
 

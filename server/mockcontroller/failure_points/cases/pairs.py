@@ -4,13 +4,13 @@ import random
 from collections.abc import Sequence
 
 from mockcontroller.failure_points.cases.fault_specs import BROKER_FAULTS, UNROUTED_FAULT, select_point
-from mockcontroller.failure_points.cases.points import Case, Injection, Point, format_case
+from mockcontroller.failure_points.cases.points import INPUT_API, Case, Injection, Point, format_case
 from mockcontroller.options.api_names import api_keys
 
 
 def sample_pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[Case]:
     """Return random pairs of these faults. The second may hit the retry of the first one's request."""
-    injections = [case[0] for case in singles if len(case) == 1]
+    injections = [case[0] for case in singles if len(case) == 1 and case[0].point.api != INPUT_API]
     pairs_by_name: dict[str, Case] = {}
     for first in injections:
         retry_injections = [_move_to_retry(first, other) for other in injections if _fits_retry(first, other)]

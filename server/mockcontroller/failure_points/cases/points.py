@@ -24,6 +24,8 @@ HTTP_API = "Http"
 DEPENDENCY_APIS = ("Dependency", *(f"Dependency{number}" for number in range(2, 10)))
 CALL_APIS = (*DEPENDENCY_APIS, HTTP_API)
 """In a point, these stand for the calls to each ``--dependency`` in turn, and to ``--output-http``."""
+INPUT_API = "Input"
+"""In a point, this stands for the input record before which a situation occurs."""
 
 
 class Point(NamedTuple):

@@ -16,6 +16,8 @@ class RiskCode(enum.StrEnum):
     UNCHECKED_DEAD_LETTER = "unchecked-dead-letter"
     FAILED_WRITE = "failed-write"
     LATEST = "latest"
+    EXPIRED_OFFSET = "expired-offset"
+    BAD_RECORD = "bad-record"
     UNREACHED_OUTPUT = "unreached-output"
     DEFAULT_INPUT = "default-input"
 

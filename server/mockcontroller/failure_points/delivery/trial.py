@@ -16,10 +16,11 @@ from mockcontroller.failure_points.cases.errors import UnjudgedRunError
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.pairs import sample_pairs
 from mockcontroller.failure_points.cases.points import Case, format_case
+from mockcontroller.failure_points.delivery.controls import Controls
 from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
 from mockcontroller.failure_points.delivery.explain.failed_runs import check_run
 from mockcontroller.failure_points.delivery.explain.remarks import Remark
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run, report_verdict
+from mockcontroller.failure_points.delivery.explain.run_reports import report_obstacle, report_run, report_verdict
 from mockcontroller.failure_points.delivery.explain.summary import Summary
 from mockcontroller.failure_points.delivery.faults.syntax import check_shared_cluster
 from mockcontroller.failure_points.delivery.faults.table import list_faults
@@ -99,6 +100,7 @@ class Trial:
         self._baseline = baseline
         self._settings = baseline.settings
         self._summary = Summary(baseline)
+        self._controls = Controls(runner, baseline)
         self._longer_reference: Baseline | None = None
         """A run without faults that has got further input."""
         self._repetition: Ledger | None = None
@@ -112,6 +114,7 @@ class Trial:
         baseline = Baseline(first, second, settings)
         runner.reference = baseline.first.ledger
         runner.call_profiles = baseline.call_profiles
+        runner.work_topics = baseline.work_topics
         return cls(runner, baseline)
 
     async def run(self, plan: Plan, replica_count: int, monitor: Monitor) -> Report:
@@ -158,17 +161,39 @@ class Trial:
 
     async def _run_case_once(self, case: Case) -> Result:
         """Run and judge a case. If it passes although the hold before its crash was cut short, try another hold."""
+        if list_faults(case)[0].arrival.is_staged:
+            return await self._run_situation(case)
         results = []
-        is_undecided = partial(needs_rerun, case, baseline=self._baseline)
         hold: Hold | None = Hold.UNTIL_COMMIT
         while hold is not None:
-            ledger = await self._runner.run(list_faults(case), hold, is_undecided)
-            ledger = await self._discard_new_start(case, ledger)
+            ledger = await self._run_until_decided(case, hold)
             results.append(self._judge(case, ledger))
             if results[-1].right and may_skip_records(ledger):
                 results += await self._run_with_further_input(case, hold)
             hold = _choose_next_hold(case, hold, ledger) if results[-1].right else None
         return combine_runs(results)
+
+    async def _run_until_decided(self, case: Case, hold: Hold = Hold.NONE) -> Ledger:
+        is_undecided = partial(needs_rerun, case, baseline=self._baseline)
+        ledger = await self._runner.run(list_faults(case), hold, is_undecided)
+        return await self._discard_new_start(case, ledger)
+
+    async def _run_situation(self, case: Case) -> Result:
+        """Run and judge a situation. A wrong run counts only if its control passes."""
+        if obstacle := await self._controls.check_instances(case):
+            return self._rule_out(case, obstacle)
+        ledger = await self._run_until_decided(case)
+        if judge_run(case, ledger, self._baseline).is_wrong:
+            if obstacle := await self._controls.check_arrival(case):
+                return self._rule_out(case, obstacle)
+            if self._controls.waits_for_batches and not ledger.situation.waits_for_batches:
+                # That run has taken an incomplete batch for a stall.
+                ledger = await self._run_until_decided(case)
+        return self._judge(case, ledger)
+
+    def _rule_out(self, case: Case, obstacle: Remark) -> Result:
+        self._summary.add_run(case, self._baseline.first.ledger, [obstacle])
+        return report_obstacle(case, obstacle.text)
 
     async def _discard_new_start(self, case: Case, ledger: Ledger) -> Ledger:
         """Return the ledger without its further run, if the application starts over and so would hide any loss."""

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import IO
 
 import trio
@@ -67,6 +68,22 @@ class ClientProcess:
         self.is_terminating = True
         self._running_scope.cancel()
         self.scope.relative_deadline = grace_s
+
+    def list_ports(self) -> set[int]:
+        """Return the local TCP ports of the process and its descendants."""
+        import psutil
+
+        processes = []
+        if self._process is not None:
+            with suppress(psutil.Error):
+                leader = psutil.Process(self._process.pid)
+                processes = [leader, *leader.children(recursive=True)]
+        ports: set[int] = set()
+        for process in processes:
+            # It may have exited meanwhile.
+            with suppress(psutil.Error):
+                ports.update(connection.laddr.port for connection in process.net_connections("tcp") if connection.laddr)
+        return ports
 
     def peek(self) -> ClientResult:
         """Return the standard output so far, as if the process were killed now."""

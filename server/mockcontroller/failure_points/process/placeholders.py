@@ -6,6 +6,9 @@ INPUT_TOPIC = "{input_topic}"
 OUTPUT_TOPIC = "{output_topic}"
 GROUP = "{group}"
 WORK_DIR = "{work_dir}"
+INSTANCE = "{instance}"
+INSTANCE_PLACEHOLDER = re.compile(rf"(?<!\$){re.escape(INSTANCE)}")
+"""It is replaced only with ``--instances``, since a command may have that text for a purpose of its own."""
 RUN_PLACEHOLDER = re.compile("|".join(map(re.escape, (INPUT_TOPIC, OUTPUT_TOPIC, GROUP))))
 _RUN_PLACEHOLDER_OR_DIRECTORY = re.compile(rf"{RUN_PLACEHOLDER.pattern}|(?<!\$){re.escape(WORK_DIR)}")
 _OWN_WORK_DIR = re.compile(

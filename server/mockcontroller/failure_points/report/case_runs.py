@@ -97,7 +97,8 @@ def needs_run(results: Sequence[Result], repeat: int, *, slow_outcomes: Collecti
     """Whether a case must run again. It runs at least ``repeat`` times, and no more after the ``slow_outcomes``."""
     if len(results) < repeat:
         return True
-    if results[-1].outcome in slow_outcomes:
+    last = results[-1]
+    if last.outcome in slow_outcomes or (last.delivery is not None and last.delivery.obstacle):
         return False
     all_passed = all(result.right and result.outcome is not Outcome.NOT_MET for result in results)
     return not all_passed and len(results) < _RUNS_OF_FAILING_CASE

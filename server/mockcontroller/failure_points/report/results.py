@@ -57,6 +57,8 @@ class Delivery(NamedTuple):
     fates: Mapping[str, int] | None = None
     """The number of inputs with each fate. After a failure or hang, they have none yet."""
     lost_inputs: Sequence[NamedInput] = ()
+    obstacle: str | None = None
+    """Why a situation does not count. It is then not repeated."""
 
 
 class Result(NamedTuple):
@@ -100,7 +102,7 @@ class Result(NamedTuple):
     @property
     def is_unexplained(self) -> bool:
         """With real brokers, whether the run failed or its output differed, although not all faults triggered."""
-        if self.delivery is None or self.delivery.triggered:
+        if self.delivery is None or self.delivery.triggered or self.delivery.obstacle:
             return False
         return self.exit != 0 or self.delivery.lost > 0 or self.delivery.unexpected > 0
 
@@ -328,6 +330,8 @@ class Report(NamedTuple):
 
 def describe_outcome(result: Result) -> str:
     """Describe what the client did."""
+    if result.delivery is not None and result.delivery.obstacle is not None:
+        return result.delivery.obstacle
     if result.outcome is Outcome.HUNG and result.delivery is not None and result.delivery.stalled:
         return "it stayed alive without progress"
     return MEANINGS[result.outcome]

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from rich.table import Table
 from rich.text import Text
 
-from mockcontroller.failure_points.cases.points import CALL_APIS
+from mockcontroller.failure_points.cases.points import CALL_APIS, INPUT_API
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -16,17 +16,20 @@ if TYPE_CHECKING:
 
 
 def print_tables(report: Report, console: Console) -> None:
-    """Print the cases with one fault. They are in up to three tables, to fit a terminal."""
+    """Print the cases with one fault. They are in up to four tables, to fit a terminal."""
     has_real_brokers = report.record_count is not None
     general: dict[tuple[str, str], Text] = {}
     special: dict[tuple[str, str], Text] = {}
     at_calls: dict[tuple[str, str], Text] = {}
+    situations: dict[tuple[str, str], Text] = {}
     for result in report.results:
         if len(result.case) == 1:
             (injection,) = result.case
             cells = special if injection.needs_handling else general
             if injection.point.api in CALL_APIS:
                 cells = at_calls
+            elif injection.point.api == INPUT_API:
+                cells = situations
             cells[injection.headings] = Text(*_format_cell(result))
     for result in report.advisories:
         (injection,) = result.case
@@ -34,7 +37,7 @@ def print_tables(report: Report, console: Console) -> None:
         general[injection.headings] = Text(*cell)
     if has_real_brokers:
         general = _merge_error_columns(general)
-    for index, cells in enumerate(filter(None, (general, special, at_calls))):
+    for index, cells in enumerate(filter(None, (general, special, situations, at_calls))):
         if index:
             console.print()
         console.print(_build_table(cells))

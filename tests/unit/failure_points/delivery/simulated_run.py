@@ -30,6 +30,7 @@ from mockcontroller.failure_points.delivery.model.settings import DeliverySettin
 from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 from mockcontroller.failure_points.delivery.run.run_context import RunContext
 from mockcontroller.failure_points.delivery.run.run_state import RunState
+from mockcontroller.failure_points.delivery.run.service.pace import Pace
 from mockcontroller.failure_points.delivery.subject.application import Application
 from mockcontroller.failure_points.delivery.subject.workspace import Workspace
 from mockcontroller.failure_points.process.client_under_test import Command
@@ -100,6 +101,8 @@ class SimulatedBroker(DirectClient):
                 return messages.OffsetCommitResponse(topics=[result])
             case messages.ProduceRequest(topic_data=[topic]):
                 return self._produce(topic.name, topic.partition_data[0].records)
+            case messages.InitProducerIdRequest():
+                return messages.InitProducerIdResponse(**_PRODUCER)
             case messages.EndTxnRequest():
                 self.commit_transaction()
                 return messages.EndTxnResponse()
@@ -154,6 +157,7 @@ class SimulatedRun:
             workspace=workspace,
             traffic=self.traffic,
             state=self.state,
+            pace=Pace(self.settings),
             outputs=application.outputs,
         )
 

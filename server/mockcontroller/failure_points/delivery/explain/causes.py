@@ -51,7 +51,7 @@ def find_usual_cause(outcome: Outcome, case: Case, ledger: Ledger, findings: Fin
     if outcome is Outcome.DUPLICATED:
         return _explain_duplicates(case, ledger)
     if outcome is Outcome.HUNG and ledger.stop is not None:
-        return "an error has ended its consumer but not its process, or it blocks without a timeout; exit on errors"
+        return _explain_stall(case)
     return _GENERAL_CAUSES[outcome]
 
 
@@ -68,6 +68,13 @@ def _has_overtaken_first_batch(ledger: Ledger) -> bool:
         if is_overtaken and write.error_code == ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER:
             return True
     return False
+
+
+def _explain_stall(case: Case) -> str:
+    for fault in sort_faults(case):
+        if cause := fault.explain_stall():
+            return cause
+    return "an error has ended its consumer but not its process, or it blocks without a timeout; exit on errors"
 
 
 def _explain_unstored(case: Case, ledger: Ledger) -> str:

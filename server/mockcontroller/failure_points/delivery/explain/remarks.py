@@ -30,6 +30,9 @@ class Remark(NamedTuple):
 
 def list_remarks(case: Case, verdict: Verdict, settings: DeliverySettings) -> Iterator[Remark]:
     """Yield all remarks on a run."""
+    if verdict.risk is not None:
+        # The risk says what is missing, and why.
+        return
     yield from _list_service_remarks(case, verdict.account.ledger)
     yield from _list_run_remarks(case, verdict.account, verdict.findings)
     yield from _list_outcome_remarks(verdict, settings)
@@ -40,6 +43,13 @@ def _list_outcome_remarks(verdict: Verdict, settings: DeliverySettings) -> Itera
         yield Remark("the last values of all keys are right", "for an aggregation, use --compare last")
     if verdict.outcome is Outcome.DUPLICATED and settings.compares_last:
         yield Remark("input was fetched again and processed twice, so a last value is higher")
+    if verdict.findings.has_traced_changes:
+        yield Remark("records have changed with the input's offsets or batches, so only their ids were checked")
+    if verdict.account.ledger.situation.second_failure is not None:
+        yield Remark(
+            "the second instance exited by itself",
+            "".join(last_lines(verdict.account.ledger.situation.second_failure)[-1:]),
+        )
     if verdict.has_failed_rerun:
         yield Remark("the missing records were not checked, since a further run without faults failed or hung too")
 
@@ -48,11 +58,11 @@ def _list_run_remarks(case: Case, account: Account, findings: Findings) -> Itera
     ledger = account.ledger
     if ledger.before_rerun is not None and ledger.has_ended_early:
         text = "the application ended early, with work left, and ran once more before it was judged"
-        yield Remark(text, _describe_exit(ledger.before_rerun.result))
+        yield Remark(text, describe_failure(ledger.before_rerun.result))
     failures = [attempt.result for attempt in ledger.attempts[:-1] if attempt.result.exit]
     if failures:
         texts = dict.fromkeys(fault.exit_remark for fault in list_faults(case) if fault.exit_remark)
-        yield from (Remark(text, _describe_exit(failures[0])) for text in texts)
+        yield from (Remark(text, describe_failure(failures[0])) for text in texts)
     if findings.fates.select_missing(Fate.NOT_COMMITTED):
         yield Remark("missing records do not count as lost, since their inputs are not committed yet")
     if findings.has_rejected_last_calls:
@@ -97,6 +107,7 @@ def _list_service_remarks(case: Case, ledger: Ledger) -> Iterator[Remark]:
             yield Remark(f"the fault hit a write to {format_names('topic', sorted(topics))}, and none of the output")
 
 
-def _describe_exit(result: ClientResult) -> str:
+def describe_failure(result: ClientResult) -> str:
+    """Return a clause on the exit of a process."""
     lines = last_lines(result.output)
     return f"it exited with {result.exit}" + (f", and its last output was: {lines[-1]}" if lines else "")

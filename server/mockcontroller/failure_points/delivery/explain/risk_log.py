@@ -3,19 +3,24 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from kafkaupgrade.text.wording import format_count, format_list, format_names
 from mockcontroller.failure_points.cases.outcomes import MEANINGS, Outcome
 from mockcontroller.failure_points.cases.points import DEPENDENCY_APIS, Case, format_case
-from mockcontroller.failure_points.cases.risks import Risk, RiskCode
+from mockcontroller.failure_points.cases.risks import NamedInput, Risk, RiskCode
 from mockcontroller.failure_points.delivery.explain.failed_runs import describe_default_input
 from mockcontroller.failure_points.delivery.explain.inputs import (
     MAX_LISTED_INPUTS,
     MAX_NAMED_INPUTS,
     describe_record,
     name_input,
+)
+from mockcontroller.failure_points.delivery.explain.situation_risks import (
+    describe_skip,
+    describe_stop,
+    list_undelivered_inputs,
 )
 from mockcontroller.failure_points.delivery.faults.calls.responses import LostCallResponse
 from mockcontroller.failure_points.delivery.model.ledger import Input
@@ -42,6 +47,8 @@ class RiskLog:
         self._named_inputs = [name_input(record, baseline.first.ledger) for record in records[:MAX_LISTED_INPUTS]]
         self._unchecked_topics: set[str] = set()
         self._excused_outcomes: set[Outcome] = set()
+        self._situations: dict[RiskCode, dict[str, Verdict]] = defaultdict(dict)
+        """The first run of each situation that has shown a risk, by the name of its case."""
         self._reached_apis: set[str] = set()
         self._line_evidence: dict[str, bool] = defaultdict(bool)
         """By the name of each fault at a dependency that was tried, whether the lines seemed to depend on it."""
@@ -59,6 +66,10 @@ class RiskLog:
         if len(case) == 1 and case[0].point.api in DEPENDENCY_APIS:
             self._line_evidence[case[0].fault] |= ledger.faults.has_reached_lines
         if verdict.is_wrong or not case:
+            return
+        if verdict.risk is not None:
+            self._situations[verdict.risk].setdefault(format_case(case), verdict)
+            self._add_case(verdict.risk, case)
             return
         fates = verdict.findings.fates
         if verdict.excused_outcome is not None:
@@ -92,11 +103,26 @@ class RiskLog:
                 code,
                 message,
                 cases=list(self._case_names[code]),
-                inputs=list(self._named_inputs) if code is RiskCode.NO_OUTPUT else [],
+                inputs=self._name_inputs(code),
                 fails=self._baseline.settings.fails_on(code),
             )
             for code, message in self._iter_messages()
         ]
+
+    def _name_inputs(self, code: RiskCode) -> list[NamedInput]:
+        if code is RiskCode.NO_OUTPUT:
+            return list(self._named_inputs)
+        # Each run has its own offsets, so the inputs are those of the run with the most.
+        verdict = max(
+            self._situations[code].values(), key=lambda each: len(list_undelivered_inputs(each)), default=None
+        )
+        if verdict is None:
+            return []
+        records = list_undelivered_inputs(verdict)[:MAX_LISTED_INPUTS]
+        return [name_input(record, verdict.account.ledger) for record in records]
+
+    def _describe_stop(self, code: RiskCode) -> str | None:
+        return next((describe_stop(*item) for item in self._situations[code].items()), None)
 
     def _add_case(self, code: RiskCode, case: Case) -> None:
         if format_case(case) not in self._case_names[code]:
@@ -106,11 +132,14 @@ class RiskLog:
         return format_list(self._case_names[code], MAX_NAMED_CASES)
 
     def _iter_messages(self) -> Iterator[tuple[RiskCode, str]]:
+        skips = [describe_skip(*item) for item in self._situations[RiskCode.LATEST].items()]
         messages = {
             RiskCode.NO_OUTPUT: self._describe_missing_output(),
             RiskCode.UNCHECKED_DEAD_LETTER: self._describe_dead_letters(),
             RiskCode.FAILED_WRITE: self._describe_failed_writes(),
-            RiskCode.LATEST: _describe_latest(self._baseline),
+            RiskCode.LATEST: _describe_latest(self._baseline, skips),
+            RiskCode.EXPIRED_OFFSET: self._describe_stop(RiskCode.EXPIRED_OFFSET),
+            RiskCode.BAD_RECORD: self._describe_stop(RiskCode.BAD_RECORD),
             RiskCode.UNREACHED_OUTPUT: self._describe_unreached_output(),
             RiskCode.DEFAULT_INPUT: _describe_default_input(self._baseline),
         }
@@ -200,14 +229,16 @@ def _list_inputs(records: dict[object, Input]) -> str:
     return f"an output is missing for {format_count(len(records), 'input')}: {names}"
 
 
-def _describe_latest(baseline: Baseline) -> str | None:
+def _describe_latest(baseline: Baseline, skips: Sequence[str]) -> str | None:
     remedy = baseline.second.ledger.latest_remedy
     if remedy is None:
         return None
-    return (
+    hazard = (
         "the application starts at the latest offset, and so can skip records in production whenever a partition has "
-        f"no committed offset; for this trial, {remedy}; set auto.offset.reset=earliest"
+        "no committed offset"
     )
+    scope = "the other cases" if skips else "this trial"
+    return "; ".join([hazard, *skips, f"for {scope}, {remedy}", "set auto.offset.reset=earliest"])
 
 
 def _describe_default_input(baseline: Baseline) -> str | None:

@@ -42,6 +42,31 @@ def report_verdict(case: Case, verdict: Verdict, baseline: Baseline) -> RunRepor
     return RunReport(result, list(list_remarks(case, verdict, baseline.settings)))
 
 
+def report_obstacle(case: Case, obstacle: str) -> Result:
+    """Return the result of a situation that cannot be judged."""
+    delivery = Delivery(0, 0, 0, restarts=0, seconds=0.0, timeline=(), cause="", triggered=False, obstacle=obstacle)
+    return Result(
+        case,
+        Outcome.NOT_MET,
+        wrong=0,
+        tries=1,
+        exit=0,
+        output="",
+        requests=(),
+        difference=[obstacle],
+        delivery=delivery,
+    )
+
+
+def _find_obstacle(verdict: Verdict) -> str | None:
+    ledger = verdict.account.ledger
+    if verdict.outcome is not Outcome.NOT_MET or not ledger.situation.arrival.is_staged:
+        return None
+    if verdict.findings.has_untraceable_changes:
+        return "its output changes with the input's offsets or bad records, and shows no id of --input"
+    return next(iter(ledger.faults.obstacles), "the service ended before the situation was complete")
+
+
 def _locate_loss(account: Account) -> Case:
     """Return the case under which a run without faults is reported, at its first lost write."""
     nth = min((record.write.nth for record in account.select(RecordState.LOST)), default=1)
@@ -72,6 +97,7 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
         stalled=ledger.has_stalled,
         fates=findings.fates.count_inputs() if is_complete else None,
         lost_inputs=lost_inputs,
+        obstacle=_find_obstacle(verdict),
     )
     # A further run does not show why the application has stalled, or has lost a record.
     has_earlier_cause = outcome is Outcome.LOST or (ledger.has_stalled and outcome is Outcome.HUNG)

@@ -19,6 +19,7 @@ from mockcontroller.failure_points.cases.risks import RISKS_AMONG_WARNINGS
 from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
 from mockcontroller.failure_points.delivery.explain.risk_log import MAX_NAMED_CASES, RiskLog
 from mockcontroller.failure_points.delivery.explain.slow_settings import name_slow_settings
+from mockcontroller.failure_points.delivery.explain.untried_triggers import list_untried_triggers
 from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, FaultCoverage
 from mockcontroller.failure_points.delivery.faults.table import FAULTS, list_faults
 from mockcontroller.failure_points.delivery.selection.case_selection import CaseSelection
@@ -142,7 +143,7 @@ class Summary:
             yield "the order of records without a key"
         if (stop := baseline.first.ledger.stop) is not None:
             yield f"output after {stop.quiet_s:.0f} s of silence (--quiet-time)"
-        yield "a second instance"
+        yield from list_untried_triggers(results, baseline)
         yield "other effects outside Kafka" if baseline.outputs.is_external else "effects outside Kafka"
 
     def _measure_coverage(self, selection: CaseSelection) -> dict[type[DeliveryFault], FaultCoverage]:

@@ -37,6 +37,7 @@ class Crash(DeliveryFault):
     """The application is killed, before the broker gets the request or once it has handled it."""
 
     name = "crash"
+    trigger = "a crash"
     variants = (_BEFORE, _AFTER)
     delayed_form = _BEFORE
     usage = "crash[=before|after], 'crash=before delay=SECONDS'"
@@ -48,10 +49,10 @@ class Crash(DeliveryFault):
         Rank(20, "Produce", Place.LAST, _BEFORE),
         Rank(110, "Produce", Place.FURTHER_TOPICS, _BEFORE),
         # A transaction whose outcome is unknown.
-        Rank(120, "EndTxn", Place.MIDDLE, _BEFORE),
-        Rank(130, "EndTxn", Place.FIRST, _AFTER),
+        Rank(92, "EndTxn", Place.MIDDLE, _BEFORE),
+        Rank(94, "EndTxn", Place.FIRST, _AFTER),
         # Output or state that is not stored together with the offsets.
-        Rank(150, "OffsetCommit", Place.FIRST, _AFTER),
+        Rank(35, "OffsetCommit", Place.FIRST, _AFTER),
         Rank(160, "OffsetCommit", Place.MIDDLE, _BEFORE),
         Rank(170, "ShareAcknowledge", Place.FIRST, _AFTER),
         Rank(190, "Produce", Place.MIDDLE, _AFTER),

@@ -11,6 +11,7 @@ from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.cases.broker_apis import DELIVERY_APIS
 from mockcontroller.failure_points.cases.fault_specs import select_point
 from mockcontroller.failure_points.cases.points import BaselineRequest, Injection, Point
+from mockcontroller.failure_points.delivery.model.situations import Arrival
 from mockcontroller.options.fault_values import parse_seconds
 
 if TYPE_CHECKING:
@@ -119,6 +120,7 @@ class DeliveryFault(Injection):
     only_apis: ClassVar[Sequence[str]] = ()
     """The names that may follow its ``@``, if not each API of Kafka. They include those of `list_own_points`."""
     needs_service: ClassVar[bool] = False
+    needs_second_instance: ClassVar[bool] = False
     without_replicas: ClassVar[str | None] = None
     """If it needs a second replica, a clause on what a trial without one has not done."""
 
@@ -139,6 +141,11 @@ class DeliveryFault(Injection):
     def locate(self, ledger: Ledger) -> Point | None:
         """Return its request as the timeline of a run numbers it, if that is known."""
         return self.point
+
+    @classmethod
+    def find_obstacle(cls, baseline: Baseline) -> str | None:
+        """Return a clause on why this application cannot have it, if the runs without faults show that."""
+        return None
 
     def check(self, plan: Plan) -> None:
         """Raise `OptionError` if this cluster cannot have it."""
@@ -171,13 +178,20 @@ class DeliveryFault(Injection):
 
     @classmethod
     def list_required_cases(cls, baseline: Baseline) -> Sequence[str]:
-        """Return the names of the default cases that this application gets beyond the limit for a service."""
+        """Return the names of this application's further default cases. They come on top of a service's limit."""
         return []
+
+    @classmethod
+    def rank_required_cases(cls, baseline: Baseline) -> Iterable[tuple[int, str]]:
+        """Return an order as in `Rank` for those of them that count against the limit nevertheless."""
+        return ()
 
     # How it is carried out
 
-    withholds_input: ClassVar[bool] = False
-    """Whether the run starts without input, which the fault then writes with ``run.write_input()``."""
+    @property
+    def arrival(self) -> Arrival:
+        """How the input of its case arrives."""
+        return Arrival()
 
     @property
     def crash_delay_s(self) -> float:
@@ -207,6 +221,10 @@ class DeliveryFault(Injection):
         """Return the usual cause of missing records and its remedy, or leave that to the general causes."""
         return None
 
+    def explain_stall(self) -> str | None:
+        """Return the same for a service that makes no progress."""
+        return None
+
     def explain_unstored(self, ledger: Ledger) -> str | None:
         """Return the same for records that are missing although they were acknowledged."""
         return None
@@ -215,6 +233,14 @@ class DeliveryFault(Injection):
 
     is_named_if_omitted: ClassVar[bool] = True
     """False if its absence needs no mention, since the count of further cases or another line covers it."""
+
+    trigger: ClassVar[str | None] = None
+    """The known cause of losses that it provokes. The report names that unless a case with the same has counted."""
+
+    @classmethod
+    def describe_untried(cls, baseline: Baseline) -> str | None:
+        """Return the option that would provoke its trigger, or why none would. None means that there is no need."""
+        return "--service" if cls.needs_service and not baseline.settings.service else f"--faults {cls.name}"
 
     @classmethod
     def list_omissions(cls, coverage: FaultCoverage) -> Iterator[str]:

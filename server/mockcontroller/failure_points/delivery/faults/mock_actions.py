@@ -39,17 +39,19 @@ class LostRequest(MockAction):
     """The connection closes before the broker gets the request. That finds a missing retry, and one out of order."""
 
     name = "drop=before"
+    trigger = "a lost connection"
     is_default = True
-    ranks = (Rank(50, "Produce", Place.FIRST), Rank(270, "OffsetCommit", Place.MIDDLE))
+    ranks = (Rank(96, "Produce", Place.FIRST), Rank(270, "OffsetCommit", Place.MIDDLE))
 
 
 class LostResponse(MockAction):
     """The connection closes once the broker has handled the request, so that a retry repeats its effect."""
 
     name = "drop=after"
+    trigger = LostRequest.trigger
     is_default = True
     ranks = (
-        Rank(60, "Produce", Place.FIRST),
+        Rank(98, "Produce", Place.FIRST),
         Rank(140, "EndTxn", Place.FIRST),
         Rank(210, "Fetch", Place.FIRST),
         Rank(330, "ShareFetch", Place.FIRST),
@@ -60,6 +62,7 @@ class BrokerErrors(MockAction):
     """The response has the retriable error that a broker returns while a leader or coordinator moves."""
 
     name = BROKER_ERRORS
+    trigger = "a retriable error"
     is_default = True
     ranks = (
         Rank(200, "OffsetCommit", Place.FIRST, BROKER_FAULTS["OffsetCommit"]),

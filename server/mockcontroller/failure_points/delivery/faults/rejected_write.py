@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar
 
 import trio
 
+from kafkaupgrade.text.wording import format_list
 from mockcontroller.failure_points.cases.points import Point
-from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, Place, Rank
+from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, FaultCoverage, Place, Rank
 from mockcontroller.failure_points.delivery.faults.mock_triggers import WatchedRequest, add_to_mock
 from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 from mockcontroller.failure_points.delivery.run.run_context import RunContext
-from mockcontroller.failure_points.delivery.verdict.output_choice import list_side_topics
+from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic, list_side_topics
 from mockcontroller.faults.fault import Fault
 
 if TYPE_CHECKING:
@@ -21,6 +22,9 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
+_FIRST_TOPIC_ORDER = 14
+_FURTHER_TOPIC_ORDER = 100
+_MAX_NAMED_OMISSIONS = 3
 _BATCH_FORM = re.compile(r"rejected-batch(?:\s+topic=(?P<topic>[\w.{}-]+))?")
 
 
@@ -81,8 +85,22 @@ class RejectedBatch(RejectedWrite):
         """Return a case for each topic, since an application may check the results of only some."""
         first, second = ({write.topic for write in ledger.writes} for ledger in baseline.ledgers)
         topics = (first & second).difference(*map(list_side_topics, baseline.ledgers))
-        faults = [cls.name] if topics and len(first) == 1 else [f"{cls.name} topic={name}" for name in sorted(topics)]
+        # A stream processor checks the writes to its own topics, so those come last.
+        names = sorted(topics, key=lambda name: (is_state_topic(name), name))
+        faults = [cls.name] if topics and len(first) == 1 else [f"{cls.name} topic={name}" for name in names]
         return [f"{fault}@Produce#1" for fault in faults]
+
+    @classmethod
+    def rank_required_cases(cls, baseline: Baseline) -> Iterator[tuple[int, str]]:
+        """Many topics must not displace the other faults."""
+        names = cls.list_required_cases(baseline)
+        return ((_FURTHER_TOPIC_ORDER if index else _FIRST_TOPIC_ORDER, name) for index, name in enumerate(names))
+
+    @classmethod
+    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[str]:
+        selected = set(map(str, coverage.faults))
+        if omitted := [name for name in cls.list_required_cases(coverage.baseline) if name not in selected]:
+            yield format_list(omitted, _MAX_NAMED_OMISSIONS)
 
     @property
     def topic(self) -> str | None:

@@ -25,10 +25,11 @@ class Sigterm(DeliveryFault):
     """Longer than the time for which services commonly flush before they give up."""
     default_apis = ("Produce",)
     needs_service = True
+    trigger = "a shutdown during the work"
     is_named_if_omitted = False
     ranks = (
-        Rank(70, "Produce", Place.FIRST),
-        Rank(250, "OffsetCommit", Place.FIRST),
+        Rank(42, "Produce", Place.FIRST),
+        Rank(43, "OffsetCommit", Place.FIRST),
         Rank(300, "Fetch", Place.MIDDLE),
         Rank(340, "ShareFetch", Place.MIDDLE),
     )

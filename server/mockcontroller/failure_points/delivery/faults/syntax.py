@@ -10,6 +10,7 @@ from mockcontroller.failure_points.cases.fault_specs import FaultSpec, check_act
 from mockcontroller.failure_points.cases.points import HTTP_API
 from mockcontroller.failure_points.delivery.faults.calls.call_fault import CallFault
 from mockcontroller.failure_points.delivery.faults.mock_actions import MockAction
+from mockcontroller.failure_points.delivery.faults.situations.situation import Situation
 from mockcontroller.failure_points.delivery.faults.table import FAULTS, find_class, list_own_classes
 from mockcontroller.options.fault_syntax import split_parameters
 
@@ -74,13 +75,19 @@ def check_admin_faults(text: str) -> None:
             raise OptionError(f"--faults {fault}: requires --real-brokers")
 
 
-def check_delivery_faults(text: str, *, is_service: bool) -> None:
+def check_delivery_faults(text: str, *, is_service: bool, instances: int | None = None) -> None:
     """Raise `OptionError` if ``--faults`` is invalid for such an application."""
     for fault, fault_class in _iter_entries(text):
         if "stale_read" in split_parameters(fault):
             raise OptionError(f"--faults {fault}: applies only to mock brokers, so omit --real-brokers")
         if fault_class.needs_service and not is_service:
             raise OptionError(f"--faults {fault_class.name}: requires --service")
+        if fault_class.needs_second_instance and instances != 2:
+            raise OptionError(f"--faults {fault_class.name}: requires --instances 2")
+    for specs in DeliverySpec.parse_all(text):
+        for spec in specs:
+            if len(specs) > 1 and issubclass(find_class(spec.fault), Situation):
+                raise OptionError(f"--faults {spec.fault}: cannot be combined with another fault by +")
 
 
 def check_call_faults(text: str, dependencies: Iterable[Dependency]) -> None:

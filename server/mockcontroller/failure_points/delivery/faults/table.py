@@ -21,6 +21,9 @@ from mockcontroller.failure_points.delivery.faults.no_fault import NoFault
 from mockcontroller.failure_points.delivery.faults.rebalance import Rebalance
 from mockcontroller.failure_points.delivery.faults.rejected_write import RejectedBatch, RejectedWrite
 from mockcontroller.failure_points.delivery.faults.sigterm import Sigterm
+from mockcontroller.failure_points.delivery.faults.situations.instances import Handover, Takeover
+from mockcontroller.failure_points.delivery.faults.situations.restarts import ExpiredOffset, NoOffset, Resume
+from mockcontroller.failure_points.delivery.faults.situations.unusual_input import BadRecord, Gaps
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.cases.points import Case
@@ -43,6 +46,13 @@ FAULTS: Sequence[type[DeliveryFault]] = [
     CrashInCall,
     LostCallResponse,
     Unavailable,
+    Resume,
+    ExpiredOffset,
+    Gaps,
+    BadRecord,
+    NoOffset,
+    Handover,
+    Takeover,
     NoFault,
 ]
 """The default cases at one request run in this order. In a pair, the usual cause of the earlier fault is given."""

@@ -56,8 +56,11 @@ async def prepare_coordinators(client: DirectClient) -> None:
         await client.request(broker_id, request, InitProducerIdResponse)
 
 
-async def remove_members(client: DirectClient, requests: Sequence[ReceivedRequest]) -> bool:
-    """Remove the process that sent these requests from its groups, and return whether it was a member of any."""
+async def remove_members(client: DirectClient, requests: Sequence[ReceivedRequest], *, is_alone: bool = True) -> bool:
+    """Remove the process that sent these requests from its groups, and return whether it was a member of any.
+
+    If it ``is_alone``, each member counts as its own, also one whose id it has not yet learnt.
+    """
     heartbeats: dict[tuple[str, str], Any] = {}
     for request in requests:
         body: Any = request.body
@@ -66,7 +69,7 @@ async def remove_members(client: DirectClient, requests: Sequence[ReceivedReques
 
     was_member = False
     for group in _collect_ids(requests, {"JoinGroup"}, "group_id"):
-        was_member |= await _remove_classic_members(client, group, requests)
+        was_member |= await _remove_classic_members(client, group, requests, is_alone=is_alone)
     for heartbeat in heartbeats.values():
         was_member |= await _leave_by_heartbeat(client, heartbeat)
     return was_member
@@ -98,13 +101,16 @@ def _collect_ids(requests: Sequence[ReceivedRequest], apis: Collection[str], fie
     return set(filter(None, (getattr(request.body, field) for request in requests if request.api in apis)))
 
 
-async def _remove_classic_members(client: DirectClient, group: str, requests: Sequence[ReceivedRequest]) -> bool:
+async def _remove_classic_members(
+    client: DirectClient, group: str, requests: Sequence[ReceivedRequest], *, is_alone: bool = True
+) -> bool:
     coordinator_id = await client.cluster.leadership.find_coordinator(group=group)
     ask = partial(client.request, coordinator_id, accept=_ALREADY_GONE)
     description = await ask(DescribeGroupsRequest(groups=[group]), DescribeGroupsResponse)
     # Just after a move, the coordinator may not describe the newest members, but it does remove them.
     joins: list[Any] = [request.body for request in requests if request.api in ("JoinGroup", "SyncGroup")]
-    known = [*description.groups[0].members, *(join for join in joins if join.group_id == group and join.member_id)]
+    described = description.groups[0].members if is_alone else []
+    known = [*described, *(join for join in joins if join.group_id == group and join.member_id)]
     instance_ids = {member.member_id: getattr(member, "group_instance_id", None) for member in known}
     members = [
         MemberIdentity(member_id=member_id, group_instance_id=instance_id)

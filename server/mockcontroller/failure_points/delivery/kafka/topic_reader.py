@@ -19,7 +19,7 @@ from kafkaproto.protocol.prefixes import ControlRecordType
 from kafkaproto.records import BatchCutShortError, Record, iter_batches
 from kafkaproto.records.entries import decode_control_record
 from mockcontroller.failure_points.delivery.kafka.direct_client import TIMEOUT_S, DirectClient
-from mockcontroller.failure_points.delivery.model.ledger import READ_COMMITTED
+from mockcontroller.failure_points.delivery.model.ledger import LATEST_TIMESTAMP, READ_COMMITTED
 
 if TYPE_CHECKING:
     from uuid import UUID
@@ -32,7 +32,6 @@ EndOffsets = dict[tuple["UUID", int], int]
 
 _FETCH_BYTES = 2**20
 _FETCH_WAIT_MS = 50
-_LATEST_TIMESTAMP = -1
 _EARLIEST_TIMESTAMP = -2
 
 
@@ -67,7 +66,7 @@ class TopicReader:
         end_offsets = {}
         for topic in topics:
             for indexes in self._group_by_replicas(topic):
-                offsets = await self._list_offsets(topic, indexes, _LATEST_TIMESTAMP)
+                offsets = await self._list_offsets(topic, indexes, LATEST_TIMESTAMP)
                 end_offsets.update({(topic.topic_id, index): offset for index, offset in offsets.items()})
         return end_offsets
 

@@ -9,12 +9,13 @@ from __future__ import annotations
 import enum
 from collections import Counter
 from collections.abc import Collection, Container, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import takewhile
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
+from mockcontroller.failure_points.delivery.model.situations import SituationLog
 from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS, LINES, Outputs
 
 if TYPE_CHECKING:
@@ -30,6 +31,7 @@ if TYPE_CHECKING:
 ACKS_ALL = -1
 READ_COMMITTED = 1
 NO_OFFSET = -1
+LATEST_TIMESTAMP = -1
 
 Partition = tuple[str, int]
 """A topic's name, and a partition's index."""
@@ -88,14 +90,15 @@ class WriteState(enum.Enum):
 
 
 class Write(NamedTuple):
-    """The records of the ``nth`` Produce request for one partition. ``attempt`` is an index of `Ledger.attempts`."""
+    """The records of the ``nth`` Produce request for one partition."""
 
     topic: str
     topic_id: UUID | None
     entries: Sequence[Entry]
     state: WriteState
     nth: int
-    attempt: int
+    attempt: int | None
+    """An index of `Ledger.attempts`, or none for the second instance."""
     error_code: int = 0
     producer: tuple[int, int] | None = None
     """The id and the epoch of an idempotent producer."""
@@ -244,6 +247,7 @@ class Ledger:
     caller: ClientResult | None = None
     """The result of ``--input-command``, which has no exit code if it has not ended."""
     accepted_calls: Sequence[Input] = ()
+    situation: SituationLog = field(default_factory=SituationLog)
 
     @cached_property
     def requests(self) -> list[ReceivedRequest]:
@@ -375,9 +379,9 @@ class Ledger:
     @property
     def has_failed_write(self) -> bool:
         """Whether a write got no acknowledgement, in a process that no crash has killed, or a call has failed."""
+        crashed = {index for index, attempt in enumerate(self.attempts) if attempt.has_crashed}
         return self.faults.has_failed_call or any(
-            write.state is WriteState.UNACKNOWLEDGED and not self.attempts[write.attempt].has_crashed
-            for write in self.writes
+            write.state is WriteState.UNACKNOWLEDGED and write.attempt not in crashed for write in self.writes
         )
 
 

@@ -78,6 +78,8 @@ class DeliverySettings(NamedTuple):
     """The address of the stand-in for an API."""
     input_command: str | Sequence[str] | None = None
     """The command that calls the service, and prints a line for each accepted call."""
+    instances: int | None = None
+    """The most processes of a service that run at the same time."""
 
     @property
     def named_faults(self) -> str | None:
@@ -108,6 +110,7 @@ class DeliverySettings(NamedTuple):
         self._check_input_format()
         self._check_keys()
         self._check_service()
+        self._check_instances()
         self._check_topics()
         self._check_risks()
         self.list_dependencies()
@@ -167,6 +170,14 @@ class DeliverySettings(NamedTuple):
                 raise OptionError("--quiet-time requires --service")
             if type(self.quiet_time) not in (int, float) or not 0 < self.quiet_time < math.inf:
                 raise OptionError("--quiet-time: expected a number of seconds above 0")
+
+    def _check_instances(self) -> None:
+        if self.instances is None:
+            return
+        if not self.service:
+            raise OptionError("--instances requires --service")
+        if type(self.instances) is not int or self.instances not in (1, 2):
+            raise OptionError("--instances: must be 1 or 2")
 
     def _check_topics(self) -> None:
         options_by_topic: dict[str, str] = {}

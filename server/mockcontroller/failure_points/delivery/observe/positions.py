@@ -9,6 +9,10 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Partition
 
+_END_POLL_COUNT = 3
+_END_POLL_S = 10.0
+"""Longer than a reader takes from finding records to fetching them."""
+
 
 class Positions:
     """The positions and groups of one run."""
@@ -26,6 +30,10 @@ class Positions:
         """The topics that a share group reads."""
         self.advances: Counter[str] = Counter()
         """By topic, how often a fetch or commit went beyond all earlier ones."""
+        self.delivery_count = 0
+        self.served_partitions: set[Partition] = set()
+        """Those from which the newest process has got records."""
+        self._end_poll_times: dict[Partition, list[float]] = defaultdict(list)
         self._refetched_topics: set[str] = set()
         self._delivered_ends: dict[Partition, int] = {}
         self._commits: dict[tuple[str, Partition], int] = {}
@@ -39,6 +47,27 @@ class Positions:
         """Whether a record of these topics, or of one that a group reads, was delivered twice."""
         return not self._refetched_topics.isdisjoint({*input_topics, *self.consumed_topics})
 
+    def begin_process(self) -> None:
+        """Forget what holds only for one process."""
+        self.fetch_offsets.clear()
+        self.served_partitions.clear()
+        self._end_poll_times.clear()
+
+    def record_end_poll(self, partition: Partition, now: float) -> None:
+        """Note a request for the end offset."""
+        self._end_poll_times[partition].append(now)
+
+    def waits_at_end(self, partition: Partition, seconds: float = _END_POLL_S) -> bool:
+        """Whether the newest process has polled a partition's end for that long, and never fetched, as Spark does.
+
+        With a group, those polls rather come from a monitor of its lag.
+        """
+        topic, _ = partition
+        times = self._end_poll_times[partition]
+        if partition in self.fetch_offsets or topic in self.shared_topics or self.groups.get(topic):
+            return False
+        return len(times) >= _END_POLL_COUNT and times[-1] - times[0] >= seconds
+
     def record_fetch_request(self, partition: Partition, offset: int, peer: str) -> None:
         """Note that a connection asks for the records from that offset on."""
         self.fetch_offsets[partition] = offset
@@ -47,6 +76,8 @@ class Positions:
     def record_delivery(self, partition: Partition, offsets: range) -> None:
         """Note that a response with these offsets has reached the application."""
         topic, _ = partition
+        self.delivery_count += 1
+        self.served_partitions.add(partition)
         earlier_end = self._delivered_ends.get(partition, 0)
         if offsets.start < earlier_end:
             self._refetched_topics.add(topic)

@@ -13,10 +13,19 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+import trio
+
 from kafkaproto.records import BatchError, RecordBatch, iter_batches
 from mockcontroller.exchange.requests import FaultyResponse
+from mockcontroller.failure_points.cases.broker_apis import READ_APIS
 from mockcontroller.failure_points.cases.points import Point
-from mockcontroller.failure_points.delivery.model.ledger import NO_OFFSET, Commit, Partition, WriteState
+from mockcontroller.failure_points.delivery.model.ledger import (
+    LATEST_TIMESTAMP,
+    NO_OFFSET,
+    Commit,
+    Partition,
+    WriteState,
+)
 from mockcontroller.failure_points.delivery.observe.activity import Activity
 from mockcontroller.failure_points.delivery.observe.commits import CommitLog
 from mockcontroller.failure_points.delivery.observe.positions import Positions
@@ -26,6 +35,7 @@ if TYPE_CHECKING:
 
     from kafkaproto.kraft.metadata.topics import Topics
     from mockcontroller.exchange.requests import Reply, RequestContext
+    from mockcontroller.failure_points.delivery.observe.second_connections import SecondConnections
 
 _WirePartition = tuple[str, "UUID | None", int]
 """A partition as a message has it. Either the topic's name or its id is empty, depending on the version."""
@@ -45,7 +55,7 @@ class SentBatch:
     partition: int
     data: bytes
     nth: int
-    attempt: int
+    attempt: int | None
     topic_id: UUID | None = None
     base_offset: int = NO_OFFSET
     state: WriteState = WriteState.UNACKNOWLEDGED
@@ -68,7 +78,9 @@ class Traffic:
         self.positions = Positions()
         self.commits = CommitLog()
         self.activity = Activity()
-        """That of the newest process."""
+        """That of the newest process, and of any second instance since its start."""
+        self.second: SecondConnections | None = None
+        """Those of the second instance's newest process."""
         self._get_topics = get_topics
         self._attempt = -1
         self._running_attempt: int | None = None
@@ -81,7 +93,7 @@ class Traffic:
         """Attribute the following requests to a new process."""
         self._attempt += 1
         self.activity = Activity()
-        self.positions.fetch_offsets.clear()
+        self.positions.begin_process()
         self._running_attempt = self._attempt
 
     def end_attempt(self) -> None:
@@ -111,9 +123,10 @@ class Traffic:
         """Record a request, and return the function that records its response."""
         self._request_counts[context.api_name] += 1
         point = Point(context.api_name, self._request_counts[context.api_name])
-        record_response = self._record_request(context.api_name, context.request.body)
+        second = self._find_second_sender(context)
+        attempt = self._attempt if second is None else None
+        record_response = self._record_request(context.api_name, context.request.body, attempt)
         self._record_positions(context.api_name, context.request.body, context.client.peer)
-        attempt = self._attempt
         activity = self.activity
         activity.begin_request(context.api_name)
 
@@ -123,15 +136,29 @@ class Traffic:
                 return
             self._record_broker_state(point, context.request.body, reply.body)
             is_dropped = isinstance(reply, FaultyResponse) and bool(reply.reason)
-            if not is_dropped and attempt == self._running_attempt:
+            is_running = attempt == self._running_attempt if second is None else second.is_running
+            if is_running and not is_dropped:
+                earlier_count = self.positions.delivery_count
                 record_response(reply.body)
+                if second is not None:
+                    second.delivery_count += self.positions.delivery_count - earlier_count
 
         return on_response
 
-    def _record_request(self, api: str, request: Any) -> Callable[[Any], None]:
+    def _find_second_sender(self, context: RequestContext) -> SecondConnections | None:
+        second = self.second
+        if second is None or not second.is_running or not second.owns(context.client.peer):
+            return None
+        second.apis.add(context.api_name)
+        if context.api_name in READ_APIS:
+            request: Any = context.request.body
+            second.polled_topics.update(map(self.find_name, request.topics))
+        return second
+
+    def _record_request(self, api: str, request: Any, attempt: int | None) -> Callable[[Any], None]:
         match api:
             case "Produce":
-                return partial(self._record_acknowledgements, self._record_batches(request))
+                return partial(self._record_acknowledgements, self._record_batches(request, attempt))
             case "EndTxn" if request.committed:
                 return partial(self._record_transaction, (request.producer_id, request.producer_epoch))
             case "EndTxn":
@@ -149,6 +176,10 @@ class Traffic:
         if api == "Fetch":
             for partition, offset in self._list_fetch_offsets(request).items():
                 self.positions.record_fetch_request(partition, offset, peer)
+        elif api == "ListOffsets":
+            for partition, query in self._iter_partitions(request.topics):
+                if query.timestamp == LATEST_TIMESTAMP:
+                    self.positions.record_end_poll(partition, trio.current_time())
         elif api == "OffsetFetch":
             # Before version 8, the request has the fields of its only group.
             for group in getattr(request, "groups", None) or [request]:
@@ -168,13 +199,13 @@ class Traffic:
             for partition in topic.partitions
         }
 
-    def _record_batches(self, request: Any) -> dict[_WirePartition, SentBatch]:
+    def _record_batches(self, request: Any, attempt: int | None) -> dict[_WirePartition, SentBatch]:
         nth = self._request_counts["Produce"]
         batches = {}
         for topic in request.topic_data:
             for partition in topic.partition_data:
                 data = partition.records or b""
-                batch = SentBatch(self.find_name(topic), partition.index, data, nth, self._attempt)
+                batch = SentBatch(self.find_name(topic), partition.index, data, nth, attempt)
                 batches[_identify(topic, partition.index)] = batch
                 self.sent.append(batch)
                 self.activity.writes[batch.topic] += 1

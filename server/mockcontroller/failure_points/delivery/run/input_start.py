@@ -25,7 +25,13 @@ def find_skipped_topics(positions: Positions, end_offsets: Mapping[Partition, in
         start_offsets = list(positions.start_offsets.get((topic, index), {}).values())
         if end_offset > 0 and end_offset in start_offsets[:reader_count]:
             topics.add(topic)
-    return topics
+    return topics | find_polled_topics(positions, end_offsets)
+
+
+def find_polled_topics(positions: Positions, end_offsets: Mapping[Partition, int]) -> set[str]:
+    """Return the topics with records whose end a reader polls without any Fetch."""
+    polled = {partition[0] for partition, end in end_offsets.items() if end > 0 and positions.waits_at_end(partition)}
+    return polled.difference(topic for topic, _ in positions.start_offsets)
 
 
 class InputStart:
@@ -36,9 +42,12 @@ class InputStart:
         """The groups and topics for which offset 0 is committed before each run."""
         self.is_late = False
         """Whether the input is written only once the application fetches."""
+        self.polls_ends = False
+        """Whether it polls the end offsets instead, until there is something to fetch."""
 
-    def adapt(self, subscriptions: set[tuple[str, str]]) -> None:
+    def adapt(self, subscriptions: set[tuple[str, str]], *, polls_ends: bool = False) -> None:
         """Choose the next remedy, after a run with these groups and topics has skipped input."""
+        self.polls_ends = polls_ends
         if subscriptions > self.subscriptions:
             self.subscriptions = subscriptions
         else:
@@ -50,4 +59,6 @@ class InputStart:
         if self.subscriptions:
             groups = format_names("group", sorted({group for group, _ in self.subscriptions}))
             return f"offset 0 was committed for {groups} before each run"
+        if self.polls_ends:
+            return "the input was written once it polled the end offsets"
         return "the input was written after its first Fetch" if self.is_late else None

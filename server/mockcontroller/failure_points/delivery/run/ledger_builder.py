@@ -23,6 +23,7 @@ from mockcontroller.failure_points.delivery.model.ledger import (
     Write,
     collect_acks,
 )
+from mockcontroller.failure_points.delivery.model.situations import Place, SituationLog
 from mockcontroller.failure_points.delivery.observe.traffic import SentBatch
 from mockcontroller.node.errors import ClusterStateError
 
@@ -63,6 +64,8 @@ class LedgerBuilder:
         logs = await self._read_logs(written_names)
         groups = set[str]().union(*self._traffic.positions.committing_groups.values())
         offsets = await read_committed_offsets(self._client, groups, waits=not self._run.state.open_transactions)
+        situation = self._build_situation(logs, offsets)
+        logs = {name: self._remove_bad_records(name, log) for name, log in logs.items()}
         writes = [self._decode_write(batch) for batch in self._traffic.sent]
         rename = self._reader.restore_placeholders
         return Ledger(
@@ -87,8 +90,43 @@ class LedgerBuilder:
             http_output=[self._reader.read_record(record, partition=0) for record in self._run.http_records],
             caller=self._run.caller.result,
             accepted_calls=accepted_calls,
+            situation=situation,
             seconds=trio.current_time() - self._start_time,
         )
+
+    def _build_situation(self, logs: Mapping[str, TopicLog], offsets: Mapping[Partition, int]) -> SituationLog:
+        run = self._run
+        fed_topics = set()
+        has_uncommitted_bad_record = False
+        for name in run.input_topics & logs.keys():
+            entries = logs[name].entries
+            if len(entries) == run.feed.written_counts[name]:
+                fed_topics.add(run.workspace.restore(name))
+            bad_positions = {entry.position for entry in entries if entry.key in run.feed.bad_keys}
+            if bad_positions.difference(self._iter_committed(name, logs[name], offsets)):
+                has_uncommitted_bad_record = True
+        return SituationLog(
+            run.arrival,
+            fed_topics=fed_topics,
+            bad_keys=set(run.feed.bad_keys),
+            has_uncommitted_bad_record=has_uncommitted_bad_record,
+            expired_places=set(self._iter_expired()),
+            waits_for_batches=run.arrival.is_staged and run.pace.waits_for_batches,
+            has_second_instance=run.state.second.was_started,
+            second_failure=run.state.second.failure,
+        )
+
+    def _iter_expired(self) -> Iterator[Place]:
+        offsets = self._run.feed.offsets_at_expiry
+        for (name, index), records in self._run.feed.deleted.items():
+            for record in records:
+                if offsets is not None and record.offset >= offsets.get((name, index), 0):
+                    yield self._run.workspace.restore(name), index, record.offset
+
+    def _remove_bad_records(self, name: str, log: TopicLog) -> TopicLog:
+        if name not in self._run.input_topics:
+            return log
+        return log._replace(entries=[entry for entry in log.entries if entry.key not in self._run.feed.bad_keys])
 
     async def _read_logs(self, written_names: set[str]) -> dict[str, TopicLog]:
         own_names = self._run.input_topics | self._run.output_topics
@@ -107,7 +145,8 @@ class LedgerBuilder:
 
     async def _read_log(self, topic: Topic, since: EndOffsets) -> TopicLog:
         waits = not self._run.state.open_transactions
-        partitions = (await self._topics.read_committed(topic, since, waits=waits)).items()
+        stored = await self._topics.read_committed(topic, since, waits=waits)
+        partitions = [(index, self._run.feed.restore((topic.name, index), log)) for index, log in stored.items()]
         return TopicLog(
             topic.topic_id,
             entries=[self._reader.read_record(record, index) for index, log in partitions for record in log.records],

@@ -18,7 +18,6 @@ from mockcontroller.failure_points.delivery.run.service.clock import ActivityClo
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
-    from mockcontroller.failure_points.delivery.run.service.pace import Pace
 
 _POLL_S = 0.25
 _WORK = "reads and writes"
@@ -28,8 +27,9 @@ _INPUT = "position in the input"
 async def record_open_transactions(run: RunContext, requests: Sequence[ReceivedRequest]) -> None:
     """Note which transactions are open, after the end of the process that sent these requests."""
     ids = {getattr(request.body, "transactional_id", None) for request in requests}
-    ids.update(transaction.transactional_id for transaction in run.state.open_transactions)
-    run.state.record_open_transactions(await find_open_transactions(run.client, filter(None, ids)))
+    await _forget_ended(run)
+    own_transactions = await find_open_transactions(run.client, filter(None, ids))
+    run.state.record_open_transactions(run.state.open_transactions | own_transactions)
 
 
 async def abort_open_transactions(run: RunContext) -> None:
@@ -44,20 +44,20 @@ async def abort_open_transactions(run: RunContext) -> None:
             run.state.record_open_transactions(set())
 
 
-async def abort_when_forgotten(run: RunContext, pace: Pace, process: ApplicationProcess) -> None:
+async def abort_when_forgotten(run: RunContext, process: ApplicationProcess) -> None:
     """Abort them once a new process has nothing else to do. They may block it, so its time counts only from then."""
     if not run.state.open_transactions:
         return
     with run.state.keep_waiting():
         process.suspend_timeout()
-        await _wait_until_idle(run, pace)
+        await wait_until_idle(run)
         await abort_open_transactions(run)
         process.restart_timeout()
 
 
-async def _wait_until_idle(run: RunContext, pace: Pace) -> None:
+async def wait_until_idle(run: RunContext) -> None:
     """Return once no noted transaction is open, the process is idle, or it has not read on for ``--timeout``."""
-    endless_topics = set(map(run.workspace.expand, pace.endless_topics))
+    endless_topics = set(map(run.workspace.expand, run.pace.endless_topics))
     activity = run.traffic.activity
     clock = ActivityClock(trio.current_time())
     while run.state.open_transactions:
@@ -69,7 +69,7 @@ async def _wait_until_idle(run: RunContext, pace: Pace) -> None:
         has_started = _has_started(run)
         work = (has_started, activity.reads.total(), write_count)
         clock.update({_WORK: work, _INPUT: run.traffic.positions.advances.total()}, now)
-        is_idle = has_started and now - clock.get_last_change([_WORK]) >= pace.retry_idle_s
+        is_idle = has_started and now - clock.get_last_change([_WORK]) >= run.pace.retry_idle_s
         if is_idle or now - clock.get_last_change([_INPUT]) >= run.application.settings.timeout:
             return
 
@@ -77,7 +77,7 @@ async def _wait_until_idle(run: RunContext, pace: Pace) -> None:
 async def _forget_ended(run: RunContext) -> None:
     noted = run.state.open_transactions
     still_open = await find_open_transactions(run.client, [transaction.transactional_id for transaction in noted])
-    run.state.record_open_transactions(noted & still_open)
+    run.state.record_open_transactions(run.state.open_transactions - (noted - still_open))
 
 
 def _has_started(run: RunContext) -> bool:

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from mockcontroller.failure_points.delivery.kafka.topics import TopicAccess
+import trio
+
+from mockcontroller.failure_points.delivery.model.situations import Arrival
+from mockcontroller.failure_points.delivery.run.input_feed import InputFeed
 from mockcontroller.failure_points.delivery.subject.caller import Caller
 
 if TYPE_CHECKING:
@@ -21,6 +24,7 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.observe.traffic import Traffic
     from mockcontroller.failure_points.delivery.run.dependencies.endpoint import Endpoint
     from mockcontroller.failure_points.delivery.run.run_state import RunState
+    from mockcontroller.failure_points.delivery.run.service.pace import Pace
     from mockcontroller.failure_points.delivery.subject.application import Application
     from mockcontroller.failure_points.delivery.subject.output_command import OutputCommand
     from mockcontroller.failure_points.delivery.subject.workspace import Workspace
@@ -46,6 +50,7 @@ class RunContext:
     workspace: Workspace
     traffic: Traffic
     state: RunState
+    pace: Pace
     outputs: Outputs
     output_command: OutputCommand | None = None
     has_faults: bool = False
@@ -56,6 +61,16 @@ class RunContext:
     """Those of the dependencies, by their names in a point."""
     reference: Ledger | None = None
     """A run without faults, once the baseline is complete."""
+    arrival: Arrival = field(default_factory=Arrival)
+    work_topics: Collection[str] = ()
+    """The input topics that are no lookup tables, with placeholders."""
+
+    @cached_property
+    def feed(self) -> InputFeed:
+        """The writer of the input."""
+        expand = self.workspace.expand
+        records = {expand(name): records for name, records in self.application.input_records.items()}
+        return InputFeed(self.client, records, self.arrival, set(map(expand, self.work_topics)))
 
     @cached_property
     def caller(self) -> Caller:
@@ -94,17 +109,18 @@ class RunContext:
             (restore(group), restore(topic)) for topic in positions.consumed_topics for group in positions.groups[topic]
         }
 
-    async def write_input(self) -> None:
-        """Write the input to its topics. Raises as `DirectClient` does."""
+    async def write_input(self, part_count: int) -> None:
+        """Write the input up to that many parts. Raises as `DirectClient` does."""
         async with self.state.keep_cluster():
-            for name, records in self.application.input_records.items():
-                await TopicAccess(self.client).fill(self.workspace.expand(name), records)
+            # After a cancellation, nothing would know which records of a part are written.
+            with trio.CancelScope(shield=True):
+                await self.feed.write_until(part_count)
         self.state.record_input()
 
     async def read_lines(self) -> list[Entry]:
         """Return the compared lines, after the application has ended. Raises ``OutputCommandError``."""
         if self.output_command is None:
-            results = [attempt.result for attempt in self.state.attempts]
+            results = [*(attempt.result for attempt in self.state.attempts), *self.state.second.list_results()]
             return [line for result in results for line in self.workspace.reader.read_lines(result)]
         # An application that has failed or lost all its records may not have created its file.
         last = self.state.attempts[-1]

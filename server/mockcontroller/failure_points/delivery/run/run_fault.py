@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, ClassVar, Protocol
+from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
     import trio
 
     from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
+    from mockcontroller.failure_points.delivery.model.situations import Arrival
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
     from mockcontroller.failure_points.delivery.run.run_state import Trigger
 
@@ -16,7 +17,8 @@ if TYPE_CHECKING:
 class RunFault(Protocol):
     """One fault of a case. ``DeliveryFault`` explains the members."""
 
-    withholds_input: ClassVar[bool]
+    @property
+    def arrival(self) -> Arrival: ...
 
     @property
     def is_fatal_error(self) -> bool: ...

@@ -10,6 +10,8 @@ import trio
 
 from mockcontroller.failure_points.delivery.model.ledger import Attempt, FaultLog, Intervention
 from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
+from mockcontroller.failure_points.delivery.run.second_instance import SecondInstance
+from mockcontroller.failure_points.delivery.run.staging import Staging
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
@@ -37,6 +39,8 @@ class RunState:
     """
 
     def __init__(self, traffic: Traffic, *, expects_further_input: bool = False) -> None:
+        self.staging = Staging()
+        self.second = SecondInstance()
         self._traffic = traffic
         self._has_input = False
         self._expects_further_input = expects_further_input
@@ -57,7 +61,7 @@ class RunState:
 
     @property
     def has_input(self) -> bool:
-        """Whether the input has been written."""
+        """Whether the input has been written, as far as it is due at the start."""
         return self._has_input
 
     @property
@@ -104,9 +108,11 @@ class RunState:
 
     def record_intervention(self, text: str, *, is_fault: bool = False) -> None:
         """Add a line to the timeline, after the newest request or the end of its process."""
-        is_between_attempts = len(self._processes) == len(self._attempts)
-        request_count = 0 if is_between_attempts else self._traffic.activity.request_count
-        self._interventions.append(Intervention(len(self._attempts), request_count, text, is_fault))
+        if self._list_running():
+            place = (len(self._processes) - 1, self._traffic.activity.request_count)
+        else:
+            place = (len(self._processes), 0)
+        self._interventions.append(Intervention(*place, text, is_fault))
 
     @property
     def open_transactions(self) -> frozenset[Transaction]:
@@ -118,7 +124,12 @@ class RunState:
         self._open_transactions = frozenset(transactions)
 
     def find_sender(self, request: ReceivedRequest | Call) -> ApplicationProcess:
-        """Return the process of a request that has just arrived. It is the newest, while only one runs at a time."""
+        """Return the process of a request that has just arrived. Such faults never meet a second instance."""
+        return self.newest_process
+
+    @property
+    def newest_process(self) -> ApplicationProcess:
+        """That of the first instance."""
         return self._processes[-1]
 
     def _list_running(self) -> list[ApplicationProcess]:

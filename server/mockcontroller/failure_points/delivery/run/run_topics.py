@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 
 _ASSIGNMENT_WAIT_S = 5.0
 """How long after its first Fetch an application may take to fetch the other partitions."""
+_POLLING_WAIT_S = 2.0
+"""A reader that has polled the end offsets for this long has chosen its start."""
 
 
 class RunTopics:
@@ -41,7 +43,7 @@ class RunTopics:
         self.start = InputStart()
 
     async def create(self, workspace: Workspace) -> None:
-        """Create the topics of a run, and commit the offsets that `InputStart` asks for."""
+        """Create the topics of a run."""
         self._client.check_brokers()
         await self._client.cluster.leadership.wait_until_in_sync()
         application = self._application
@@ -51,6 +53,9 @@ class RunTopics:
         else:
             names.add(workspace.expand(OUTPUT_TOPIC))
         await self._access.create(names)
+
+    async def commit_start_offsets(self, workspace: Workspace) -> None:
+        """Commit the offsets that `InputStart` asks for."""
         for group, topic in self.start.subscriptions:
             # A topic between two stages may exist only once the application has created it.
             if workspace.expand(topic) in self._access.list_names() - self.lasting_names:
@@ -62,6 +67,8 @@ class RunTopics:
         partitions = {(topic.name, index) for topic in topics for index in topic.partitions}
         deadline = math.inf
         while not partitions <= positions.fetch_offsets.keys() and trio.current_time() < deadline:
+            if self.start.polls_ends and any(positions.waits_at_end(each, _POLLING_WAIT_S) for each in partitions):
+                return
             if not partitions.isdisjoint(positions.fetch_offsets):
                 deadline = min(deadline, trio.current_time() + _ASSIGNMENT_WAIT_S)
             await trio.sleep(POLL_S)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from functools import partial
@@ -14,9 +14,10 @@ import trio
 from kafkaproto.event_loops import unwrap_exception_group
 from mockcontroller.failure_points.delivery.kafka.coordinators import prepare_coordinators
 from mockcontroller.failure_points.delivery.kafka.direct_client import POLL_S, DirectClient
+from mockcontroller.failure_points.delivery.model.situations import PART_COUNT, Arrival
 from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 from mockcontroller.failure_points.delivery.run.dependencies.endpoints import forbid_connections, open_endpoints
-from mockcontroller.failure_points.delivery.run.input_start import find_skipped_topics
+from mockcontroller.failure_points.delivery.run.input_start import find_polled_topics, find_skipped_topics
 from mockcontroller.failure_points.delivery.run.ledger_builder import LedgerBuilder
 from mockcontroller.failure_points.delivery.run.open_transactions import abort_open_transactions
 from mockcontroller.failure_points.delivery.run.run_context import Hold, RunContext
@@ -52,15 +53,16 @@ class ApplicationRunner:
 
     def __init__(self, application: Application, mock: AsyncMockCluster, ports: Sequence[Port] = ()) -> None:
         self.reference: Ledger | None = None
-        """A run without faults, with the outputs that are judged. The baseline gives this and the profiles."""
+        """A run without faults, with the outputs that are judged. The baseline gives this and the next two."""
         self.call_profiles: Mapping[str, CallProfile] = {}
+        self.work_topics: Collection[str] = ()
         self._ports = ports
         self._application = application
         self._settings = application.settings
         self._mock = mock
         self._client = DirectClient(mock.cluster)
         self._pace = Pace(application.settings)
-        self._supervisor = Supervisor(mock, self._pace)
+        self._supervisor = Supervisor(mock)
         self._output_command = None if application.output_command is None else OutputCommand(application.output_command)
         self._open_workspace = partial(open_workspace, mock, application.settings)
         self._run_numbers = count(1)
@@ -106,6 +108,9 @@ class ApplicationRunner:
                     has_faults=bool(faults),
                     restarts=count_restarts(self._settings, faults),
                     hold=hold,
+                    pace=self._pace,
+                    arrival=faults[0].arrival if faults else Arrival(),
+                    work_topics=self.work_topics,
                 )
                 async with _open_background() as nursery:
                     with open_endpoints(self._ports, self.call_profiles, nursery) as endpoints:
@@ -125,12 +130,12 @@ class ApplicationRunner:
     ) -> Ledger | None:
         """Return the ledger, or ``None`` if the application has skipped its input and the next try will differ."""
         builder = LedgerBuilder(run)
-        is_input_withheld = any(fault.withholds_input for fault in faults)
         await self._topics.create(run.workspace)
-        if self._topics.start.subscriptions:
+        if self._topics.start.subscriptions and not run.arrival.lacks_start_offsets:
+            await self._topics.commit_start_offsets(run.workspace)
             run.state.record_intervention("commits offset 0, since the application starts at the latest offset")
-        if not is_input_withheld and not self._topics.start.is_late:
-            await run.write_input()
+        if not run.arrival.lacks_start_offsets and not self._topics.start.is_late:
+            await run.write_input(run.arrival.first_parts)
         if self._application.has_setup_per_run:
             await self._run_setup(run.workspace)
         if self._output_command is not None:
@@ -144,41 +149,44 @@ class ApplicationRunner:
         input_ends = {}
         if self._is_exploring and run.state.has_input:
             input_ends = await self._topics.list_end_offsets(run.input_topics)
-        companion = partial(self._accompany, run, input_ends, writes_input=not is_input_withheld)
+        companion = partial(self._accompany, run, input_ends)
         fault_log = await self._supervisor.supervise(run, faults, companion)
         if find_skipped_topics(run.traffic.positions, input_ends):
-            self._topics.start.adapt(run.list_subscriptions())
+            polls_ends = bool(find_polled_topics(run.traffic.positions, input_ends))
+            self._topics.start.adapt(run.list_subscriptions(), polls_ends=polls_ends)
             self._pace.reset()
             await abort_open_transactions(run)
             return None
 
+        if run.arrival.is_staged:
+            # The service may have ended before the last step, and each input needs a fate.
+            await run.write_input(PART_COUNT)
         ledger = await builder.build(fault_log)
         before_rerun = ledger if needs_rerun(ledger) else None
         if before_rerun is not None:
             # Until then, a share group would not get the records that the ended process has acquired.
             await trio.sleep(run.traffic.share_lock_s)
-            # Any input that a fault has not written is due now.
-            await self._supervisor.supervise(run, (), partial(companion, writes_input=True))
+            await self._supervisor.supervise(run, (), companion)
         if before_rerun is not None or run.state.open_transactions:
             await abort_open_transactions(run)
             ledger = await builder.build(fault_log, before_rerun)
         return ledger
 
-    async def _accompany(
-        self, run: RunContext, input_ends: dict[Partition, int], process: ApplicationProcess, *, writes_input: bool
-    ) -> None:
+    async def _accompany(self, run: RunContext, input_ends: dict[Partition, int], process: ApplicationProcess) -> None:
         """Write a late input. End a first run that does not connect, skips its input or whose caller fails."""
-        if writes_input and not run.state.has_input:
+        if not run.state.has_input:
             await self._topics.wait_for_fetches(run.workspace, run.traffic.positions)
-            with trio.CancelScope(shield=True):
+            if not run.arrival.is_staged:
                 run.state.record_intervention("writes the input")
-                await run.write_input()
+            await run.write_input(run.arrival.first_parts)
         elif self._is_exploring:
             deadline = trio.current_time() + max(_CONNECT_TIMEOUT_S, _CONNECT_SHARE * self._settings.timeout)
             while run.traffic.activity.request_count or trio.current_time() < deadline:
                 if find_skipped_topics(run.traffic.positions, input_ends):
                     await trio.sleep(_SUBSCRIPTION_WAIT_S)
-                    break
+                    # A reader that seemed only to poll may have fetched meanwhile.
+                    if find_skipped_topics(run.traffic.positions, input_ends):
+                        break
                 if run.caller.has_failed:
                     break
                 await trio.sleep(POLL_S)

@@ -22,6 +22,7 @@ from mockcontroller.failure_points.delivery.run.open_transactions import (
     record_open_transactions,
 )
 from mockcontroller.failure_points.delivery.run.run_context import RunContext, list_application_requests
+from mockcontroller.failure_points.delivery.run.second_supervisor import supervise_second
 from mockcontroller.failure_points.delivery.run.service.watch import ServiceWatch
 from mockcontroller.failure_points.process.client_result import ClientResult
 
@@ -29,7 +30,6 @@ if TYPE_CHECKING:
     from mockcontroller.embedded.cluster import AsyncMockCluster
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.failure_points.delivery.run.run_fault import RunFault
-    from mockcontroller.failure_points.delivery.run.service.pace import Pace
 
 Companion = Callable[[ApplicationProcess], Awaitable[None]]
 """A task that runs beside each process, and is cancelled at its end."""
@@ -48,21 +48,25 @@ _SURVIVAL_WATCH_S = 2.0
 class Supervisor:
     """Runs the attempts of all runs of one application."""
 
-    def __init__(self, mock: AsyncMockCluster, pace: Pace) -> None:
+    def __init__(self, mock: AsyncMockCluster) -> None:
         self._mock = mock
         self._list_requests = partial(list_application_requests, mock)
-        self._pace = pace
         self._watches_left = _WATCHED_CRASHES
         mock.received.with_completions = True
 
     async def supervise(self, run: RunContext, faults: Sequence[RunFault], companion: Companion) -> FaultLog:
         """Run the application with these faults, and add its attempts to the run."""
+        self._mock.clear()
         self._mock.received.proxy_observer = run.traffic.observe
         async with trio.open_nursery() as nursery:
             with run.state.track_faults():
                 for fault in faults:
                     run.state.add_trigger(fault.arm(run, nursery), is_fatal_error=fault.is_fatal_error)
+                if run.state.second.was_started:
+                    # This is a further run, and the second instance may have the missing records in its own state.
+                    await nursery.start(supervise_second, run)
                 await self._restart_until_done(run, faults, companion)
+            await run.state.second.stop()
             # The removal has released the requests that the faults held.
             await self.drain()
             await run.state.wait_for_recovery()
@@ -84,8 +88,14 @@ class Supervisor:
         restarts = run.restarts
         # A service has no time limit while it makes progress. The time of a hold is not the application's.
         limit_s = math.inf if settings.service else settings.timeout + sum(fault.crash_delay_s for fault in faults)
+        # A service may exit at each bad record, and yet get past it.
+        renewals = 2 * len(run.input_topics) if run.arrival.has_bad_records else 0
         while True:
+            earlier_advances = run.traffic.positions.advances.total()
             process, attempt = await self._attempt(run, limit_s, companion)
+            if renewals and not restarts and run.traffic.positions.advances.total() > earlier_advances:
+                renewals -= 1
+                restarts += 1
             # An error during the hold takes the place of the crash that would have followed.
             if attempt.has_crashed or process.was_deployed or (process.has_ended_in_hold and attempt.result.exit):
                 continue
@@ -97,8 +107,11 @@ class Supervisor:
         self, run: RunContext, limit_s: float, companion: Companion
     ) -> tuple[ApplicationProcess, Attempt]:
         await prepare_coordinators(run.client)
-        self._mock.clear()
+        if not run.state.second.is_up:
+            self._mock.clear()
         process, result, stop = await self._run_process(run, limit_s, companion)
+        if stop is not None:
+            await run.state.second.stop()
         has_crashed = process.has_crashed and result.exit is None
         if has_crashed:
             stop = None
@@ -110,13 +123,19 @@ class Supervisor:
         await self.drain()
         # Otherwise an application that fails fast would use up its restarts while a broker is down.
         await run.state.wait_for_recovery()
-        await drain_endpoints(run.endpoints.values())
+        if not run.state.second.is_up:
+            await drain_endpoints(run.endpoints.values())
         run.client.check_brokers()
         requests = self._list_requests()
         # An application that connects only while it is being ended has not connected in time.
         attempt = Attempt(result, has_crashed, [] if process.was_aborted else requests, stop)
         run.state.record_attempt(attempt)
-        if await remove_members(run.client, requests):
+        second = run.traffic.second if run.state.second.is_up else None
+        if second is not None:
+            # The next attempt has its further requests.
+            self._mock.clear()
+            requests = [request for request in requests if not second.owns(request.peer)]
+        if await remove_members(run.client, requests, is_alone=second is None):
             run.state.record_intervention("ends its group session")
         if result.exit == 0:
             # It is done, and has not committed those of earlier processes.
@@ -132,9 +151,9 @@ class Supervisor:
             async with trio.open_nursery() as nursery:
                 with run.state.open_process(limit_s) as process:
                     nursery.start_soon(companion, process)
-                    nursery.start_soon(abort_when_forgotten, run, self._pace, process)
+                    nursery.start_soon(abort_when_forgotten, run, process)
                     if run.application.settings.service:
-                        watch = ServiceWatch(run, self._pace, process)
+                        watch = ServiceWatch(run, process)
                         nursery.start_soon(watch.stop_when_done)
                     command = run.application.command
                     result = await run.workspace.run(command, process, keeps_stdout=run.outputs.is_printed)

@@ -40,7 +40,7 @@ def select_command_cases(baseline: Baseline, plan: Plan, replica_count: int) -> 
 
 
 def list_required_cases(baseline: Baseline) -> list[str]:
-    """Return the names of the default cases that no limit removes."""
+    """Return the names of the default cases that only the runs without faults can name."""
     return [name for fault_class in FAULTS for name in fault_class.list_required_cases(baseline)]
 
 

@@ -8,13 +8,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
 from mockcontroller.failure_points.cases.points import (
     BaselineRequest,
     format_case,
 )
 from mockcontroller.failure_points.delivery.faults.delivery_fault import Place
-from mockcontroller.failure_points.delivery.faults.table import FAULTS
+from mockcontroller.failure_points.delivery.faults.table import FAULTS, find_class
 from mockcontroller.failure_points.delivery.selection.case_selection import (
     CaseSelection,
     list_required_cases,
@@ -33,11 +34,11 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
     from mockcontroller.node.plan import Plan
 
-MAX_DEFAULT_CASES = 15
+MAX_DEFAULT_CASES = 20
 
 
 def select_service_cases(baseline: Baseline, plan: Plan, replica_count: int) -> CaseSelection:
-    """Return the cases of ``--faults``. Raises ``OptionError``."""
+    """Return the cases of ``--faults``. By default, the likeliest losses come first. Raises ``OptionError``."""
     settings = baseline.settings
     samples = sample_requests(list(map(_list_busy_requests, baseline.ledgers)))
     samples = _avoid_side_writes(samples, baseline.second.ledger)
@@ -47,14 +48,31 @@ def select_service_cases(baseline: Baseline, plan: Plan, replica_count: int) -> 
     required_names = list_required_cases(baseline)
     entries += required_names
     selection = select_cases(settings.named_faults, [*samples, *further_writes], plan, replica_count, entries)
-    if settings.faults is not None:
-        return selection
-    possible_names = set(map(format_case, selection.cases))
-    preferred_names = dict.fromkeys(_name_preferred_cases(samples, further_writes))
-    names = [name for name in preferred_names if name in possible_names][:MAX_DEFAULT_CASES]
-    names += required_names
-    cases = [case for case in selection.cases if format_case(case) in names]
-    return selection._replace(cases=cases, omitted_count=len(selection.cases) - len(cases))
+    if settings.named_faults is not None:
+        return _remove_impossible(selection, baseline)
+    cases = {format_case(case): case for case in selection.cases}
+    orders = sorted(_rank_cases(baseline, samples, further_writes), key=lambda pair: pair[0])
+    ranked_names = [name for name in dict.fromkeys(name for _, name in orders) if name in cases]
+    other_names = [name for name in cases if name not in ranked_names]
+    if settings.faults is None:
+        ranked_names = ranked_names[:MAX_DEFAULT_CASES]
+        other_names = [name for name in other_names if name in required_names]
+    names = [*ranked_names, *other_names]
+    return selection._replace(cases=[cases[name] for name in names], omitted_count=len(cases) - len(names))
+
+
+def _remove_impossible(selection: CaseSelection, baseline: Baseline) -> CaseSelection:
+    """Leave out the named cases that cannot apply. The report lists them as not tried."""
+    cases = []
+    problem = None
+    for case in selection.cases:
+        if obstacle := find_class(case[0].fault).find_obstacle(baseline):
+            problem = f"--faults {case[0].fault}: cannot apply, since {obstacle}"
+        else:
+            cases.append(case)
+    if not cases:
+        raise OptionError(problem)
+    return selection._replace(cases=cases)
 
 
 def _list_busy_requests(ledger: Ledger) -> list[ReceivedRequest]:
@@ -77,14 +95,16 @@ def _avoid_side_writes(samples: list[BaselineRequest], ledger: Ledger) -> list[B
     return [*(sample for sample in samples if sample.point.api != "Produce"), *writes]
 
 
-def _name_preferred_cases(
-    samples: Sequence[BaselineRequest], further_writes: Sequence[BaselineRequest]
-) -> Iterator[str]:
-    ranks = [(rank, fault_class) for fault_class in FAULTS for rank in fault_class.ranks]
-    for rank, fault_class in sorted(ranks, key=lambda pair: pair[0].order):
-        fault = rank.fault or fault_class.name
-        points = [sample.point for sample in samples if sample.point.api == rank.api]
-        if rank.place is Place.FURTHER_TOPICS:
-            yield from (f"{fault}@{write.point}" for write in further_writes)
-        elif points:
-            yield f"{fault}@{points[min(rank.place.value, len(points) - 1)]}"
+def _rank_cases(
+    baseline: Baseline, samples: Sequence[BaselineRequest], further_writes: Sequence[BaselineRequest]
+) -> Iterator[tuple[int, str]]:
+    """Yield the order and the name of each case that competes for a place among the defaults."""
+    for fault_class in FAULTS:
+        yield from fault_class.rank_required_cases(baseline)
+        for rank in fault_class.ranks:
+            fault = rank.fault or fault_class.name
+            points = [sample.point for sample in samples if sample.point.api == rank.api]
+            if rank.place is Place.FURTHER_TOPICS:
+                yield from ((rank.order, f"{fault}@{write.point}") for write in further_writes)
+            elif points:
+                yield rank.order, f"{fault}@{points[min(rank.place.value, len(points) - 1)]}"

@@ -12,6 +12,8 @@ from mockcontroller.failure_points.process.client_under_test import Command
 from mockcontroller.failure_points.process.commands import parse_command
 from mockcontroller.failure_points.process.placeholders import (
     INPUT_TOPIC,
+    INSTANCE,
+    INSTANCE_PLACEHOLDER,
     OUTPUT_TOPIC,
     WORK_DIR,
     select_run_placeholders,
@@ -58,6 +60,8 @@ class Application:
                 f"{WORK_DIR} was passed as it is to a script with a variable of that name; "
                 f"for a new directory in each run, rename the variable"
             )
+        if self.settings.service and self.settings.instances is None and any(map(INSTANCE_PLACEHOLDER.search, words)):
+            yield f"{INSTANCE} was passed as it is, since only --instances replaces it"
 
     def _check_input(self) -> None:
         settings = self.settings

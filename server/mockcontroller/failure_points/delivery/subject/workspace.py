@@ -16,6 +16,7 @@ from mockcontroller.failure_points.process.client_under_test import Command
 from mockcontroller.failure_points.process.placeholders import (
     GROUP,
     INPUT_TOPIC,
+    INSTANCE_PLACEHOLDER,
     OUTPUT_TOPIC,
     WORK_DIR,
     select_run_placeholders,
@@ -51,7 +52,10 @@ class Workspace:
         self.reader = OutputReader(settings, generated)
         fixed = {INPUT_TOPIC: settings.input_topic, OUTPUT_TOPIC: settings.output_topic}
         self._values = generated | {placeholder: names[0] for placeholder, names in fixed.items() if names}
-        self._environment = _build_environment(generated[_TEMP_DIR]) if settings.service else None
+        self._has_instances = settings.instances is not None
+        self._temp_directories = {1: generated[_TEMP_DIR]} if settings.service else {}
+        if settings.instances == 2:
+            self._temp_directories[2] = tempfile.mkdtemp(prefix="second-", dir=directory)
 
     def expand(self, text: str) -> str:
         """Return the text with this run's values in place of the placeholders."""
@@ -62,12 +66,20 @@ class Workspace:
         return self.reader.restore_placeholders(text)
 
     async def run(
-        self, command: Command, process: ClientProcess | None = None, *, keeps_stdout: bool, is_unbuffered: bool = False
+        self,
+        command: Command,
+        process: ClientProcess | None = None,
+        *,
+        keeps_stdout: bool,
+        is_unbuffered: bool = False,
+        instance: int = 1,
     ) -> ClientResult:
         """Run a command, by default in a process with ``--timeout``. Raises `OptionError` if it cannot start."""
         arguments = list(map(self.expand, command.resolve(self._mock)))
+        if self._has_instances:
+            arguments = [INSTANCE_PLACEHOLDER.sub(str(instance), argument) for argument in arguments]
         process = process or ClientProcess(self._timeout)
-        environment = self._environment
+        environment = _build_environment(self._temp_directories[instance]) if self._temp_directories else None
         if is_unbuffered:
             environment = {**(environment or os.environ), "PYTHONUNBUFFERED": "1"}
         return await process.run(arguments, keeps_stdout=keeps_stdout, environment=environment)

@@ -68,10 +68,10 @@ class Account:
 
     def list_abandoned(self, topic: str) -> list[Entry]:
         """Return the records that a process has sent to a topic without an acknowledgement, before it exited with 0."""
-        attempts = self.ledger.attempts
+        succeeded = {index for index, attempt in enumerate(self.ledger.attempts) if attempt.result.exit == 0}
         writes = [write for write in self.ledger.writes if write.topic == topic]
         failed_writes = [write for write in writes if write.state is not WriteState.ACKNOWLEDGED]
-        return [entry for write in failed_writes if attempts[write.attempt].result.exit == 0 for entry in write.entries]
+        return [entry for write in failed_writes if write.attempt in succeeded for entry in write.entries]
 
     def _iter_acknowledged(self) -> Iterator[AcknowledgedRecord]:
         for write in self.ledger.writes:

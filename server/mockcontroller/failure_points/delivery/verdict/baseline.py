@@ -49,6 +49,7 @@ class Baseline:
         self.reads_input = bool(self.apis & READ_APIS)
         self.has_input = self.reads_input or bool(first.accepted_calls)
         """Whether the runner knows what the application was given to do."""
+        self.starts_at_latest = second.latest_remedy is not None
 
     @cached_property
     def call_profiles(self) -> dict[str, CallProfile]:

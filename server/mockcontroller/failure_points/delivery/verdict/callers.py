@@ -29,6 +29,12 @@ def may_have_told_caller(ledger: Ledger, baseline: Baseline) -> bool:
     return any(attempt.result.exit for attempt in ledger.attempts) or _has_new_line(ledger, baseline)
 
 
+def list_new_lines(ledger: Ledger, baseline: Baseline) -> set[str]:
+    """Return the printed lines of a kind that no run without faults has, with their numbers replaced."""
+    usual_forms = {form for usual in baseline.ledgers for form, _ in _read_numbers(usual)}
+    return {form for form, _ in _read_numbers(ledger)} - usual_forms
+
+
 def _has_new_line(ledger: Ledger, baseline: Baseline) -> bool:
     """Whether it has printed anything unusual. A time is usual, and so is a number that varies without faults too."""
     first, second = map(_read_numbers, baseline.ledgers)

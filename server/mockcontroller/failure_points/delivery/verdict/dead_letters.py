@@ -34,7 +34,8 @@ class DeadLetters:
         self._usual: dict[str, ValueSearch] = {}
         self._committed = account.ledger.committed
         self._found: dict[bytes, list[DeadLetter]] = {}
-        for topic in topics if account.ledger.has_failed_write else ():
+        has_failure = account.ledger.has_failed_write or account.ledger.situation.arrival.has_bad_records
+        for topic in topics if has_failure else ():
             entries = account.list_entries(topic)
             usual_entries = baseline.first.list_entries(topic)
             usual_contents = {entry.content for entry in usual_entries}
@@ -43,7 +44,7 @@ class DeadLetters:
                 self._gains[topic] = build_search(gained)
                 self._usual[topic] = build_search(usual_entries)
         self.topics = tuple(self._gains)
-        """The topics that have new records, after a failed write."""
+        """The topics that have new records, after a failed write or a bad record."""
 
     def find(self, value: bytes | None) -> list[DeadLetter]:
         """Return the dead letters that have a value, the certain ones first."""

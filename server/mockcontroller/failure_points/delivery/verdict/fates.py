@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.model.parts import iter_parts
 from mockcontroller.failure_points.delivery.verdict.accepted_calls import list_unaccepted_calls
+from mockcontroller.failure_points.delivery.verdict.stops import has_tolerable_stop
 from mockcontroller.failure_points.delivery.verdict.traces import Traces
 from mockcontroller.failure_points.delivery.verdict.value_search import ValueSearch
 
@@ -85,6 +86,10 @@ def assign_fates(
     traces = Traces(baseline.links, baseline.call_links, work, account.outputs)
     unprocessed = dict.fromkeys(_list_waiting_inputs(ledger, baseline), Fate.NOT_COMMITTED)
     unprocessed.update((record, Fate.EXPIRED) for record in removed if _has_expired(record, ledger))
+    expired_places = ledger.situation.expired_places
+    unprocessed.update(
+        (record, Fate.EXPIRED) for record in work if (record.topic, *record.entry.position) in expired_places
+    )
     unprocessed.update((call, Fate.NOT_ACCEPTED) for call in unaccepted if not traces.has_output(call))
 
     fates = {record: Fate.DELIVERED if record in traces.routes else Fate.NOT_TRACEABLE for record in inputs}
@@ -120,11 +125,15 @@ def _has_expired(removed: Input, ledger: Ledger) -> bool:
 
 
 def _list_waiting_inputs(ledger: Ledger, baseline: Baseline) -> list[Input]:
-    """Return the uncommitted inputs, if they may only wait for further input.
+    """Return the uncommitted inputs, if they may only wait for further input, or behind a bad record.
 
     More of them than an incomplete batch explains must be delivered by a further run.
     """
     uncommitted = baseline.list_uncommitted(ledger)
+    if has_tolerable_stop(ledger, baseline):
+        return uncommitted
+    if ledger.situation.waits_for_batches:
+        return [record for record in uncommitted if record.entry.position in ledger.fetched.get(record.topic, ())]
     return uncommitted if len(uncommitted) <= baseline.max_waiting_count else []
 
 

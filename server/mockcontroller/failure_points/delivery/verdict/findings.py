@@ -14,6 +14,7 @@ from mockcontroller.failure_points.delivery.verdict.dead_letters import DeadLett
 from mockcontroller.failure_points.delivery.verdict.fates import Fate, Fates, assign_fates
 from mockcontroller.failure_points.delivery.verdict.ordering import describe_order_changes
 from mockcontroller.failure_points.delivery.verdict.other_topics import find_shortfalls
+from mockcontroller.failure_points.delivery.verdict.shifted_records import allow_for_shift
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
@@ -36,6 +37,9 @@ class Findings(NamedTuple):
     has_unusual_delivery: bool = False
     """Whether an unexpected record results from an input that is committed, but has no output, without faults."""
     has_rejected_last_calls: bool = False
+    has_traced_changes: bool = False
+    has_untraceable_changes: bool = False
+    """Both are as in ``Shift``."""
 
     @property
     def diverted_count(self) -> int:
@@ -58,7 +62,11 @@ def check_acknowledgements(account: Account, baseline: Baseline) -> Findings:
 def compare_with_baseline(account: Account, baseline: Baseline) -> Findings:
     """Return all findings of a run."""
     ledger = account.ledger
-    differences = baseline.compare(account)
+    shifts = {
+        source: allow_for_shift(source, difference, account, baseline)
+        for source, difference in baseline.compare(account).items()
+    }
+    differences = {source: shift.difference for source, shift in shifts.items()}
     shortfalls = find_shortfalls(account, baseline)
     # A topic that gets dead letters without faults too may be among the outputs.
     grown_outputs = [topic for topic in ledger.outputs.topics if differences[topic].unexpected]
@@ -75,6 +83,9 @@ def compare_with_baseline(account: Account, baseline: Baseline) -> Findings:
             # The further run of a job may go on with new work, such as the next page of an outbox.
             new_texts &= baseline.compare(Account(ledger.before_rerun))[source].unexpected
         unexpected[source] = new_texts - _count_early_results(source, new_texts, account, baseline)
+    if ledger.situation.arrival.has_bad_records or ledger.situation.arrival.has_expiry:
+        # A service may write anything about a bad record or an expired offset.
+        unexpected.clear()
     unstored = _find_unstored(account)
     duplicated, has_avoidable_duplicates = _find_duplicates(account, baseline)
     return Findings(
@@ -87,6 +98,8 @@ def compare_with_baseline(account: Account, baseline: Baseline) -> Findings:
         incomplete_topics=tuple(topic for topic, shortfall in shortfalls.items() if shortfall.has_unexplained),
         has_unusual_delivery=any(unexpected.values()) and _has_unusual_delivery(fates, baseline),
         has_rejected_last_calls=has_rejected_last_calls(ledger, baseline),
+        has_traced_changes=any(shift.has_traced_changes for shift in shifts.values()),
+        has_untraceable_changes=any(shift.has_untraceable_changes for shift in shifts.values()),
     )
 
 

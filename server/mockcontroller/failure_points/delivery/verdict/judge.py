@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.points import Case
+from mockcontroller.failure_points.cases.risks import RiskCode
 from mockcontroller.failure_points.delivery.model.parts import KEY
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
 from mockcontroller.failure_points.delivery.verdict.callers import may_have_told_caller
@@ -15,6 +16,8 @@ from mockcontroller.failure_points.delivery.verdict.findings import (
     check_acknowledgements,
     compare_with_baseline,
 )
+from mockcontroller.failure_points.delivery.verdict.situation_risks import find_situation_risk, has_loss_before_stop
+from mockcontroller.failure_points.delivery.verdict.stops import is_stuck_at_gap
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Ledger
@@ -34,13 +37,17 @@ class Verdict(NamedTuple):
     """Whether it is wrong, although the last values of all keys are right."""
     has_failed_rerun: bool = False
     """Whether a further run was to show if records are lost, and has failed too."""
+    risk: RiskCode | None = None
+    """The risk that accounts for the outcome of a situation."""
 
 
 def judge_run(case: Case, ledger: Ledger, baseline: Baseline) -> Verdict:
     """Judge a run. One without faults has an empty ``case``, and is judged by its own acknowledgements alone."""
     account = Account(ledger)
     findings = compare_with_baseline(account, baseline) if case else check_acknowledgements(account, baseline)
-    outcome = _classify(ledger, findings)
+    if risk := find_situation_risk(ledger, findings, baseline):
+        return Verdict(_classify_risk(risk, ledger), is_wrong=False, account=account, findings=findings, risk=risk)
+    outcome = Outcome.LOST if has_loss_before_stop(ledger, findings, baseline) else _classify(ledger, findings)
     before_rerun = ledger.before_rerun
     if before_rerun is not None and before_rerun.result.exit and outcome is not Outcome.LOST:
         # The further run only had to show whether the failure hides a loss.
@@ -52,10 +59,16 @@ def judge_run(case: Case, ledger: Ledger, baseline: Baseline) -> Verdict:
     if is_wrong and (is_left_to_caller or _may_be_best_effort(outcome, case, findings, baseline)):
         is_wrong = False
         excused_outcome = outcome
-    if not is_wrong and not ledger.all_triggered:
+    if not is_wrong and (not ledger.all_triggered or findings.has_untraceable_changes):
         outcome = Outcome.NOT_MET
     may_be_aggregation = is_wrong and bool(case) and _may_be_aggregation(account, findings, baseline)
     return Verdict(outcome, is_wrong, account, findings, excused_outcome, may_be_aggregation)
+
+
+def _classify_risk(risk: RiskCode, ledger: Ledger) -> Outcome:
+    if risk is RiskCode.LATEST:
+        return Outcome.LOST
+    return Outcome.FAILED if ledger.stop is None else Outcome.HUNG
 
 
 def _classify(ledger: Ledger, findings: Findings) -> Outcome:
@@ -71,7 +84,7 @@ def _classify(ledger: Ledger, findings: Findings) -> Outcome:
         return Outcome.FAILED
     if findings.difference.lost:
         return Outcome.LOST
-    if ledger.has_stalled and not ledger.faults.has_fatal_error:
+    if (ledger.has_stalled and not ledger.faults.has_fatal_error) or is_stuck_at_gap(ledger):
         return Outcome.HUNG
     if findings.difference.unexpected:
         return Outcome.UNEXPECTED
@@ -81,6 +94,8 @@ def _classify(ledger: Ledger, findings: Findings) -> Outcome:
 
 
 def _is_wrong(outcome: Outcome, case: Case, ledger: Ledger, findings: Findings, *, exactly_once: bool) -> bool:
+    if ledger.situation.arrival.has_bad_records:
+        return outcome is Outcome.LOST
     if outcome is Outcome.DUPLICATED:
         return exactly_once and findings.has_avoidable_duplicates
     if outcome is Outcome.FAILED:

@@ -13,6 +13,7 @@ from mockcontroller.failure_points.delivery.verdict.acknowledgements import Acco
 from mockcontroller.failure_points.delivery.verdict.fates import Fate
 from mockcontroller.failure_points.delivery.verdict.findings import compare_with_baseline
 from mockcontroller.failure_points.delivery.verdict.judge import has_endless_fault
+from mockcontroller.failure_points.delivery.verdict.situation_risks import find_situation_risk
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.cases.points import Case
@@ -21,6 +22,10 @@ if TYPE_CHECKING:
 
 def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
     """Whether only a further run can show if records are lost: some are missing, or a service has stalled."""
+    if ledger.situation.arrival.is_staged:
+        findings = compare_with_baseline(Account(ledger), baseline)
+        if find_situation_risk(ledger, findings, baseline):
+            return False
     if ledger.stop is not None and ledger.stop.reason is StopReason.STALLED:
         return True
     exit_code = ledger.result.exit
@@ -33,6 +38,8 @@ def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
 
 def _has_had_its_restart(ledger: Ledger, baseline: Baseline) -> bool:
     """Whether its last process was such a restart already, and has left nothing to another."""
+    if ledger.situation.has_second_instance:
+        return False
     has_had_time = ledger.stop.has_awaited_retry if ledger.stop is not None else not baseline.settings.service
     has_unread_topic = not baseline.first.ledger.fetched.keys() <= ledger.logs.keys()
     has_open_transaction = any(log.has_open_transaction for log in ledger.logs.values())

@@ -8,7 +8,7 @@ import trio
 
 from mockcontroller.failure_points.delivery.kafka.transactions import Transaction
 from mockcontroller.failure_points.delivery.run import open_transactions
-from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S, Pace
+from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S
 from tests.unit.failure_points.delivery.simulated_run import SimulatedRun
 
 TIMEOUT_S = 60
@@ -46,7 +46,7 @@ async def test_transaction_is_aborted_only_once_the_new_process_is_idle(
         if polls:
             run.fetch()
         context = replace(run.context, mock=SimpleNamespace(received=[]))
-        await open_transactions.abort_when_forgotten(context, Pace(run.settings), process)
+        await open_transactions.abort_when_forgotten(context, process)
 
     assert times == pytest.approx(abort_times, abs=1)
     assert len(run.state.interventions) == len(abort_times)

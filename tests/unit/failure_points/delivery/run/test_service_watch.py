@@ -7,7 +7,6 @@ import pytest
 import trio
 
 from mockcontroller.failure_points.delivery.model.ledger import StopReason
-from mockcontroller.failure_points.delivery.run.service.pace import Pace
 from mockcontroller.failure_points.delivery.run.service.watch import ServiceWatch
 from tests.unit.failure_points.delivery.simulated_run import INPUT, SimulatedRun
 
@@ -24,7 +23,7 @@ def run(tmp_path):
 async def watch_service(run):
     """Yield a function that waits for some seconds, and returns how the service was stopped by then, if it was."""
     with run.state.open_process(math.inf) as process:
-        watch = ServiceWatch(run.context, Pace(run.settings), process)
+        watch = ServiceWatch(run.context, process)
 
         async def wait(seconds):
             await trio.sleep(seconds)

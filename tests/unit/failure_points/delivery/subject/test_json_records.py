@@ -6,7 +6,7 @@ import pytest
 
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.records import iter_batches
-from mockcontroller.failure_points.delivery.kafka.topics import TopicAccess
+from mockcontroller.failure_points.delivery.kafka.input_producer import InputProducer
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.subject.input_records import load_input_records
 from mockcontroller.failure_points.delivery.subject.key_hash import hash_key
@@ -66,7 +66,7 @@ def test_invalid_line_is_rejected_with_its_number(tmp_path, line, message):
 async def test_headers_and_nulls_reach_the_broker(tmp_path):
     broker = SimulatedBroker()
 
-    await TopicAccess(broker).fill(INPUT, load(tmp_path, '{"value": null, "headers": {"type": "order"}}'))
+    await InputProducer(broker).write(INPUT, 0, load(tmp_path, '{"value": null, "headers": {"type": "order"}}'))
 
     ((record,),) = iter_batches(*broker.batches[INPUT])
     assert (record.key, record.value, list(record.headers)) == (None, None, [("type", b"order")])

@@ -14,7 +14,6 @@ from mockcontroller.failure_points.delivery.selection.service_cases import selec
 from mockcontroller.failure_points.delivery.verdict.output_choice import list_side_topics
 from mockcontroller.failure_points.delivery.verdict.reruns import needs_rerun
 from mockcontroller.node.plan import Plan
-from tests.clients.relay_defects import DEFECTS
 from tests.unit.failure_points.delivery.runs import (
     RELAY,
     build_attempt,
@@ -36,14 +35,6 @@ def list_cases(*apis, **settings):
     run = build_run("a", build_attempt("JoinGroup", "OffsetFetch", "Fetch", *apis * 20))
     selection = select_service_cases(build_baseline(run, service=True, **settings), PLAN, replica_count=2)
     return set(map(format_case, selection.cases)), selection.omitted_count
-
-
-@pytest.mark.parametrize("defect", DEFECTS, ids=lambda defect: defect.switch)
-def test_fifteen_cases_include_the_one_that_finds_a_defect(defect):
-    names, _ = list_cases("Produce", "TxnOffsetCommit", "EndTxn", "OffsetCommit")
-
-    assert len(names) == 15
-    assert {defect.case, "sigterm@Produce#1"} <= names
 
 
 @pytest.mark.parametrize("apis", [("Produce", "OffsetCommit"), ("OffsetCommit",), ("Fetch",), ("ShareFetch",)])

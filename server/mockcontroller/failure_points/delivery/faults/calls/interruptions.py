@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.calls import Call, CallProfile
     from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
 
 class _HeldCalls(CallTrigger):
@@ -116,6 +117,11 @@ class Outage(_Interruption):
     usage = "'outage [delay=SECONDS]'"
     default_delay_s = 5.0
     """Longer than a few retries with the usual backoff."""
+    trigger = "a failing database or API, which makes the handler throw"
+
+    @classmethod
+    def describe_untried(cls, baseline: Baseline) -> str | None:
+        return super().describe_untried(baseline) if baseline.call_profiles else "--dependency or --output-http"
 
     async def _interrupt(self, run: RunContext, process: ApplicationProcess, seconds: float) -> None:
         self.announce(run, "resets and refuses the connections to")

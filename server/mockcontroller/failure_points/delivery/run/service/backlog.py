@@ -52,9 +52,13 @@ class _Cursor:
 
 
 class BacklogReader:
-    """Reads each record once. Its calls raise as those of `DirectClient` do."""
+    """Reads each record once. Its calls raise as those of `DirectClient` do.
 
-    def __init__(self, client: DirectClient, traffic: Traffic) -> None:
+    If a service ``may_skip`` to the end of a partition, no commit of the skipped records is awaited.
+    """
+
+    def __init__(self, client: DirectClient, traffic: Traffic, *, may_skip: bool = False) -> None:
+        self._may_skip = may_skip
         self._client = client
         self._traffic = traffic
         self._reader = TopicReader(client)
@@ -84,6 +88,16 @@ class BacklogReader:
     def _measure_topic(self, topic: Topic, offsets_by_group: Mapping[str, Mapping[Partition, int]]) -> TopicBacklog:
         positions = self._traffic.positions
         records = {(topic.name, index): self._cursors[topic.topic_id, index].offsets for index in topic.partitions}
+        unfetched = {
+            partition
+            for partition, offsets in records.items()
+            if offsets and not self._has_passed(partition, offsets[-1])
+        }
+        if self._may_skip:
+            records = {
+                partition: records[partition]
+                for partition in records.keys() & (unfetched | positions.served_partitions)
+            }
         record_count = sum(map(len, records.values()))
         if topic.name in positions.shared_topics:
             # The broker keeps the position of a share group, and delivers whatever is not acknowledged.
@@ -100,11 +114,15 @@ class BacklogReader:
         finished_groups = {group for group in groups if is_at_end(offsets_by_group.get(group, {}))}
         return TopicBacklog(
             record_count,
-            is_fetched=is_at_end(positions.fetch_offsets),
+            is_fetched=not unfetched,
             group_count=len(groups),
             finished_group_count=len(finished_groups),
             has_partial_commit=not positions.committing_groups.get(topic.name, set()) <= finished_groups,
         )
+
+    def _has_passed(self, partition: Partition, offset: int) -> bool:
+        positions = self._traffic.positions
+        return positions.fetch_offsets.get(partition, 0) > offset or positions.waits_at_end(partition)
 
     async def _read_partition(self, topic: Topic, index: int, end_offset: int) -> bool:
         cursor = self._cursors[topic.topic_id, index]

@@ -29,6 +29,8 @@ _QUIET_S = 1.0
 _QUIET_WITHOUT_OFFSETS_S = 3.0
 _PAUSE_FACTOR = 2
 """A pause may be this much longer than in the runs without faults, as on a busy machine."""
+_MAX_BATCH_WAIT_S = 5.0
+"""The longest usual time for which a poll collects a batch."""
 _FIRST_COMMIT_WAIT_S = 65.0
 """Longer than the default commit intervals, of which Kafka Connect has the longest."""
 
@@ -57,6 +59,11 @@ class Status(NamedTuple):
     """Whether a topic has the results of only some inputs."""
     is_called: bool = False
     """Whether ``--input-command`` is still running."""
+    is_staged: bool = False
+    """Whether its input arrives in parts."""
+    expects_input: bool = False
+    """Whether more of those are to come."""
+    has_bad_records: bool = False
 
     @property
     def is_fetched(self) -> bool:
@@ -79,12 +86,15 @@ class Pace:
         self.endless_topics: set[str] = set()
         """The topics that it goes on writing without input. Those writes do not delay its stop."""
         self.is_known = False
+        self.waits_for_batches = False
+        """Whether it has left a part of its input uncommitted, although nothing had disturbed it."""
         self._topics_without_offsets: list[str] = []
         """The topics that have no group, or one that does not commit all their records."""
         self._output_count = math.inf
         self._input_count = 0
         self._longest_pause_s = 0.0
         self._longest_idle_s = 0.0
+        self._longest_stuck_s = 0.0
 
     def learn_end(self, status: Status) -> None:
         """Take in the last status of a run without faults."""
@@ -97,10 +107,11 @@ class Pace:
         self._output_count = min(self._output_count, status.output_count)
         self._input_count = status.input_count
 
-    def learn_times(self, *, longest_pause_s: float, longest_idle_s: float) -> None:
+    def learn_times(self, *, longest_pause_s: float, longest_idle_s: float, longest_stuck_s: float = 0.0) -> None:
         """Take in the times of a run without faults. A pause is an idle time in which the service seemed done."""
         self._longest_pause_s = max(self._longest_pause_s, longest_pause_s)
         self._longest_idle_s = max(self._longest_idle_s, longest_idle_s)
+        self._longest_stuck_s = max(self._longest_stuck_s, longest_stuck_s)
 
     @property
     def retry_idle_s(self) -> float:
@@ -111,9 +122,13 @@ class Pace:
         """Whether only the quiet time separates the service from its stop."""
         return status.is_fetched and not self._list_uncommitted(status)
 
+    def has_taken_input(self, status: Status) -> bool:
+        """Whether a service that has got input would put further records into another batch."""
+        return self.is_caught_up(status) or status.stuck_s >= min(self._longest_stuck_s, _MAX_BATCH_WAIT_S) + _QUIET_S
+
     def choose_stop(self, status: Status) -> StopReason | None:
         """Return why the service must be stopped now, if it must."""
-        timeout = self._settings.timeout
+        timeout = self._choose_timeout(status)
         if self.is_caught_up(status):
             has_offsets = self._has_offsets(status)
             if status.idle_s >= self._choose_quiet_s(status, has_offsets=has_offsets):
@@ -127,13 +142,29 @@ class Pace:
             if status.idle_s >= needed_idle_s and status.is_fetched and self._may_lack_offsets(status):
                 return StopReason.QUIET
         elif status.idle_s >= (_QUIET_S if is_overdue else self.retry_idle_s):
-            if status.has_fatal_error:
-                # This stall is not wrong, so it need not last for the whole timeout.
-                return StopReason.STALLED
-            if status.is_fetched and not status.has_failed_write and self._has_usual_output(status):
-                # An asynchronous commit is not retried, since the commit of the next record replaces it.
-                return StopReason.UNCOMMITTED
+            reason = self._explain_idleness(status)
+            if reason is not None:
+                return reason
         return StopReason.STALLED if is_overdue else None
+
+    def _choose_timeout(self, status: Status) -> float:
+        if not status.has_bad_records or not status.is_ready:
+            return self._settings.timeout
+        # A stop there is not wrong. It can be an endless retry, in which the service is never idle.
+        return min(self._settings.timeout, max(self.retry_idle_s, self._longest_stuck_s + RETRY_WAIT_S))
+
+    def _explain_idleness(self, status: Status) -> StopReason | None:
+        """Return why a service with uncommitted input will do no more, if that needs no wait for the timeout."""
+        may_lack_batch = status.expects_input or (status.is_staged and self.waits_for_batches)
+        if status.is_fetched and may_lack_batch:
+            return StopReason.UNCOMMITTED
+        if status.has_fatal_error:
+            # This stall is not wrong.
+            return StopReason.STALLED
+        if status.is_fetched and not status.has_failed_write and self._has_usual_output(status):
+            # An asynchronous commit is not retried, since the commit of the next record replaces it.
+            return StopReason.UNCOMMITTED
+        return None
 
     def describe_unfinished(self, status: Status) -> str:
         """Return a clause on what a stalled service has not finished, with the usual remedy."""

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 import trio
 
-from mockcontroller.failure_points.delivery.kafka.topics import TopicAccess
+from mockcontroller.failure_points.delivery.kafka.input_producer import InputProducer
 from mockcontroller.failure_points.delivery.model.ledger import ServiceStop, StopReason, count_texts
-from mockcontroller.failure_points.delivery.run.service.backlog import BacklogReader
+from mockcontroller.failure_points.delivery.run.service.backlog import BacklogReader, TopicBacklog
 from mockcontroller.failure_points.delivery.run.service.clock import ActivityClock
-from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S, SHUTDOWN_TIMEOUT_S, Pace, Status
+from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S, SHUTDOWN_TIMEOUT_S, Status
 from mockcontroller.failure_points.delivery.run.service.throughput import Throughput
+from mockcontroller.failure_points.delivery.run.staging import Progress
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
@@ -36,22 +38,23 @@ _CALLS = "accepted calls"
 _POLLS = "all fetches"
 _FAULT = "busy fault"
 _INPUT = "position in the input"
+_PARTS = "written parts"
 _RESULTS = "inputs with a result"
 
 
 class ServiceWatch:
     """Measures the `Status` of a process for its `Pace`. Raises as ``DirectClient`` does."""
 
-    def __init__(self, run: RunContext, pace: Pace, process: ClientProcess) -> None:
+    def __init__(self, run: RunContext, process: ClientProcess) -> None:
         self._run = run
-        self._pace = pace
+        self._pace = run.pace
         self._process = process
         self._state = run.state
         self._activity = run.traffic.activity
-        self._backlog = BacklogReader(run.client, run.traffic)
+        self._backlog = BacklogReader(run.client, run.traffic, may_skip=run.arrival.resets_position)
         self._throughput = Throughput(run, self._backlog)
         self._clock = ActivityClock(trio.current_time())
-        self._endless_topics = set(map(run.workspace.expand, pace.endless_topics))
+        self._endless_topics = set(map(run.workspace.expand, run.pace.endless_topics))
         self._is_baseline = not run.has_faults and not run.state.expects_further_input
         self._line_count = 0
         self._lines_time = 0.0
@@ -87,7 +90,7 @@ class ServiceWatch:
 
     @property
     def _sources(self) -> set[str]:
-        return {_CONNECTION, _READS, _LINES, _HTTP, _CALLS, _FAULT, *self._written_topics}
+        return {_CONNECTION, _READS, _LINES, _HTTP, _CALLS, _FAULT, _PARTS, *self._written_topics}
 
     async def _keep_time(self) -> None:
         while True:
@@ -100,7 +103,7 @@ class ServiceWatch:
         values: dict[str, object] = {
             _CONNECTION: activity.request_count > 0,
             _READS: sum(activity.reads[topic] for topic in self._read_topics),
-            _INPUT: sum(self._run.traffic.positions.advances[topic] for topic in self._run.input_topics),
+            _INPUT: self._count_advances(),
             _RESULTS: self._throughput.input_counts.total(),
             _HTTP: len(self._run.http_records),
             _POLLS: activity.poll_count,
@@ -108,9 +111,19 @@ class ServiceWatch:
         }
         if self._state.is_busy:
             values[_FAULT] = now
+        if self._run.arrival.is_staged:
+            values[_PARTS] = self._run.feed.part_count
         self._clock.update(values, now)
         if self._clock.get_last_change(self._sources) == now:
             self._busy_request_count = activity.request_count
+
+    def _count_advances(self) -> int:
+        run = self._run
+        topics = run.input_topics
+        if run.arrival.has_bad_records:
+            # A service that puts a bad record back into its input would advance for ever.
+            topics = topics - self._activity.writes.keys()
+        return sum(run.traffic.positions.advances[topic] for topic in topics)
 
     async def _check(self) -> None:
         status = await self._read_status()
@@ -124,18 +137,30 @@ class ServiceWatch:
         if status.is_fetched and self._is_baseline:
             self._find_endless_topics()
         reason = self._pace.choose_stop(status)
-        if reason is not None and self._state.expects_further_input:
+        if status.expects_input and reason is not StopReason.STALLED:
+            self._report_progress(status, reason)
+        elif reason is not None and self._state.expects_further_input:
             await self._write_further_input()
         elif reason is not None and not self._process.is_terminating:
             self._stop = self._conclude(reason, status)
             self._process.terminate(SHUTDOWN_TIMEOUT_S)
+
+    def _report_progress(self, status: Status, reason: StopReason | None) -> None:
+        is_undisturbed = not self._state.attempts and not self._state.second.was_started
+        has_usual_input = not self._run.arrival.has_gaps and not status.has_bad_records
+        if reason is StopReason.UNCOMMITTED and is_undisturbed and has_usual_input:
+            self._pace.waits_for_batches = True
+        if reason is not None:
+            self._state.staging.report(Progress.DONE)
+        elif self._run.has_work() and self._pace.has_taken_input(status):
+            self._state.staging.report(Progress.TAKEN)
 
     async def _write_further_input(self) -> None:
         self._state.record_further_input()
         self._state.record_intervention("writes a copy of each input partition's first record")
         async with self._state.keep_cluster():
             for topic in self._run.input_topics:
-                await TopicAccess(self._run.client).repeat_first_records(topic)
+                await InputProducer(self._run.client).repeat_first_records(topic)
         now = trio.current_time()
         self._clock.update({_FAULT: now}, now)
 
@@ -161,9 +186,9 @@ class ServiceWatch:
         return Status(
             {run.workspace.restore(topic): topic_backlog for topic, topic_backlog in backlog.items()},
             idle_s=start_time - self._clock.get_last_change(self._sources),
-            stuck_s=start_time - self._clock.get_last_change([_INPUT, _CALLS, _RESULTS, _FAULT]),
+            stuck_s=start_time - self._clock.get_last_change([_INPUT, _CALLS, _RESULTS, _FAULT, _PARTS]),
             output_count=self._line_count + len(run.http_records) + written_count,
-            input_count=call_count + sum(backlog[topic].record_count for topic in run.input_topics & backlog.keys()),
+            input_count=call_count + self._count_inputs(backlog),
             is_ready=has_connected and has_input,
             is_called=is_called,
             has_pending_write=self._activity.pending_count > 0 or not is_stable,
@@ -171,7 +196,15 @@ class ServiceWatch:
             has_fatal_error=self._state.fault_log.has_fatal_error,
             is_rerun=self._state.is_rerun,
             has_lagging_topic=self._throughput.has_lagging_topic,
+            is_staged=run.arrival.is_staged,
+            expects_input=self._state.staging.is_active,
+            has_bad_records=run.arrival.has_bad_records,
         )
+
+    def _count_inputs(self, backlog: Mapping[str, TopicBacklog]) -> int:
+        """Count the records whose output is due. The output so far includes that of any deleted ones."""
+        stored_count = sum(backlog[topic].record_count for topic in self._run.input_topics & backlog.keys())
+        return stored_count + sum(map(len, self._run.feed.deleted.values()))
 
     async def _read_lines(self) -> None:
         lines = await self._run.peek_lines(self._process)
@@ -217,7 +250,10 @@ class ServiceWatch:
                 commit_wait_s += end - start
         if self._is_baseline:
             longest_idle_s = max((end - start for start, end in gaps), default=0.0)
-            pace.learn_times(longest_pause_s=max(pauses), longest_idle_s=longest_idle_s)
+            stuck_times = [each.stuck_s - (each.idle_s if pace.is_caught_up(each) else 0) for _, each in self._history]
+            pace.learn_times(
+                longest_pause_s=max(pauses), longest_idle_s=longest_idle_s, longest_stuck_s=max(stuck_times)
+            )
             pace.endless_topics.update(map(self._run.workspace.restore, self._endless_topics))
         return ServiceStop(
             reason,

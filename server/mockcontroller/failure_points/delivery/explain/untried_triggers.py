@@ -1,0 +1,53 @@
+"""Lists the known triggers of losses that a trial has not provoked, each with the option that would."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from mockcontroller.failure_points.cases.fault_specs import BROKER_FAULTS
+from mockcontroller.failure_points.delivery.faults.mock_actions import BrokerErrors
+from mockcontroller.failure_points.delivery.faults.table import FAULTS, find_class
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.cases.points import Injection
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+    from mockcontroller.failure_points.report.results import Result
+
+
+def list_untried_triggers(results: Sequence[Result], baseline: Baseline) -> Iterator[str]:
+    """Yield a phrase for each remedy, with the triggers that share it."""
+    triggers = defaultdict(list)
+    for trigger, remedy in [*_list_table_triggers(results, baseline), *_list_other_triggers(results, baseline)]:
+        triggers[remedy].append(trigger)
+    return (f"{', '.join(names)} ({remedy})" for remedy, names in triggers.items())
+
+
+def _list_table_triggers(results: Sequence[Result], baseline: Baseline) -> Iterator[tuple[str, str]]:
+    settled = {_find_trigger(injection) for result in results if result.is_counted for injection in result.case}
+    obstacles = {_find_trigger(result.case[0]): result.delivery.obstacle for result in results if result.delivery}
+    for fault_class in FAULTS:
+        trigger = fault_class.trigger
+        if trigger is not None and trigger not in settled:
+            settled.add(trigger)
+            if remedy := obstacles.get(trigger) or fault_class.describe_untried(baseline):
+                yield trigger, remedy
+
+
+def _find_trigger(injection: Injection) -> str | None:
+    return (BrokerErrors if injection.fault in BROKER_FAULTS.values() else find_class(injection.fault)).trigger
+
+
+def _list_other_triggers(results: Sequence[Result], baseline: Baseline) -> Iterator[tuple[str, str]]:
+    """Yield those without a fault of their own. The runner cannot see whether a delay has exceeded a client's limit."""
+    cases = [result.case for result in results if result.is_counted]
+    writes = "Produce" in baseline.apis
+    delay = "--faults delay=SECONDS@Produce" if writes else "a slower database or API"
+    if baseline.reads_input:
+        yield "a handler slower than max.poll.interval.ms", delay
+    yield "a full queue", f"{delay}, with much --input"
+    if not any(injection.words.get("error") == "MESSAGE_TOO_LARGE" for case in cases for injection in case):
+        yield "a record that is too large", "--faults error=MESSAGE_TOO_LARGE@Produce" if writes else "--input"
+    if all(len(case) == 1 for case in cases):
+        yield "two failures together", "--pairs"

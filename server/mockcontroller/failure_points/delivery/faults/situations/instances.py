@@ -1,0 +1,224 @@
+"""The situations in which a second instance takes partitions."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+import trio
+
+from mockcontroller.failure_points.cases.broker_apis import JOIN_APIS
+from mockcontroller.failure_points.delivery.faults.situations.situation import (
+    NotMetError,
+    Situation,
+    count_partition_records,
+    hold_requests,
+    process_parts,
+    wait_until,
+    write_parts,
+)
+from mockcontroller.failure_points.delivery.model.situations import PART_COUNT, Arrival
+from mockcontroller.failure_points.delivery.run.open_transactions import abort_open_transactions, wait_until_idle
+from mockcontroller.failure_points.delivery.run.second_supervisor import supervise_second
+from mockcontroller.failure_points.delivery.run.staging import Progress
+
+if TYPE_CHECKING:
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger
+    from mockcontroller.failure_points.delivery.run.run_context import RunContext
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+
+_WRITE_APIS = ("Produce", "OffsetCommit", "ShareAcknowledge")
+"""Holding the first of these that a service uses keeps its work under way."""
+_WRITE_WAIT_S = 2.0
+"""A service that has not written by then has the records in a buffer, which is work under way too."""
+_REBALANCE_WAIT_S = 5.0
+"""Longer than the default of heartbeat.interval.ms, after which a member knows of a rebalance."""
+
+
+class TwoInstances(Situation):
+    """The first instance begins alone, as in production, where the second joins a group that has offsets."""
+
+    needs_second_instance = True
+    plan = Arrival(first_parts=1)
+    exit_remark = "a rebalance ended the application, and it was restarted"
+
+    @classmethod
+    def list_required_cases(cls, baseline: Baseline) -> Sequence[str]:
+        return super().list_required_cases(baseline) if baseline.settings.instances == 2 else []
+
+    @classmethod
+    def describe_untried(cls, baseline: Baseline) -> str | None:
+        if baseline.settings.service and baseline.settings.instances != 2:
+            return cls.find_obstacle(baseline) or "--instances 2"
+        remedy = super().describe_untried(baseline)
+        return "--service --instances 2" if remedy == "--service" else remedy
+
+    @classmethod
+    def find_obstacle(cls, baseline: Baseline) -> str | None:
+        if obstacle := super().find_obstacle(baseline):
+            return obstacle
+        if JOIN_APIS.isdisjoint(baseline.apis):
+            return "it joins no group"
+        sizes = count_partition_records(baseline)
+        partition_counts = Counter(topic for (topic, _), size in sizes.items() if size >= PART_COUNT - 1)
+        if max(partition_counts.values(), default=0) < 2:
+            return f"no two partitions have {PART_COUNT - 1} records of --input each"
+        return None
+
+    def explain_stall(self) -> str | None:
+        return "it does not go on after a rebalance; set up and resume each partition anew when it is assigned"
+
+    async def _join(self, run: RunContext, nursery: trio.Nursery) -> None:
+        await run.state.staging.wait_for(Progress.DONE)
+        await nursery.start(supervise_second, run)
+        await _wait_for_assignment(run)
+
+
+class SideBySide(TwoInstances):
+    """Both instances process the input, and nothing disturbs them. This is the control of the other two."""
+
+    name = "side-by-side"
+
+    async def play(self, run: RunContext, nursery: trio.Nursery) -> None:
+        await self._join(run, nursery)
+        for part_count in range(2, PART_COUNT):
+            await process_parts(run, part_count)
+        _require_input(run)
+
+
+class Handover(TwoInstances):
+    """The second joins during the first one's work, and later leaves. That finds wrong offsets at a revocation."""
+
+    name = "handover"
+    trigger = "a second instance"
+
+    async def play(self, run: RunContext, nursery: trio.Nursery) -> None:
+        await run.state.staging.wait_for(Progress.DONE)
+        await self._join_during_work(run, nursery)
+        await _wait_for_assignment(run)
+        await process_parts(run, PART_COUNT - 1)
+        _require_input(run)
+        with run.state.keep_waiting():
+            self.announce(run, "sends SIGTERM to the second instance")
+            await run.state.second.stop()
+        await _go_on_without_second(run, nursery)
+
+    async def _join_during_work(self, run: RunContext, nursery: trio.Nursery) -> None:
+        write_api = _choose_api(run, _WRITE_APIS)
+
+        def is_second_join(request: ReceivedRequest) -> bool:
+            return request.api in JOIN_APIS and _is_second(run, request)
+
+        def is_first_write(request: ReceivedRequest) -> bool:
+            return request.api == write_api and not _is_second(run, request)
+
+        with run.state.keep_waiting(), hold_requests(run, is_second_join, discards=False) as join:
+            await nursery.start(supervise_second, run)
+            await wait_until(lambda: join.hits or not run.state.second.is_up, run.application.settings.timeout)
+            with hold_requests(run, is_first_write, discards=False) as write:
+                await write_parts(run, 2)
+                await wait_until(lambda: write.hits, _WRITE_WAIT_S)
+                self.announce(run, "lets the second instance join during the work")
+                join.remove()
+                await wait_until(lambda: _has_assignment(run), _REBALANCE_WAIT_S)
+
+    def explain_loss(self, ledger: Ledger) -> str | None:
+        return (
+            "it commits records that it discards at a revocation, or keeps the state of a partition that it has given "
+            "up; commit only what is stored, and resume at the committed offset after each assignment"
+        )
+
+
+class Takeover(TwoInstances):
+    """The second crashes during its work, and the first goes on. That finds a wrong start in a further partition."""
+
+    name = "takeover"
+    trigger = "the crash of one of two instances"
+
+    async def play(self, run: RunContext, nursery: trio.Nursery) -> None:
+        await self._join(run, nursery)
+        await process_parts(run, 2)
+        write_api = _choose_api(run, ("EndTxn", *_WRITE_APIS))
+        earlier_count = _count_deliveries(run)
+
+        def has_work() -> bool:
+            return _count_deliveries(run) > earlier_count
+
+        def is_second_write(request: ReceivedRequest) -> bool:
+            return request.api == write_api and _is_second(run, request) and has_work()
+
+        with run.state.keep_waiting(), hold_requests(run, is_second_write, discards=True) as write:
+            await write_parts(run, PART_COUNT - 1)
+            await wait_until(has_work, run.pace.retry_idle_s)
+            await wait_until(lambda: write.hits, _WRITE_WAIT_S)
+            _require_input(run, earlier_count)
+            self.announce(run, "kills the second instance during its work")
+            await run.state.second.stop(is_crash=True)
+        await _go_on_without_second(run, nursery)
+
+    def explain_loss(self, ledger: Ledger) -> str | None:
+        return (
+            "the crashed instance had committed unfinished records, or the other does not resume at its offsets; "
+            "commit only what is stored, and resume at the committed offset after each assignment"
+        )
+
+
+async def _go_on_without_second(run: RunContext, nursery: trio.Nursery) -> None:
+    """Write the rest. The wait for the locks and transactions of the ended instance is no stall.
+
+    Only that instance may be able to commit its transaction, so it is restarted before the runner aborts that.
+    """
+    with run.state.keep_waiting():
+        await write_parts(run, PART_COUNT)
+        await trio.sleep(run.traffic.share_lock_s)
+        await wait_until_idle(run)
+        if run.state.open_transactions:
+            await nursery.start(supervise_second, run)
+            await wait_until(lambda: _has_joined(run) or not run.state.second.is_up, run.application.settings.timeout)
+            await wait_until_idle(run)
+            await abort_open_transactions(run)
+
+
+async def _wait_for_assignment(run: RunContext) -> None:
+    with run.state.keep_waiting():
+        await wait_until(lambda: _has_assignment(run) or not run.state.second.is_up, run.application.settings.timeout)
+    _require_process(run)
+    if not _has_assignment(run):
+        raise NotMetError("the second instance fetches from no partition")
+
+
+def _require_process(run: RunContext) -> None:
+    if not run.state.second.is_up:
+        raise NotMetError("the second instance exits at each start")
+
+
+def _require_input(run: RunContext, earlier_count: int = 0) -> None:
+    _require_process(run)
+    if _count_deliveries(run) <= earlier_count:
+        raise NotMetError("the second instance gets no input")
+
+
+def _choose_api(run: RunContext, apis: Sequence[str]) -> str | None:
+    assert run.reference is not None
+    return next((api for api in apis if api in run.reference.apis), None)
+
+
+def _is_second(run: RunContext, request: ReceivedRequest) -> bool:
+    return run.traffic.second is not None and run.traffic.second.owns(request.peer)
+
+
+def _count_deliveries(run: RunContext) -> int:
+    return 0 if run.traffic.second is None else run.traffic.second.delivery_count
+
+
+def _has_joined(run: RunContext) -> bool:
+    return run.traffic.second is not None and not JOIN_APIS.isdisjoint(run.traffic.second.apis)
+
+
+def _has_assignment(run: RunContext) -> bool:
+    second = run.traffic.second
+    return (
+        second is not None and second.is_running and bool(second.polled_topics & run.traffic.positions.consumed_topics)
+    )

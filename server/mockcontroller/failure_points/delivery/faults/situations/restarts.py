@@ -1,0 +1,125 @@
+"""The situations in which input arrives while the service is down."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+import trio
+
+from mockcontroller.failure_points.delivery.faults.situations.situation import (
+    NotMetError,
+    Situation,
+    hold_requests,
+    wait_until,
+    write_parts,
+)
+from mockcontroller.failure_points.delivery.kafka.group_offsets import read_committed_offsets
+from mockcontroller.failure_points.delivery.model.situations import PART_COUNT, PARTS_BEFORE_POINT, Arrival
+from mockcontroller.failure_points.delivery.run.staging import Progress
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger, Partition
+    from mockcontroller.failure_points.delivery.run.run_context import RunContext
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+
+_COMMIT_APIS = ("OffsetCommit", "TxnOffsetCommit")
+
+
+class Resume(Situation):
+    """The service commits half of its input and is stopped. That finds a restart at another offset."""
+
+    name = "resume"
+    trigger = "new input after a restart"
+    plan = Arrival(first_parts=PARTS_BEFORE_POINT)
+    order = 12
+
+    async def play(self, run: RunContext, nursery: trio.Nursery) -> None:
+        await run.state.staging.wait_for(Progress.DONE)
+        process = run.state.newest_process
+        # The restart waits for this block.
+        async with run.state.change_cluster():
+            process.deploy(hold_s=0)
+            await process.ended.wait()
+            offsets = await _read_offsets(run)
+            has_commit = offsets is None or any(offset > 0 for offset in offsets.values())
+            has_expired = has_commit and self.plan.has_expiry and await run.feed.expire(offsets)
+            deletion = "moves the log start past the committed offsets, and " if has_expired else ""
+            self.announce(run, f"{deletion}writes the rest of the input")
+            await run.feed.write_until(PART_COUNT)
+        if not has_commit:
+            raise NotMetError("it commits nothing of the first half; give more --input")
+        if self.plan.has_expiry and not has_expired:
+            raise NotMetError("the cleanup.policy of the input has no retention")
+
+    def explain_loss(self, ledger: Ledger) -> str | None:
+        return (
+            "a restart does not go on where it has stopped; commit the offset of the next record to read, resume "
+            "exactly there, and keep the group and any state"
+        )
+
+
+class ExpiredOffset(Resume):
+    """Retention has also passed its committed offset. That finds a skip to the end, and an endless retry."""
+
+    name = "expired-offset"
+    trigger = "an expired offset"
+    plan = Arrival(first_parts=PARTS_BEFORE_POINT, has_expiry=True)
+    order = 44
+
+    @property
+    def is_fatal_error(self) -> bool:
+        return True
+
+    def explain_loss(self, ledger: Ledger) -> str | None:
+        return "after OFFSET_OUT_OF_RANGE it skips records that are still there; resume at the log start offset"
+
+    def explain_stall(self) -> str | None:
+        return "it ignores OFFSET_OUT_OF_RANGE; resume at the log start offset, or exit with an error"
+
+
+class NoOffset(Situation):
+    """The service gets its first input, and crashes before its first commit. That shows what ``latest`` loses."""
+
+    name = "no-offset"
+    trigger = "a crash before the first commit, at latest"
+    plan = Arrival(first_parts=0, lacks_start_offsets=True)
+    order = 48
+
+    @classmethod
+    def list_required_cases(cls, baseline: Baseline) -> Sequence[str]:
+        return super().list_required_cases(baseline) if baseline.starts_at_latest else []
+
+    @classmethod
+    def describe_untried(cls, baseline: Baseline) -> str | None:
+        return super().describe_untried(baseline) if baseline.starts_at_latest else None
+
+    @classmethod
+    def find_obstacle(cls, baseline: Baseline) -> str | None:
+        if "ShareFetch" in baseline.apis:
+            return "a share group commits no offsets"
+        return super().find_obstacle(baseline)
+
+    async def play(self, run: RunContext, nursery: trio.Nursery) -> None:
+        run.state.expect_crash()
+        await wait_until(lambda: run.state.has_input, math.inf)
+        # Earlier commits pass, since committing its start is how a service can be safe at latest.
+        with hold_requests(run, lambda request: request.api in _COMMIT_APIS, discards=True):
+            await write_parts(run, PARTS_BEFORE_POINT)
+            await wait_until(run.has_work, math.inf)
+            process = run.state.newest_process
+            async with run.state.change_cluster():
+                process.crash_unless_ended()
+                await process.ended.wait()
+                self.announce(run, "writes the rest of the input")
+                await run.feed.write_until(PART_COUNT)
+
+
+async def _read_offsets(run: RunContext) -> dict[Partition, int] | None:
+    """Return the committed offsets, unless the service keeps its position elsewhere."""
+    assert run.reference is not None
+    if not run.reference.groups:
+        return None
+    groups = set[str]().union(*run.traffic.positions.committing_groups.values())
+    return await read_committed_offsets(run.client, groups, waits=False)

@@ -1,0 +1,166 @@
+"""The base class of the situations."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, ClassVar
+
+import trio
+
+from mockcontroller.failure_points.cases.points import INPUT_API, BaselineRequest, Point
+from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault
+from mockcontroller.failure_points.delivery.faults.mock_triggers import add_to_mock
+from mockcontroller.failure_points.delivery.kafka.direct_client import POLL_S
+from mockcontroller.failure_points.delivery.model.situations import PART_COUNT, Arrival
+from mockcontroller.failure_points.delivery.run.run_context import RunContext
+from mockcontroller.failure_points.delivery.run.staging import Progress
+from mockcontroller.faults.fault import Fault
+
+if TYPE_CHECKING:
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+
+
+class NotMetError(Exception):
+    """The situation cannot be brought about in this run. The message says why."""
+
+
+class _Steps:
+    """The trigger of a situation. Its removal cancels the steps that are left."""
+
+    def __init__(self, run: RunContext, hits: int) -> None:
+        self.hits = hits
+        self.failure: str | None = None
+        self.scope = trio.CancelScope()
+        self._staging = run.state.staging
+        self._staging.is_active = True
+
+    def remove(self) -> None:
+        self.scope.cancel()
+        self._staging.is_active = False
+
+
+class Situation(DeliveryFault):
+    """A subclass needs `plan` and `play`. Any input that it has not written by its end is written then."""
+
+    default_apis = only_apis = (INPUT_API,)
+    needs_service = True
+    is_named_if_omitted = False
+    disturbs_request = False
+
+    plan: ClassVar[Arrival]
+    order: ClassVar[int | None] = None
+    """As in ``Rank``. Without one, it comes on top of a service's limit."""
+    is_met_at_start: ClassVar[bool] = False
+    """Whether its first input is all that it takes, so that its case counts even if the service gets no further."""
+
+    async def play(self, run: RunContext, nursery: trio.Nursery) -> None:
+        """Carry out its steps. It may raise `NotMetError`."""
+        raise NotImplementedError
+
+    @classmethod
+    def list_own_points(cls, baseline: Baseline) -> Iterator[BaselineRequest]:
+        if baseline.settings.service:
+            yield BaselineRequest(_find_middle(baseline), refusal=None)
+
+    @classmethod
+    def list_required_cases(cls, baseline: Baseline) -> Sequence[str]:
+        if not baseline.settings.service or cls.find_obstacle(baseline):
+            return []
+        return [f"{cls.name}@{_find_middle(baseline)}"]
+
+    @classmethod
+    def rank_required_cases(cls, baseline: Baseline) -> list[tuple[int, str]]:
+        return [] if cls.order is None else [(cls.order, name) for name in cls.list_required_cases(baseline)]
+
+    @classmethod
+    def find_obstacle(cls, baseline: Baseline) -> str | None:
+        ledger = baseline.first.ledger
+        sizes = count_partition_records(baseline)
+        topics = {topic for topic, _ in sizes}
+        if not topics:
+            return "it has no input topic"
+        if not topics.issubset(ledger.situation.fed_topics):
+            return "--setup writes the input" if ledger.has_setup else "the input is not from --input alone"
+        return "no partition has two records of --input" if max(sizes.values()) < 2 else None
+
+    @classmethod
+    def describe_untried(cls, baseline: Baseline) -> str | None:
+        obstacle = cls.find_obstacle(baseline) if baseline.settings.service or not baseline.reads_input else None
+        return obstacle or super().describe_untried(baseline)
+
+    @property
+    def arrival(self) -> Arrival:
+        return self.plan._replace(nth=self.point.nth)
+
+    @property
+    def reaches_application(self) -> bool:
+        return True
+
+    def announce(self, run: RunContext, action: str) -> None:
+        """Add its decisive step to the timeline."""
+        run.state.record_intervention(f"{action}  <- {self.fault}", is_fault=True)
+
+    def arm(self, run: RunContext, nursery: trio.Nursery) -> _Steps:
+        steps = _Steps(run, hits=int(self.is_met_at_start))
+        nursery.start_soon(self._take_steps, run, nursery, steps)
+        return steps
+
+    async def _take_steps(self, run: RunContext, nursery: trio.Nursery, steps: _Steps) -> None:
+        with steps.scope:
+            try:
+                await self.play(run, nursery)
+            except NotMetError as error:
+                steps.failure = str(error)
+            steps.hits = 1
+            await write_parts(run, PART_COUNT)
+            steps.remove()
+
+
+def count_partition_records(baseline: Baseline) -> Counter[tuple[str, int]]:
+    """Return the number of input records in each partition that has any, without those of lookup tables."""
+    records = baseline.first.ledger.input_records
+    return Counter((topic, entry.partition) for topic, entry in records if topic in baseline.work_topics)
+
+
+def _find_middle(baseline: Baseline) -> Point:
+    sizes = Counter(topic for topic, _ in count_partition_records(baseline).elements())
+    return Point(INPUT_API, max(sizes.values(), default=0) // 2 + 1)
+
+
+async def write_parts(run: RunContext, part_count: int) -> None:
+    """Write the input up to that many parts, with a line in the timeline."""
+    if run.feed.part_count < part_count:
+        run.state.record_intervention("writes the rest of the input" if part_count == PART_COUNT else "writes input")
+        await run.write_input(part_count)
+
+
+async def process_parts(run: RunContext, part_count: int) -> None:
+    """Write those, and wait until the service is done with them."""
+    await write_parts(run, part_count)
+    await run.state.staging.wait_for(Progress.DONE)
+
+
+async def wait_until(condition: Callable[[], object], seconds: float) -> None:
+    """Return once the condition holds, or after that time."""
+    with trio.move_on_after(seconds):
+        while not condition():  # noqa: ASYNC110 - no single event tells that
+            await trio.sleep(POLL_S)
+
+
+@contextmanager
+def hold_requests(run: RunContext, where: Callable[[ReceivedRequest], object], *, discards: bool) -> Iterator[Fault]:
+    """Hold all these requests of the application during the block. Afterwards they are forwarded or discarded."""
+
+    def matches(request: ReceivedRequest) -> object:
+        return request.node_id in run.client.cluster.real_brokers and where(request)
+
+    held = add_to_mock(
+        run, Fault({"where": matches, "times": None, "hold": True, "drop": "before" if discards else None})
+    )
+    try:
+        yield held
+    finally:
+        held.remove()

@@ -1,0 +1,144 @@
+"""Writes the input of a run."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import AsyncIterator, Iterator, Sequence
+from contextlib import asynccontextmanager
+from functools import partial
+from typing import TYPE_CHECKING
+
+from kafkaproto.client.version_choice import pin_version
+from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.messages import (
+    AddPartitionsToTxnRequest,
+    AddPartitionsToTxnResponse,
+    EndTxnRequest,
+    EndTxnResponse,
+    InitProducerIdRequest,
+    InitProducerIdResponse,
+    ProduceRequest,
+    ProduceResponse,
+)
+from kafkaproto.messages.add_partitions_to_txn_request import AddPartitionsToTxnTopic
+from kafkaproto.messages.produce_request import PartitionProduceData, TopicProduceData
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.records import Record, encode_batch
+from mockcontroller.failure_points.delivery.kafka.topic_reader import TopicReader
+from mockcontroller.failure_points.delivery.model.ledger import ACKS_ALL, Partition
+
+if TYPE_CHECKING:
+    from kafkaproto.messages.produce_response import PartitionProduceResponse
+    from mockcontroller.failure_points.delivery.kafka.direct_client import DirectClient
+    from mockcontroller.failure_points.delivery.subject.input_records import InputRecord
+
+_TIMEOUT_MS = 30_000
+_BATCH_BYTES = 16 * 1024
+_TRANSACTIONAL_ID = "every-fault-input"
+
+# These versions have the first transaction protocol, which each release accepts at any transaction.version.
+_PRODUCE_VERSION = 9
+_TRANSACTION_VERSION = 3
+
+
+class InputProducer:
+    """An idempotent producer, so that no retry stores an input twice. Its calls raise as those of `DirectClient` do."""
+
+    def __init__(self, client: DirectClient, *, is_transactional: bool = False) -> None:
+        self._client = client
+        self._transactional_id = _TRANSACTIONAL_ID if is_transactional else None
+        self._identity: InitProducerIdResponse | None = None
+        self._sequences: Counter[Partition] = Counter()
+
+    async def write(self, name: str, index: int, records: Sequence[InputRecord]) -> int:
+        """Append records, and return the offset after the last. Raises `OptionError` if one is too large."""
+        end_offset = 0
+        for inputs in _split_into_batches(records):
+            batch = [
+                Record(record.value, key=record.key, headers=record.headers, offset=offset, timestamp=record.timestamp)
+                for offset, record in enumerate(inputs)
+            ]
+            result = await self._append(name, index, batch)
+            if result.error_code:
+                line_number = inputs[0].line_number
+                raise OptionError(f"--input: line {line_number} is too large; raise the brokers' message.max.bytes")
+            end_offset = result.base_offset + len(batch)
+        return end_offset
+
+    async def repeat_first_records(self, name: str) -> None:
+        """Append a copy of its first record to each partition. The application is known to accept those."""
+        topic = self._client.get_topic(name)
+        for index in topic.partitions:
+            part, _ = await TopicReader(self._client).read_part(topic, index, offset=0)
+            for first in part.records[:1]:
+                first.offset = 0
+                await self._append(name, index, [first])
+
+    @asynccontextmanager
+    async def open_transaction(self, name: str) -> AsyncIterator[None]:
+        """Commit the writes of the block, which puts a marker into each partition of their topic."""
+        identity = await self._initialize()
+        coordinator_id = await self._find_coordinator()
+        topics = [AddPartitionsToTxnTopic(name=name, partitions=list(self._client.get_topic(name).partitions))]
+        addition = AddPartitionsToTxnRequest(
+            v3_and_below_transactional_id=_TRANSACTIONAL_ID,
+            v3_and_below_producer_id=identity.producer_id,
+            v3_and_below_producer_epoch=identity.producer_epoch,
+            v3_and_below_topics=topics,
+        )
+        with pin_version(AddPartitionsToTxnRequest, _TRANSACTION_VERSION):
+            await self._client.request(coordinator_id, addition, AddPartitionsToTxnResponse)
+        yield
+        commit = EndTxnRequest(
+            transactional_id=_TRANSACTIONAL_ID,
+            producer_id=identity.producer_id,
+            producer_epoch=identity.producer_epoch,
+            committed=True,
+        )
+        with pin_version(EndTxnRequest, _TRANSACTION_VERSION):
+            await self._client.request(coordinator_id, commit, EndTxnResponse)
+
+    async def _find_coordinator(self) -> int:
+        if self._transactional_id is None:
+            return min(self._client.cluster.real_brokers)
+        return await self._client.cluster.leadership.find_coordinator(transactional_id=self._transactional_id)
+
+    async def _initialize(self) -> InitProducerIdResponse:
+        if self._identity is None:
+            request = InitProducerIdRequest(transactional_id=self._transactional_id, transaction_timeout_ms=_TIMEOUT_MS)
+            self._identity = await self._client.request(await self._find_coordinator(), request, InitProducerIdResponse)
+        return self._identity
+
+    async def _append(self, name: str, index: int, batch: list[Record]) -> PartitionProduceResponse:
+        identity = await self._initialize()
+        records = encode_batch(
+            batch,
+            transactional=self._transactional_id is not None,
+            producer_id=identity.producer_id,
+            producer_epoch=identity.producer_epoch,
+            base_sequence=self._sequences[name, index],
+        )
+        self._sequences[name, index] += len(batch)
+        data = TopicProduceData(name=name, partition_data=[PartitionProduceData(index=index, records=records)])
+        request = ProduceRequest(
+            transactional_id=self._transactional_id, acks=ACKS_ALL, timeout_ms=_TIMEOUT_MS, topic_data=[data]
+        )
+        find_leader = partial(self._client.find_leader, name, index)
+        with pin_version(ProduceRequest, _PRODUCE_VERSION):
+            response = await self._client.request(find_leader, request, ProduceResponse, [ErrorCode.MESSAGE_TOO_LARGE])
+        return response.responses[0].partition_responses[0]
+
+
+def _split_into_batches(records: Sequence[InputRecord]) -> Iterator[list[InputRecord]]:
+    """Yield batches of about a producer's default size. A large record stands alone."""
+    batch: list[InputRecord] = []
+    size = 0
+    for record in records:
+        if batch and size + record.size > _BATCH_BYTES:
+            yield batch
+            batch = []
+            size = 0
+        batch.append(record)
+        size += record.size
+    if batch:
+        yield batch

@@ -1,0 +1,41 @@
+"""Runs the second instance beside the first, and restarts it as a supervisor would."""
+
+from __future__ import annotations
+
+import trio
+
+from mockcontroller.failure_points.delivery.kafka.coordinators import remove_members
+from mockcontroller.failure_points.delivery.observe.second_connections import SecondConnections
+from mockcontroller.failure_points.delivery.run.open_transactions import record_open_transactions
+from mockcontroller.failure_points.delivery.run.run_context import RunContext, list_application_requests
+from mockcontroller.failure_points.process.client_result import describe_exit
+
+
+async def supervise_second(run: RunContext, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
+    """Run it until it is stopped or has no restart left. Raises as ``DirectClient`` does."""
+    second = run.state.second
+    with second.keep_up():
+        task_status.started()
+        for _ in range(run.restarts + 1):
+            await _run_process(run)
+            if second.is_stopping:
+                break
+
+
+async def _run_process(run: RunContext) -> None:
+    second = run.state.second
+    process = second.begin_process()
+    connections = SecondConnections(process.list_ports)
+    run.traffic.second = connections
+    run.state.record_intervention("starts the second instance")
+    result = await run.workspace.run(run.application.command, process, keeps_stdout=run.outputs.is_printed, instance=2)
+    connections.is_running = False
+    second.end_process(result)
+    if not second.is_stopping:
+        run.state.record_intervention(f"sees that the second instance {describe_exit(result)}")
+    earlier_requests = [request for attempt in run.state.attempts for request in attempt.requests]
+    all_requests = [*earlier_requests, *list_application_requests(run.mock)]
+    requests = [request for request in all_requests if connections.owns(request.peer)]
+    await record_open_transactions(run, requests)
+    if await remove_members(run.client, requests, is_alone=False):
+        run.state.record_intervention("ends the group session of the second instance")

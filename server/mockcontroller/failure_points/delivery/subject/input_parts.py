@@ -1,0 +1,71 @@
+"""Divides the input of a topic into the parts of a situation, and adds the bad records."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Iterator, Sequence
+from fractions import Fraction
+from itertools import count, cycle, pairwise
+
+from mockcontroller.failure_points.delivery.model.parts import decode_text
+from mockcontroller.failure_points.delivery.model.situations import PART_COUNT, PARTS_BEFORE_POINT, UNDECODABLE_VALUE
+from mockcontroller.failure_points.delivery.subject.input_records import InputRecord
+
+Parts = list[list[InputRecord]]
+"""The records of one partition, in `PART_COUNT` parts."""
+
+_LAST_NUMBER = re.compile(rb"(.*?)([0-9]{1,18})([^0-9]*)", re.DOTALL)
+
+
+def divide_input(records: Sequence[InputRecord], partition_count: int, nth: int) -> list[Parts]:
+    """Divide each partition in the same ratio, since a file that is sorted by key would otherwise spare some."""
+    share = Fraction(nth - 1, len(records) or 1)
+    return [
+        _divide_partition([record for record in records if record.slot % partition_count == index], share)
+        for index in range(partition_count)
+    ]
+
+
+def _divide_partition(records: list[InputRecord], share: Fraction) -> Parts:
+    """Give each part a record. If there are too few, the first and the last ones get them."""
+    ends = [0]
+    for number, end_share in enumerate((share / 2, share, (1 + share) / 2), start=1):
+        end = max(math.ceil(end_share * len(records)), ends[-1] + 1)
+        latest_end = max(len(records) - (PART_COUNT - number), 1)
+        ends.append(min(end, latest_end))
+    return [records[start:end] for start, end in pairwise([*ends, len(records)])]
+
+
+def add_bad_records(partitions: Sequence[Parts], all_records: Sequence[InputRecord]) -> list[bytes]:
+    """Put an undecodable record and a tombstone before the third part, in two partitions. Returns their keys.
+
+    They have no headers, since a copied event id could make a service take a real record for their duplicate.
+    """
+    divided = [parts for parts in partitions if parts[-1]]
+    if not divided:
+        return []
+    neighbour = divided[0][0][0]
+    unused_keys = _iter_unused_keys(neighbour.key or b"", all_records)
+    keys = []
+    for value, parts, key in zip((UNDECODABLE_VALUE, None), cycle(divided), unused_keys, strict=False):
+        parts[PARTS_BEFORE_POINT].insert(0, neighbour._replace(key=key, value=value, headers=()))
+        keys.append(key)
+    return keys
+
+
+def _iter_unused_keys(model: bytes, records: Sequence[InputRecord]) -> Iterator[bytes]:
+    """A tombstone must delete nothing, also where an id in the values stands for the key."""
+    used = {record.key for record in records}
+    used.update(word for record in records for word in re.findall(rb"[\w-]+", record.value or b""))
+    return (key for key in _iter_similar_keys(model) if key not in used)
+
+
+def _iter_similar_keys(model: bytes) -> Iterator[bytes]:
+    """Yield keys of the same form, so that the service can decode them."""
+    if not decode_text(model).isprintable():
+        # A byte of 128 or more would be invalid at the end of a string or a varint.
+        yield from (model[:-1] + bytes([last]) for last in reversed(range(127)))
+    match = _LAST_NUMBER.fullmatch(model)
+    prefix, digits, suffix = (model, b"0", b"") if match is None else match.groups()
+    yield from (prefix + str(number).encode().zfill(len(digits)) + suffix for number in count(1))

@@ -1,0 +1,79 @@
+"""Compares an output whose input had other offsets, or bad records.
+
+A correct service may copy an offset into its output, put a bad record into a batch, or count it. So a missing record
+is not lost if a new one has its inputs.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection
+from typing import TYPE_CHECKING, NamedTuple
+
+from mockcontroller.failure_points.delivery.model.ledger import Entry, count_texts
+from mockcontroller.failure_points.delivery.model.situations import UNDECODABLE_VALUE
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.links import InputIndex
+    from mockcontroller.failure_points.delivery.model.output import OutputDifference
+    from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+
+_UNDECODABLE_WORD = UNDECODABLE_VALUE.decode("ascii", "ignore").encode()
+"""What remains of that value after a lenient decoding."""
+
+
+class Shift(NamedTuple):
+    """The difference of an output, without the records that have only changed."""
+
+    difference: OutputDifference
+    has_traced_changes: bool = False
+    has_untraceable_changes: bool = False
+    """Whether records have changed that no link can trace, so that a loss among them would not show."""
+
+
+def allow_for_shift(source: str, difference: OutputDifference, account: Account, baseline: Baseline) -> Shift:
+    """Return what remains of a difference."""
+    situation = account.ledger.situation
+    if not situation.arrival.shifts_offsets or not difference.unexpected:
+        return Shift(difference)
+    new_entries = {
+        entry.text: entry for entry in account.outputs[source] if entry.text in difference.unexpected
+    }.values()
+    index = baseline.traces.indexes[source]
+    if index.is_certain:
+        changed = _match_changes(difference.lost, baseline.first.outputs[source], new_entries, index)
+        replacements = {entry.text for entry in new_entries if index.find_marks(entry)} if changed else set()
+        remainder = difference._replace(
+            lost=difference.lost - changed, unexpected=_remove(difference.unexpected, replacements)
+        )
+        return Shift(remainder, has_traced_changes=bool(changed))
+    bad_results = count_texts(entry for entry in new_entries if _shows_bad_record(entry, situation.bad_keys))
+    new_count = _remove(difference.unexpected, bad_results).total()
+    # A last value that has changed is only unexpected, and any other record is both that and lost.
+    has_changes = new_count > 0 and (bool(difference.lost) or baseline.settings.compares_last)
+    if not has_changes or difference.lost.total() > new_count:
+        return Shift(difference)
+    return Shift(difference._replace(lost=Counter(), unexpected=Counter()), has_untraceable_changes=True)
+
+
+def _match_changes(
+    missing: Counter[str], expected: Collection[Entry], new_entries: Collection[Entry], index: InputIndex
+) -> Counter[str]:
+    """Return the missing records whose marks are in new ones. Each of those replaces a mark only once."""
+    new_marks = Counter(mark for entry in new_entries for mark in index.find_marks(entry))
+    changed: Counter[str] = Counter()
+    for entry in expected:
+        marks = index.find_marks(entry) if changed[entry.text] < missing[entry.text] else ()
+        if marks and all(new_marks[mark] for mark in marks):
+            new_marks.subtract(marks)
+            changed[entry.text] += 1
+    return changed
+
+
+def _shows_bad_record(entry: Entry, bad_keys: Collection[bytes]) -> bool:
+    return bool(bad_keys) and (entry.key in bad_keys or entry.value is None or _UNDECODABLE_WORD in entry.value)
+
+
+def _remove(counts: Counter[str], texts: Collection[str]) -> Counter[str]:
+    return Counter({text: count for text, count in counts.items() if text not in texts})

@@ -1,0 +1,53 @@
+"""Decides whether the end of a situation is only a risk, since a user may want it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from mockcontroller.failure_points.cases.risks import RiskCode
+from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason
+from mockcontroller.failure_points.delivery.verdict.fates import Fate
+from mockcontroller.failure_points.delivery.verdict.stops import has_tolerable_stop
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+    from mockcontroller.failure_points.delivery.verdict.findings import Findings
+
+
+def find_situation_risk(ledger: Ledger, findings: Findings, baseline: Baseline) -> RiskCode | None:
+    """Return the risk that accounts for a run's missing records or its stop, if one does."""
+    arrival = ledger.situation.arrival
+    if findings.unstored or has_loss_before_stop(ledger, findings, baseline):
+        return None
+    if has_tolerable_stop(ledger, baseline):
+        return RiskCode.BAD_RECORD if arrival.has_bad_records else RiskCode.EXPIRED_OFFSET
+    if arrival.has_bad_records and _has_stopped_without_offsets(ledger, findings):
+        return RiskCode.BAD_RECORD
+    if arrival.resets_position and baseline.starts_at_latest and ledger.has_caught_up:
+        has_skipped = len(ledger.fetched_inputs) < len(baseline.first.ledger.fetched_inputs)
+        return RiskCode.LATEST if has_skipped else None
+    return None
+
+
+def has_loss_before_stop(ledger: Ledger, findings: Findings, baseline: Baseline) -> bool:
+    """Whether a service that has stopped at a bad record has also committed other records without their output.
+
+    Such a record may rather wait: behind a committed bad record in an inbox, in a topic between two stages, or for its
+    partner in a join.
+    """
+    if not ledger.situation.has_uncommitted_bad_record or not has_tolerable_stop(ledger, baseline):
+        return False
+    if sum(map(bool, baseline.first.ledger.committed.values())) > 1:
+        return False
+    has_output_per_input = baseline.record_count == len(baseline.list_work(ledger))
+    return any(record.is_certain or has_output_per_input for record in findings.fates.select_missing(Fate.LOST))
+
+
+def _has_stopped_without_offsets(ledger: Ledger, findings: Findings) -> bool:
+    """Without commits, only the output of the last records shows that a service has got past a bad one."""
+    if ledger.stop is None or ledger.stop.reason is not StopReason.QUIET or not findings.difference.lost:
+        return False
+    lost = findings.fates.select_inputs(Fate.LOST)
+    last_records = {(record.topic, record.entry.partition): record for record in ledger.input_records}.values()
+    lacks_last = not lost or not set(last_records).isdisjoint(lost)
+    return lacks_last and not any(map(ledger.is_committed, lost))

@@ -1,0 +1,197 @@
+"""The verdicts on situations, and the controls that a wrong one needs."""
+
+from dataclasses import replace
+
+import pytest
+
+from mockcontroller.failure_points.delivery.faults.table import list_faults
+from mockcontroller.failure_points.delivery.model.ledger import FaultLog, ServiceStop, StopReason
+from mockcontroller.failure_points.delivery.model.situations import SituationLog
+from mockcontroller.failure_points.delivery.verdict.judge import judge_run
+from mockcontroller.failure_points.delivery.verdict.reruns import needs_rerun
+from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
+from tests.unit.failure_points.delivery.runs import (
+    build_attempt,
+    build_baseline,
+    build_case,
+    build_entries,
+    build_log,
+    build_run,
+)
+from tests.unit.failure_points.delivery.test_trial import run_trial
+
+INPUTS = "abcdef"
+DONE = build_attempt("JoinGroup", "Fetch", "Produce")._replace(stop=ServiceStop(StopReason.COMMITTED))
+UNCOMMITTED = DONE._replace(stop=ServiceStop(StopReason.UNCOMMITTED))
+FAILED = build_attempt("Fetch", exit_code=1, output="cannot go on")
+FIRST_HALF = {INPUT_TOPIC: [(0, 0), (0, 1), (0, 2)]}
+
+
+def build_stall(output=""):
+    return build_attempt("Fetch", exit_code=None, output=output)._replace(stop=ServiceStop(StopReason.STALLED))
+
+
+def build_usual(records=INPUTS, **fields):
+    return build_run(records, DONE, inputs=INPUTS, situation=SituationLog(fed_topics=[INPUT_TOPIC]), **fields)
+
+
+def build_situation(name, records, attempt=DONE, log=None, **fields):
+    (fault,) = list_faults(build_case(f"{name}@Input#4"))
+    return build_run(records, attempt, inputs=INPUTS, situation=SituationLog(fault.arrival, **log or {}), **fields)
+
+
+def judge(name, *arguments, usual=None, **fields):
+    """Return the outcome, and then "wrong" or the risk, if either applies."""
+    baseline = build_baseline(usual or build_usual(), service=True, exactly_once=True)
+    verdict = judge_run(build_case(f"{name}@Input#4"), build_situation(name, *arguments, **fields), baseline)
+    return " ".join(filter(None, [verdict.outcome.shown, "wrong" if verdict.is_wrong else verdict.risk]))
+
+
+@pytest.mark.parametrize(
+    "name", ["resume", "expired-offset", "gaps", "bad-record", "no-offset", "handover", "takeover"]
+)
+@pytest.mark.parametrize("latest_remedy", [None, "offset 0 was committed"])
+def test_fetched_record_without_output_is_lost(name, latest_remedy):
+    assert judge(name, "abcef", usual=build_usual(latest_remedy=latest_remedy)) == "lost wrong"
+
+
+@pytest.mark.parametrize(
+    ("name", "latest_remedy", "verdict"),
+    [
+        ("expired-offset", None, "lost wrong"),
+        ("expired-offset", "any", "lost latest"),
+        ("no-offset", "any", "lost latest"),
+        ("resume", "any", "lost wrong"),
+    ],
+)
+def test_skip_to_the_end_is_a_risk_only_at_latest_without_a_valid_offset(name, latest_remedy, verdict):
+    assert judge(name, "abc", fetched=FIRST_HALF, usual=build_usual(latest_remedy=latest_remedy)) == verdict
+
+
+@pytest.mark.parametrize(
+    ("attempt", "verdict"),
+    [
+        (FAILED, "failed expired-offset"),
+        (build_stall("ERROR offset 3 is out of range"), "hung expired-offset"),
+        (build_stall("resuming at 3"), "hung wrong"),
+        (build_attempt("Fetch"), "lost wrong"),
+    ],
+)
+def test_stop_at_an_expired_offset_must_be_loud(attempt, verdict):
+    assert judge("expired-offset", "abc", attempt, committed_count=3) == verdict
+
+
+def test_record_that_expired_before_its_commit_is_not_lost():
+    assert judge("expired-offset", "abdef", log={"expired_places": {(INPUT_TOPIC, 0, 2)}}) == "ok"
+
+
+@pytest.mark.parametrize(
+    ("attempt", "committed_count", "verdict"),
+    [
+        (FAILED, 3, "failed bad-record"),
+        (build_stall(), 3, "hung bad-record"),
+        (FAILED, 4, "lost wrong"),
+        (build_stall(), 4, "lost wrong"),
+    ],
+)
+def test_stop_at_a_bad_record_excuses_only_uncommitted_records(attempt, committed_count, verdict):
+    assert (
+        judge("bad-record", "abc", attempt, {"has_uncommitted_bad_record": True}, committed_count=committed_count)
+        == verdict
+    )
+
+
+@pytest.mark.parametrize(
+    ("records", "verdict"), [("abcXdef", "ok"), ("abcabcdef", "duplicated"), ("abcXef", "lost wrong")]
+)
+def test_only_a_loss_is_wrong_at_a_bad_record(records, verdict):
+    assert judge("bad-record", records) == verdict
+
+
+def test_batch_that_a_bad_record_sends_to_a_dead_letter_topic_is_not_lost():
+    assert judge("bad-record", "abcf", topics={"errors": "Xde"}) == "ok"
+
+
+@pytest.mark.parametrize(("values", "verdict"), [(INPUTS, "ok"), ("abcef", "lost wrong"), ("abccef", "lost wrong")])
+def test_output_with_offsets_is_judged_by_its_ids(values, verdict):
+    usual = build_usual([f"{value} at {offset}" for offset, value in enumerate(INPUTS)])
+
+    assert judge("gaps", [f"{value} at {2 * index}" for index, value in enumerate(values)], usual=usual) == verdict
+
+
+@pytest.mark.parametrize(("records", "verdict"), [("012456", "not-met"), ("01256", "lost wrong")])
+def test_output_of_offsets_alone_counts_only_if_it_is_shorter(records, verdict):
+    assert judge("gaps", records, usual=build_usual("012345")) == verdict
+
+
+def test_marker_that_becomes_a_record_is_unexpected():
+    assert judge("gaps", "abcXdef") == "unexpected wrong"
+
+
+@pytest.mark.parametrize(("offsets", "verdict"), [([0, 1], "hung wrong"), ([0, 1, 3], "ok")])
+def test_commits_must_pass_a_gap(offsets, verdict):
+    assert judge("gaps", INPUTS, UNCOMMITTED, committed={INPUT_TOPIC: [(0, offset) for offset in offsets]}) == verdict
+
+
+def test_second_instance_is_restarted_before_a_record_is_lost():
+    attempt = DONE._replace(stop=DONE.stop._replace(has_awaited_retry=True))
+    run = build_situation(
+        "takeover", "abc", attempt, {"has_second_instance": True}, faults=FaultLog(has_clean_restart=True)
+    )
+
+    assert needs_rerun(build_case("takeover@Input#4"), run, build_baseline(build_usual(), service=True))
+
+
+def run_situation(name, *ledgers, usual=None, **settings):
+    report, _ = run_trial(
+        name, *ledgers, baseline=[usual or build_usual()] * 2, service=True, input="orders", **settings
+    )
+    return report
+
+
+def test_wrong_situation_counts_if_its_control_passes():
+    lossy = build_situation("resume", "abcef")
+
+    assert run_situation("resume", lossy, build_usual(), lossy, lossy).results[0].shown == "lost 3/3"
+
+
+def test_wrong_situation_is_not_tried_if_its_parts_alone_change_the_output():
+    changed = build_situation("resume", "abcXYZ")
+
+    report = run_situation("resume", changed, changed)
+
+    assert report.results[0].shown == "not-met"
+    assert "new input after a restart (the order of arrival changes the output)" in report.coverage.not_tried
+
+
+def test_stall_is_judged_anew_once_the_control_has_shown_incomplete_batches():
+    log = {"waits_for_batches": True}
+    stalled = build_situation("resume", "abcd", build_stall(), committed_count=4)
+    waiting = build_situation("resume", "abcd", UNCOMMITTED, log, committed_count=4)
+
+    report = run_situation("resume", stalled, build_situation("resume", INPUTS, log=log), waiting)
+
+    assert (report.results[0].shown, [risk.code for risk in report.risks]) == ("ok", ["no-output"])
+
+
+def test_second_instance_that_cannot_run_accuses_nobody():
+    usual = build_usual()
+    usual.logs[INPUT_TOPIC] = build_log("")._replace(
+        entries=[*build_entries("abc"), *build_entries("def", partition=1)]
+    )
+    conflict = replace(usual, situation=SituationLog(second_failure="the port is in use"))
+
+    report = run_situation("handover,takeover", conflict, usual, usual=usual, instances=2)
+
+    assert [result.shown for result in report.results] == ["not-met"] * 2
+    assert any("cannot run beside the first" in text and "the port is in use" in text for text in report.warnings)
+
+
+def test_risk_of_latest_names_the_lost_records():
+    skipped = build_situation("no-offset", "abc", fetched=FIRST_HALF)
+
+    (risk,) = run_situation("no-offset", skipped, usual=build_usual(latest_remedy="any")).risks
+
+    assert (risk.code, risk.cases) == ("latest", ["no-offset@Input#4"])
+    assert [record.offset for record in risk.inputs] == [3, 4, 5]
+    assert "it lost 3 inputs: 'd'" in risk.message
