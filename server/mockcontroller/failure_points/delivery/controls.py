@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
-from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.delivery.explain.remarks import Remark, describe_failure
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.faults.situations.instances import SideBySide
 from mockcontroller.failure_points.delivery.faults.situations.unusual_input import InParts
 from mockcontroller.failure_points.delivery.faults.table import find_class
+from mockcontroller.failure_points.delivery.verdict.judge import judge_run
 from mockcontroller.failure_points.process.client_output import last_lines
+from mockcontroller.failure_points.process.placeholders import INSTANCE
 from mockcontroller.failure_points.report.results import describe_outcome
 
 if TYPE_CHECKING:
@@ -19,6 +21,8 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.run.runner import ApplicationRunner
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+
+_FENCING_ERROR = re.compile("PRODUCER_FENCED|INVALID_PRODUCER_EPOCH|FENCED_INSTANCE_ID|UNRELEASED_INSTANCE_ID")
 
 
 class Controls:
@@ -29,41 +33,60 @@ class Controls:
         """Whether a control has shown that the service leaves an incomplete batch until more input arrives."""
         self._runner = runner
         self._baseline = baseline
-        self._problems: dict[tuple[str, Point], str | None] = {}
+        self._ledgers: dict[tuple[str, Point], Ledger] = {}
 
     async def check_instances(self, case: Case) -> Remark | None:
         """Return why a case cannot have the second instance that it needs, if it cannot."""
         if not find_class(case[0].fault).needs_second_instance:
             return None
-        problem = await self._find_problem(SideBySide, case)
+        ledger = await self._run(SideBySide, case)
+        problem = _describe_conflict(ledger)
+        if problem is None and not self._may_be_rebalance_defect(case, ledger):
+            problem = self._describe_problem(case, ledger)
         if problem is None:
             return None
-        advice = "{instance} gives each its own port or id"
-        return await self.check_arrival(case) or Remark(
-            "the second instance cannot run beside the first", f"{advice}; {problem}"
-        )
+        return await self.check_arrival(case) or Remark("the second instance cannot run beside the first", problem)
 
     async def check_arrival(self, case: Case) -> Remark | None:
-        """Return why the wrong run of a situation accuses nobody, if its parts alone make a difference."""
-        problem = await self._find_problem(InParts, case)
+        """Return why the wrong run of a situation does not count, if its parts alone make a difference."""
+        problem = self._describe_problem(case, await self._run(InParts, case))
         return None if problem is None else Remark("the order of arrival changes the output", problem)
 
-    async def _find_problem(self, control: type[Situation], case: Case) -> str | None:
+    async def _run(self, control: type[Situation], case: Case) -> Ledger:
         point = case[0].point
-        if (control.name, point) not in self._problems:
+        if (control.name, point) not in self._ledgers:
             ledger = await self._runner.run([control(control.name, point, {})])
             self.waits_for_batches |= ledger.situation.waits_for_batches
-            self._problems[control.name, point] = self._describe_problem(case, ledger)
-        problem = self._problems[control.name, point]
-        return problem and f"no loss was checked there, since without any fault {problem}"
+            self._ledgers[control.name, point] = ledger
+        return self._ledgers[control.name, point]
+
+    def _may_be_rebalance_defect(self, case: Case, ledger: Ledger) -> bool:
+        """Whether records are merely missing. The join is a rebalance, so the cases must judge that.
+
+        In a file, the instances may rather have overwritten each other's lines.
+        """
+        may_share_file = ledger.outputs.has_command and not self._baseline.settings.dependency
+        if may_share_file or ledger.faults.obstacles or ledger.attempts[0].stop is None:
+            return False
+        difference = judge_run(case, ledger, self._baseline).findings.difference
+        return bool(difference.lost) and not difference.unexpected
 
     def _describe_problem(self, case: Case, ledger: Ledger) -> str | None:
-        if (output := ledger.situation.second_failure) is not None:
-            return ": ".join(["the second exited", *last_lines(output)[-1:]])
         if ledger.attempts[0].stop is None:
-            return describe_failure(ledger.attempts[0].result)
+            return f"without any fault, {describe_failure(ledger.attempts[0].result)}"
         result, _ = report_run(case, ledger, self._baseline)
-        # A rebalance may repeat records. Where that is allowed, it hides no loss.
-        if result.right and result.outcome is not Outcome.NOT_MET:
+        if result.right and result.is_counted:
             return None
-        return "; ".join(dict.fromkeys([describe_outcome(result), *result.difference[:2]]))
+        clauses = dict.fromkeys([describe_outcome(result), *result.difference[:2]])
+        return f"without any fault, {'; '.join(clauses)}"
+
+
+def _describe_conflict(ledger: Ledger) -> str | None:
+    """Return a clause on how the instances exclude each other, if they do."""
+    outcomes = (request.completion.outcome or "" for request in ledger.requests if request.completion)
+    if error := next(filter(None, map(_FENCING_ERROR.search, outcomes)), None):
+        return f"one gets {error[0]}, so put {INSTANCE} into its transactional.id or group.instance.id"
+    if (output := ledger.situation.second_failure) is not None:
+        problem = f"it exits without any fault; if it needs its own port, file or id, use {INSTANCE}"
+        return "; its last output was: ".join([problem, *last_lines(output)[-1:]])
+    return None

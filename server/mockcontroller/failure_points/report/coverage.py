@@ -28,6 +28,8 @@ class Coverage(NamedTuple):
     has_output_http: bool = False
     accepted_calls: int = 0
     """The lines of ``--input-command``."""
+    untried_triggers: Sequence[str] = ()
+    """The entries of ``not_tried`` that are known triggers of losses. Each gets its own line."""
 
     def describe(self) -> list[str]:
         """Return the lines with which a report ends."""
@@ -52,4 +54,5 @@ class Coverage(NamedTuple):
             lines.append(f"inputs without faults: {counts}")
         if self.other_topics:
             lines.append(f"not judged: {format_names('topic', self.other_topics, limit=len(self.other_topics))}")
-        return [*lines, f"not tried: {'; '.join(self.not_tried)}"]
+        limits = "; ".join(entry for entry in self.not_tried if entry not in self.untried_triggers)
+        return [*lines, *(f"not tried: {entry}" for entry in (limits, *self.untried_triggers))]

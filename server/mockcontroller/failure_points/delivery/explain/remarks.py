@@ -12,6 +12,7 @@ from mockcontroller.failure_points.delivery.faults.table import list_faults
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account, RecordState
 from mockcontroller.failure_points.delivery.verdict.fates import Fate
+from mockcontroller.failure_points.delivery.verdict.situation_risks import only_retries_bad_records
 from mockcontroller.failure_points.process.client_output import last_lines
 
 if TYPE_CHECKING:
@@ -43,13 +44,15 @@ def _list_outcome_remarks(verdict: Verdict, settings: DeliverySettings) -> Itera
         yield Remark("the last values of all keys are right", "for an aggregation, use --compare last")
     if verdict.outcome is Outcome.DUPLICATED and settings.compares_last:
         yield Remark("input was fetched again and processed twice, so a last value is higher")
-    if verdict.findings.has_traced_changes:
-        yield Remark("records have changed with the input's offsets or batches, so only their ids were checked")
-    if verdict.account.ledger.situation.second_failure is not None:
-        yield Remark(
-            "the second instance exited by itself",
-            "".join(last_lines(verdict.account.ledger.situation.second_failure)[-1:]),
-        )
+    ledger = verdict.account.ledger
+    if verdict.findings.changes:
+        extent = "they were not checked" if verdict.findings.has_unchecked_changes else "only their ids were checked"
+        text = f"other offsets or bad records have changed records of the output, so {extent}"
+        yield Remark(text, f"make sure that this one is right: {verdict.findings.changes[0]}")
+    if only_retries_bad_records(ledger, verdict.findings):
+        yield Remark("the service delivered all other records, but did not come to rest, as in an endless retry")
+    if (output := ledger.situation.second_failure) is not None:
+        yield Remark("the second instance exited by itself", "".join(last_lines(output)[-1:]))
     if verdict.has_failed_rerun:
         yield Remark("the missing records were not checked, since a further run without faults failed or hung too")
 
@@ -63,7 +66,7 @@ def _list_run_remarks(case: Case, account: Account, findings: Findings) -> Itera
     if failures:
         texts = dict.fromkeys(fault.exit_remark for fault in list_faults(case) if fault.exit_remark)
         yield from (Remark(text, describe_failure(failures[0])) for text in texts)
-    if findings.fates.select_missing(Fate.NOT_COMMITTED):
+    if findings.fates.select_missing(Fate.NOT_COMMITTED) and not findings.difference.lost:
         yield Remark("missing records do not count as lost, since their inputs are not committed yet")
     if findings.has_rejected_last_calls:
         text = "the last calls of --input-command failed, so it was not checked that the service recovers"

@@ -122,7 +122,7 @@ class RiskLog:
         return [name_input(record, verdict.account.ledger) for record in records]
 
     def _describe_stop(self, code: RiskCode) -> str | None:
-        return next((describe_stop(*item) for item in self._situations[code].items()), None)
+        return next((describe_stop(*item, self._baseline) for item in self._situations[code].items()), None)
 
     def _add_case(self, code: RiskCode, case: Case) -> None:
         if format_case(case) not in self._case_names[code]:
@@ -235,7 +235,7 @@ def _describe_latest(baseline: Baseline, skips: Sequence[str]) -> str | None:
         return None
     hazard = (
         "the application starts at the latest offset, and so can skip records in production whenever a partition has "
-        "no committed offset"
+        "no valid committed offset"
     )
     scope = "the other cases" if skips else "this trial"
     return "; ".join([hazard, *skips, f"for {scope}, {remedy}", "set auto.offset.reset=earliest"])

@@ -62,8 +62,8 @@ def _find_obstacle(verdict: Verdict) -> str | None:
     ledger = verdict.account.ledger
     if verdict.outcome is not Outcome.NOT_MET or not ledger.situation.arrival.is_staged:
         return None
-    if verdict.findings.has_untraceable_changes:
-        return "its output changes with the input's offsets or bad records, and shows no id of --input"
+    if verdict.findings.has_unchecked_changes:
+        return "other offsets or bad records change its output"
     return next(iter(ledger.faults.obstacles), "the service ended before the situation was complete")
 
 

@@ -9,9 +9,12 @@ from mockcontroller.failure_points.cases.risks import RiskCode
 from mockcontroller.failure_points.delivery.explain.inputs import MAX_NAMED_INPUTS, describe_record
 from mockcontroller.failure_points.delivery.explain.remarks import describe_failure
 from mockcontroller.failure_points.delivery.verdict.fates import Fate
+from mockcontroller.failure_points.delivery.verdict.stops import find_new_error
+from mockcontroller.failure_points.process.client_output import last_lines
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Input
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
     from mockcontroller.failure_points.delivery.verdict.judge import Verdict
 
 _OCCASIONS = {
@@ -26,11 +29,7 @@ def list_undelivered_inputs(verdict: Verdict) -> list[Input]:
     if traced := verdict.findings.fates.select_inputs(Fate.LOST, Fate.NOT_COMMITTED):
         return traced
     if verdict.risk is RiskCode.LATEST:
-        return [
-            record
-            for record in ledger.input_records
-            if record.entry.position not in ledger.fetched.get(record.topic, ())
-        ]
+        return [record for record in ledger.input_records if not ledger.is_fetched(record)]
     return [record for record in ledger.input_records if not ledger.is_committed(record)]
 
 
@@ -41,15 +40,20 @@ def describe_skip(name: str, verdict: Verdict) -> str:
     return f"at {name} it lost {format_count(len(records), 'input')}: {names}"
 
 
-def describe_stop(name: str, verdict: Verdict) -> str:
+def describe_stop(name: str, verdict: Verdict, baseline: Baseline) -> str:
     """Return the message for a service that has stopped."""
     assert verdict.risk is not None
     ledger = verdict.account.ledger
-    records = format_count(len(list_undelivered_inputs(verdict)), "input")
-    detail = "it stayed alive without progress, and a longer --quiet-time shows whether it goes on later"
+    records = list_undelivered_inputs(verdict)
+    clauses = [f"{name}: the service stops {_OCCASIONS[verdict.risk]}, with {format_count(len(records), 'input')} left"]
+    if committed_count := sum(map(ledger.is_committed, records)):
+        clauses.append(f"it has committed {committed_count:,} of those, which are lost unless it has stored them")
+    clauses.append("make sure that such a stop raises an alert")
     if ledger.stop is None:
-        detail = describe_failure(ledger.result)
-    return (
-        f"{name}: the service stops {_OCCASIONS[verdict.risk]}, with {records} left; make sure that somebody notices "
-        f"that before they expire; {detail}"
-    )
+        clauses.append(describe_failure(ledger.result))
+    elif verdict.risk is RiskCode.EXPIRED_OFFSET:
+        error = "".join(last_lines(find_new_error(ledger, baseline) or ""))
+        clauses.append(f"it stayed alive, and printed: {error}")
+    else:
+        clauses.append("it stayed alive, and a longer --quiet-time shows whether it goes on later")
+    return "; ".join(clauses)

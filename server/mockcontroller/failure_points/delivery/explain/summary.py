@@ -63,6 +63,7 @@ class Summary:
             error = "no fault triggered, so nothing was tested"
         account = self._baseline.first
         ledger = account.ledger
+        triggers = list(list_untried_triggers(results, self._baseline)) if selection.cases else []
         coverage = Coverage(
             input=len(ledger.input_records),
             accepted_calls=len(ledger.accepted_calls),
@@ -72,7 +73,8 @@ class Summary:
             output=self._baseline.record_count,
             judged_topics=list(ledger.outputs.topics),
             other_topics=sorted(self._other_topics),
-            not_tried=list(dict.fromkeys(self._list_untried(results, selection))),
+            not_tried=[*dict.fromkeys(self._list_untried(results, selection)), *triggers],
+            untried_triggers=triggers,
             has_output_command=ledger.outputs.has_command,
             fates=self._usual_fates.count_inputs(),
         )
@@ -143,7 +145,6 @@ class Summary:
             yield "the order of records without a key"
         if (stop := baseline.first.ledger.stop) is not None:
             yield f"output after {stop.quiet_s:.0f} s of silence (--quiet-time)"
-        yield from list_untried_triggers(results, baseline)
         yield "other effects outside Kafka" if baseline.outputs.is_external else "effects outside Kafka"
 
     def _measure_coverage(self, selection: CaseSelection) -> dict[type[DeliveryFault], FaultCoverage]:

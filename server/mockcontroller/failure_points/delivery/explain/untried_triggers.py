@@ -15,13 +15,19 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
     from mockcontroller.failure_points.report.results import Result
 
+_OPTION = "--faults "
+
 
 def list_untried_triggers(results: Sequence[Result], baseline: Baseline) -> Iterator[str]:
     """Yield a phrase for each remedy, with the triggers that share it."""
     triggers = defaultdict(list)
-    for trigger, remedy in [*_list_table_triggers(results, baseline), *_list_other_triggers(results, baseline)]:
-        triggers[remedy].append(trigger)
-    return (f"{', '.join(names)} ({remedy})" for remedy, names in triggers.items())
+    for trigger, remedy in _list_table_triggers(results, baseline):
+        # A trial of a single case would otherwise end with a line for each other fault.
+        triggers[_OPTION if remedy.startswith(_OPTION) else remedy].append((trigger, remedy.removeprefix(_OPTION)))
+    for remedy, pairs in triggers.items():
+        names, faults = zip(*pairs, strict=True)
+        yield f"{', '.join(names)} ({remedy}{','.join(faults) if remedy == _OPTION else ''})"
+    yield from (f"{trigger} ({remedy})" for trigger, remedy in _list_other_triggers(results, baseline))
 
 
 def _list_table_triggers(results: Sequence[Result], baseline: Baseline) -> Iterator[tuple[str, str]]:
@@ -43,11 +49,13 @@ def _list_other_triggers(results: Sequence[Result], baseline: Baseline) -> Itera
     """Yield those without a fault of their own. The runner cannot see whether a delay has exceeded a client's limit."""
     cases = [result.case for result in results if result.is_counted]
     writes = "Produce" in baseline.apis
-    delay = "--faults delay=SECONDS@Produce" if writes else "a slower database or API"
+    delay = f"--faults delay=SECONDS@{'Produce' if writes else 'OffsetCommit'}"
+    if not writes and "OffsetCommit" not in baseline.apis:
+        delay = "no option delays its work"
     if baseline.reads_input:
         yield "a handler slower than max.poll.interval.ms", delay
-    yield "a full queue", f"{delay}, with much --input"
+    yield "a full queue", f"{delay}, with a large --input" if writes else "a large --input"
     if not any(injection.words.get("error") == "MESSAGE_TOO_LARGE" for case in cases for injection in case):
-        yield "a record that is too large", "--faults error=MESSAGE_TOO_LARGE@Produce" if writes else "--input"
+        yield "a record that is too large", "--faults error=MESSAGE_TOO_LARGE@Produce" if writes else "one in --input"
     if all(len(case) == 1 for case in cases):
         yield "two failures together", "--pairs"

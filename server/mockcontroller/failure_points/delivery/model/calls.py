@@ -45,6 +45,8 @@ class Call:
     """The size of the previous call on its connection."""
     route: str | None = None
     """The kind of a request to ``--output-http``."""
+    peer: str = ""
+    """The client's address, as for a request to Kafka."""
 
 
 class CallLog(NamedTuple):

@@ -345,7 +345,11 @@ class Ledger:
     @property
     def fetched_inputs(self) -> list[Entry]:
         """The input records that the application got."""
-        return [entry for topic, entry in self.inputs if entry.position in self.fetched.get(topic, ())]
+        return [record.entry for record in self.inputs if self.is_fetched(record)]
+
+    def is_fetched(self, record: Input) -> bool:
+        """Whether the application got an input record."""
+        return record.entry.position in self.fetched.get(record.topic, ())
 
     def is_committed(self, record: Input) -> bool:
         """Whether its groups would not get an input record again. Nobody repeats an accepted call."""

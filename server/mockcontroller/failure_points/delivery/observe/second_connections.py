@@ -21,5 +21,5 @@ class SecondConnections:
         """Whether a connection is its own. The first call must come while that is open."""
         if self.is_running and peer not in self._ownership:
             _, _, port = peer.rpartition(":")
-            self._ownership[peer] = int(port) in self._list_ports()
+            self._ownership[peer] = port in map(str, self._list_ports())
         return self._ownership.get(peer, False)

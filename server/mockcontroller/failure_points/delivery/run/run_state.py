@@ -129,7 +129,7 @@ class RunState:
 
     @property
     def newest_process(self) -> ApplicationProcess:
-        """That of the first instance."""
+        """The newest process of the first instance."""
         return self._processes[-1]
 
     def _list_running(self) -> list[ApplicationProcess]:

@@ -50,7 +50,7 @@ class SecondInstance:
         return self._process
 
     def end_process(self, result: ClientResult) -> None:
-        """Note the end of that."""
+        """Note that its current process has ended."""
         self._process = None
         self.results.append(result)
         if not self.is_stopping and self.failure is None:

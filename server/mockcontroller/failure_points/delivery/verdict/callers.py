@@ -29,10 +29,16 @@ def may_have_told_caller(ledger: Ledger, baseline: Baseline) -> bool:
     return any(attempt.result.exit for attempt in ledger.attempts) or _has_new_line(ledger, baseline)
 
 
-def list_new_lines(ledger: Ledger, baseline: Baseline) -> set[str]:
-    """Return the printed lines of a kind that no run without faults has, with their numbers replaced."""
+def list_new_lines(output: str, baseline: Baseline) -> list[str]:
+    """Return the lines of a kind that no run without faults has printed."""
     usual_forms = {form for usual in baseline.ledgers for form, _ in _read_numbers(usual)}
-    return {form for form, _ in _read_numbers(ledger)} - usual_forms
+    lines = _CLIENT_LOG_LINE.sub("", output).splitlines()
+    return [line for line in lines if mask_numbers(_TIME.sub("", line)) not in usual_forms]
+
+
+def mask_numbers(text: str) -> str:
+    """Return the form of a text, in which each number and id is 0."""
+    return _NUMBER.sub("0", text)
 
 
 def _has_new_line(ledger: Ledger, baseline: Baseline) -> bool:
@@ -50,7 +56,7 @@ def _read_numbers(ledger: Ledger) -> dict[tuple[str, int], set[str]]:
     output = "\n".join(attempt.result.output for attempt in ledger.attempts)
     output = _TIME.sub("", _CLIENT_LOG_LINE.sub("", output))
     for line in filter(str.strip, output.splitlines()):
-        form = _NUMBER.sub("0", line)
+        form = mask_numbers(line)
         for place, number in enumerate(["", *_NUMBER.findall(line)]):
             numbers[form, place].add(number)
     return numbers

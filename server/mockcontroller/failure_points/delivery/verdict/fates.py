@@ -121,7 +121,7 @@ def _list_removed_inputs(ledger: Ledger, baseline: Baseline) -> list[Input]:
 
 def _has_expired(removed: Input, ledger: Ledger) -> bool:
     """Whether the application had no chance to read it, and has not deleted it itself."""
-    return removed.entry.position not in ledger.fetched.get(removed.topic, ()) and "DeleteRecords" not in ledger.apis
+    return not ledger.is_fetched(removed) and "DeleteRecords" not in ledger.apis
 
 
 def _list_waiting_inputs(ledger: Ledger, baseline: Baseline) -> list[Input]:
@@ -133,7 +133,7 @@ def _list_waiting_inputs(ledger: Ledger, baseline: Baseline) -> list[Input]:
     if has_tolerable_stop(ledger, baseline):
         return uncommitted
     if ledger.situation.waits_for_batches:
-        return [record for record in uncommitted if record.entry.position in ledger.fetched.get(record.topic, ())]
+        return list(filter(ledger.is_fetched, uncommitted))
     return uncommitted if len(uncommitted) <= baseline.max_waiting_count else []
 
 

@@ -37,9 +37,9 @@ class Findings(NamedTuple):
     has_unusual_delivery: bool = False
     """Whether an unexpected record results from an input that is committed, but has no output, without faults."""
     has_rejected_last_calls: bool = False
-    has_traced_changes: bool = False
-    has_untraceable_changes: bool = False
-    """Both are as in ``Shift``."""
+    changes: tuple[str, ...] = ()
+    """Examples of the records that other offsets or a bad record have changed."""
+    has_unchecked_changes: bool = False
 
     @property
     def diverted_count(self) -> int:
@@ -98,8 +98,8 @@ def compare_with_baseline(account: Account, baseline: Baseline) -> Findings:
         incomplete_topics=tuple(topic for topic, shortfall in shortfalls.items() if shortfall.has_unexplained),
         has_unusual_delivery=any(unexpected.values()) and _has_unusual_delivery(fates, baseline),
         has_rejected_last_calls=has_rejected_last_calls(ledger, baseline),
-        has_traced_changes=any(shift.has_traced_changes for shift in shifts.values()),
-        has_untraceable_changes=any(shift.has_untraceable_changes for shift in shifts.values()),
+        changes=tuple(shift.change for shift in shifts.values() if shift.change),
+        has_unchecked_changes=any(shift.is_unchecked for shift in shifts.values()),
     )
 
 

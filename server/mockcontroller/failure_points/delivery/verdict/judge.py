@@ -16,7 +16,11 @@ from mockcontroller.failure_points.delivery.verdict.findings import (
     check_acknowledgements,
     compare_with_baseline,
 )
-from mockcontroller.failure_points.delivery.verdict.situation_risks import find_situation_risk, has_loss_before_stop
+from mockcontroller.failure_points.delivery.verdict.situation_risks import (
+    find_situation_risk,
+    has_loss_before_stop,
+    only_retries_bad_records,
+)
 from mockcontroller.failure_points.delivery.verdict.stops import is_stuck_at_gap
 
 if TYPE_CHECKING:
@@ -59,7 +63,7 @@ def judge_run(case: Case, ledger: Ledger, baseline: Baseline) -> Verdict:
     if is_wrong and (is_left_to_caller or _may_be_best_effort(outcome, case, findings, baseline)):
         is_wrong = False
         excused_outcome = outcome
-    if not is_wrong and (not ledger.all_triggered or findings.has_untraceable_changes):
+    if not is_wrong and (not ledger.all_triggered or findings.has_unchecked_changes):
         outcome = Outcome.NOT_MET
     may_be_aggregation = is_wrong and bool(case) and _may_be_aggregation(account, findings, baseline)
     return Verdict(outcome, is_wrong, account, findings, excused_outcome, may_be_aggregation)
@@ -78,9 +82,9 @@ def _classify(ledger: Ledger, findings: Findings) -> Outcome:
     had_finished = earlier is not None and earlier.result.exit == 0 and not earlier.has_unread_records
     if findings.unstored or (had_finished and findings.difference.lost):
         return Outcome.LOST
-    if ledger.result.exit is None:
+    if ledger.result.exit is None and not only_retries_bad_records(ledger, findings):
         return Outcome.HUNG
-    if ledger.result.exit != 0:
+    if ledger.result.exit:
         return Outcome.FAILED
     if findings.difference.lost:
         return Outcome.LOST

@@ -13,7 +13,7 @@ from mockcontroller.failure_points.delivery.verdict.acknowledgements import Acco
 from mockcontroller.failure_points.delivery.verdict.fates import Fate
 from mockcontroller.failure_points.delivery.verdict.findings import compare_with_baseline
 from mockcontroller.failure_points.delivery.verdict.judge import has_endless_fault
-from mockcontroller.failure_points.delivery.verdict.situation_risks import find_situation_risk
+from mockcontroller.failure_points.delivery.verdict.situation_risks import find_situation_risk, only_retries_bad_records
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.cases.points import Case
@@ -24,7 +24,7 @@ def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
     """Whether only a further run can show if records are lost: some are missing, or a service has stalled."""
     if ledger.situation.arrival.is_staged:
         findings = compare_with_baseline(Account(ledger), baseline)
-        if find_situation_risk(ledger, findings, baseline):
+        if find_situation_risk(ledger, findings, baseline) or only_retries_bad_records(ledger, findings):
             return False
     if ledger.stop is not None and ledger.stop.reason is StopReason.STALLED:
         return True

@@ -11,7 +11,9 @@ from collections.abc import Collection
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.model.ledger import Entry, count_texts
+from mockcontroller.failure_points.delivery.model.output import shorten
 from mockcontroller.failure_points.delivery.model.situations import UNDECODABLE_VALUE
+from mockcontroller.failure_points.delivery.verdict.callers import mask_numbers
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.links import InputIndex
@@ -27,9 +29,10 @@ class Shift(NamedTuple):
     """The difference of an output, without the records that have only changed."""
 
     difference: OutputDifference
-    has_traced_changes: bool = False
-    has_untraceable_changes: bool = False
-    """Whether records have changed that no link can trace, so that a loss among them would not show."""
+    change: str | None = None
+    """An example of a record that has changed."""
+    is_unchecked: bool = False
+    """Whether a change may hide a loss, since no link traces it, or more than numbers has changed."""
 
 
 def allow_for_shift(source: str, difference: OutputDifference, account: Account, baseline: Baseline) -> Shift:
@@ -42,19 +45,40 @@ def allow_for_shift(source: str, difference: OutputDifference, account: Account,
     }.values()
     index = baseline.traces.indexes[source]
     if index.is_certain:
-        changed = _match_changes(difference.lost, baseline.first.outputs[source], new_entries, index)
-        replacements = {entry.text for entry in new_entries if index.find_marks(entry)} if changed else set()
-        remainder = difference._replace(
-            lost=difference.lost - changed, unexpected=_remove(difference.unexpected, replacements)
-        )
-        return Shift(remainder, has_traced_changes=bool(changed))
+        return _trace_changes(difference, baseline.first.outputs[source], new_entries, index, situation.bad_keys)
     bad_results = count_texts(entry for entry in new_entries if _shows_bad_record(entry, situation.bad_keys))
     new_count = _remove(difference.unexpected, bad_results).total()
     # A last value that has changed is only unexpected, and any other record is both that and lost.
     has_changes = new_count > 0 and (bool(difference.lost) or baseline.settings.compares_last)
     if not has_changes or difference.lost.total() > new_count:
         return Shift(difference)
-    return Shift(difference._replace(lost=Counter(), unexpected=Counter()), has_untraceable_changes=True)
+    example = shorten(next(text for text in difference.unexpected if text not in bad_results))
+    return Shift(difference._replace(lost=Counter(), unexpected=Counter()), example, is_unchecked=True)
+
+
+def _trace_changes(
+    difference: OutputDifference,
+    expected: Collection[Entry],
+    new_entries: Collection[Entry],
+    index: InputIndex,
+    bad_keys: Collection[bytes],
+) -> Shift:
+    # A tombstone replaces no record.
+    replacements = [entry for entry in new_entries if entry.value and index.find_marks(entry)]
+    changed = _match_changes(difference.lost, expected, replacements, index)
+    if not changed:
+        return Shift(difference)
+    remainder = difference._replace(
+        lost=difference.lost - changed, unexpected=_remove(difference.unexpected, count_texts(replacements))
+    )
+    has_batches = any(len(index.find_marks(entry)) > 1 for entry in expected)
+    usual_forms = set(map(mask_numbers, changed))
+    altered = [
+        entry
+        for entry in replacements
+        if mask_numbers(entry.text) not in usual_forms and not _shows_bad_record(entry, bad_keys)
+    ]
+    return Shift(remainder, shorten((altered or replacements)[0].text), is_unchecked=bool(altered) and not has_batches)
 
 
 def _match_changes(

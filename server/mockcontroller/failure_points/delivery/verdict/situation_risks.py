@@ -17,7 +17,11 @@ if TYPE_CHECKING:
 def find_situation_risk(ledger: Ledger, findings: Findings, baseline: Baseline) -> RiskCode | None:
     """Return the risk that accounts for a run's missing records or its stop, if one does."""
     arrival = ledger.situation.arrival
-    if findings.unstored or has_loss_before_stop(ledger, findings, baseline):
+    if (
+        findings.unstored
+        or only_retries_bad_records(ledger, findings)
+        or has_loss_before_stop(ledger, findings, baseline)
+    ):
         return None
     if has_tolerable_stop(ledger, baseline):
         return RiskCode.BAD_RECORD if arrival.has_bad_records else RiskCode.EXPIRED_OFFSET
@@ -25,8 +29,27 @@ def find_situation_risk(ledger: Ledger, findings: Findings, baseline: Baseline) 
         return RiskCode.BAD_RECORD
     if arrival.resets_position and baseline.starts_at_latest and ledger.has_caught_up:
         has_skipped = len(ledger.fetched_inputs) < len(baseline.first.ledger.fetched_inputs)
-        return RiskCode.LATEST if has_skipped else None
+        return RiskCode.LATEST if has_skipped and not _has_lost_before_expiry(ledger, findings) else None
     return None
+
+
+def only_retries_bad_records(ledger: Ledger, findings: Findings) -> bool:
+    """Whether a service that does not come to rest has delivered and committed all other records."""
+    if (
+        not ledger.situation.arrival.has_bad_records
+        or ledger.stop is None
+        or ledger.stop.reason is not StopReason.STALLED
+    ):
+        return False
+    return not findings.fates.missing and not ledger.situation.has_uncommitted_bad_record
+
+
+def _has_lost_before_expiry(ledger: Ledger, findings: Findings) -> bool:
+    """A skip to the end does not explain the loss of a record that the service has got before its orderly stop."""
+    lost = [
+        origin for record in findings.fates.select_missing(Fate.LOST) if record.is_certain for origin in record.origins
+    ]
+    return ledger.situation.arrival.has_expiry and any(map(ledger.is_fetched, lost))
 
 
 def has_loss_before_stop(ledger: Ledger, findings: Findings, baseline: Baseline) -> bool:
@@ -37,9 +60,11 @@ def has_loss_before_stop(ledger: Ledger, findings: Findings, baseline: Baseline)
     """
     if not ledger.situation.has_uncommitted_bad_record or not has_tolerable_stop(ledger, baseline):
         return False
-    if sum(map(bool, baseline.first.ledger.committed.values())) > 1:
-        return False
+    read_topics = {topic for topic, positions in baseline.first.ledger.committed.items() if positions}
     has_output_per_input = baseline.record_count == len(baseline.list_work(ledger))
+    may_join = len(read_topics) > 1 and not has_output_per_input
+    if may_join or not read_topics <= baseline.work_topics:
+        return False
     return any(record.is_certain or has_output_per_input for record in findings.fates.select_missing(Fate.LOST))
 
 

@@ -21,7 +21,14 @@ def has_tolerable_stop(ledger: Ledger, baseline: Baseline) -> bool:
         return _has_stopped(ledger)
     if not arrival.has_expiry or not ledger.all_triggered or not _has_stopped(ledger):
         return False
-    return bool(ledger.result.exit) or any(map(_ERROR_WORDS.search, list_new_lines(ledger, baseline)))
+    # A client also logs a reset that has succeeded.
+    has_reset = len(ledger.fetched_inputs) >= len(baseline.first.ledger.fetched_inputs)
+    return bool(ledger.result.exit) or (not has_reset and find_new_error(ledger, baseline) is not None)
+
+
+def find_new_error(ledger: Ledger, baseline: Baseline) -> str | None:
+    """Return the first line about an error that the last process has printed, and no run without faults."""
+    return next(filter(_ERROR_WORDS.search, list_new_lines(ledger.result.output, baseline)), None)
 
 
 def _has_stopped(ledger: Ledger) -> bool:

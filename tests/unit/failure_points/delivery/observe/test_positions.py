@@ -48,3 +48,17 @@ def test_repeated_commit_is_no_progress():
     positions = Positions()
 
     assert [positions.record_commit("a", ORDERS, offset) for offset in (0, 3, 3)] == [False, True, False]
+
+
+def test_reader_that_only_polls_the_end_has_skipped_the_input_unless_it_has_a_group():
+    positions = Positions()
+    ends = {("orders", 0): 10}
+    for time in (0, 1, 2):
+        positions.record_end_poll(("orders", 0), time)
+    assert find_skipped_topics(positions, ends) == set()
+
+    positions.record_end_poll(("orders", 0), 10)
+    assert find_skipped_topics(positions, ends) == {"orders"}
+
+    positions.groups["orders"].add("billing")
+    assert find_skipped_topics(positions, ends) == set()

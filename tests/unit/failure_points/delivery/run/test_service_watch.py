@@ -2,12 +2,16 @@
 
 import math
 from contextlib import asynccontextmanager
+from dataclasses import replace
 
 import pytest
 import trio
 
 from mockcontroller.failure_points.delivery.model.ledger import StopReason
+from mockcontroller.failure_points.delivery.model.situations import Arrival
+from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S
 from mockcontroller.failure_points.delivery.run.service.watch import ServiceWatch
+from mockcontroller.failure_points.delivery.run.staging import Progress
 from tests.unit.failure_points.delivery.simulated_run import INPUT, SimulatedRun
 
 QUIET_S = 2
@@ -130,3 +134,24 @@ async def test_slow_topic_is_awaited_only_if_it_carries_the_inputs(tmp_path, car
 
         assert (stop is None) == carries_inputs
         assert (await wait(2)).reason is StopReason.COMMITTED
+
+
+async def test_service_that_is_done_with_a_part_is_reported_and_not_stopped(run, autojump_clock):
+    run.state.staging.is_active = True
+    async with watch_service(run) as wait:
+        run.write("abc")
+        run.commit(3)
+        await run.state.staging.wait_for(Progress.DONE)
+
+        assert trio.current_time() >= QUIET_S
+        assert await wait(2 * TIMEOUT_S) is None
+
+
+async def test_endless_retry_of_a_bad_record_ends_before_the_timeout(run, autojump_clock):
+    run.context = replace(run.context, arrival=Arrival(first_parts=3, has_bad_records=True))
+    async with watch_service(run) as wait:
+        while (stop := await wait(0.5)) is None:
+            run.fetch(offset=1)
+
+    assert stop.reason is StopReason.STALLED
+    assert trio.current_time() == pytest.approx(QUIET_S + RETRY_WAIT_S, abs=1)

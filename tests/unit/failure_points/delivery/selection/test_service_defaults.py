@@ -1,5 +1,7 @@
 """Which cases a service gets by default, and what the report says about the others."""
 
+import re
+
 import pytest
 
 from kafkaproto.kraft.controller_rules.options import OptionError
@@ -92,8 +94,10 @@ def test_input_of_a_setup_rules_out_the_situations():
     "name", ["resume", "expired-offset", "gaps", "bad-record", "no-offset", "crash", "sigterm", "drop=before"]
 )
 def test_trigger_is_listed_with_its_option_unless_it_was_provoked(name):
-    assert f"(--faults {name})" in describe_untried(faults="rebalance")
-    assert f"(--faults {name})" not in describe_untried()
+    option = re.compile(rf"--faults (\S+,)?{name}[,)]")
+
+    assert option.search(describe_untried(faults="rebalance"))
+    assert not option.search(describe_untried())
 
 
 @pytest.mark.parametrize(

@@ -16,6 +16,7 @@ from tests.unit.failure_points.delivery.runs import (
     build_case,
     build_entries,
     build_log,
+    build_request,
     build_run,
 )
 from tests.unit.failure_points.delivery.test_trial import run_trial
@@ -78,7 +79,7 @@ def test_skip_to_the_end_is_a_risk_only_at_latest_without_a_valid_offset(name, l
     ],
 )
 def test_stop_at_an_expired_offset_must_be_loud(attempt, verdict):
-    assert judge("expired-offset", "abc", attempt, committed_count=3) == verdict
+    assert judge("expired-offset", "abc", attempt, committed_count=3, fetched=FIRST_HALF) == verdict
 
 
 def test_record_that_expired_before_its_commit_is_not_lost():
@@ -174,11 +175,16 @@ def test_stall_is_judged_anew_once_the_control_has_shown_incomplete_batches():
     assert (report.results[0].shown, [risk.code for risk in report.risks]) == ("ok", ["no-output"])
 
 
-def test_second_instance_that_cannot_run_accuses_nobody():
+def build_two_partitions():
     usual = build_usual()
     usual.logs[INPUT_TOPIC] = build_log("")._replace(
         entries=[*build_entries("abc"), *build_entries("def", partition=1)]
     )
+    return usual
+
+
+def test_second_instance_that_cannot_run_accuses_nobody():
+    usual = build_two_partitions()
     conflict = replace(usual, situation=SituationLog(second_failure="the port is in use"))
 
     report = run_situation("handover,takeover", conflict, usual, usual=usual, instances=2)
@@ -195,3 +201,48 @@ def test_risk_of_latest_names_the_lost_records():
     assert (risk.code, risk.cases) == ("latest", ["no-offset@Input#4"])
     assert [record.offset for record in risk.inputs] == [3, 4, 5]
     assert "it lost 3 inputs: 'd'" in risk.message
+
+
+def test_loss_at_the_join_itself_is_left_to_the_case():
+    usual = build_two_partitions()
+    lossy = build_situation("handover", "abcef")
+
+    report = run_situation("handover", lossy, lossy, usual, lossy, lossy, usual=usual, instances=2)
+
+    assert report.results[0].shown == "lost 3/3"
+
+
+def test_instances_that_fence_each_other_are_not_accused():
+    usual = build_two_partitions()
+    fenced = build_situation("handover", "abc", DONE._replace(requests=[build_request("EndTxn", "PRODUCER_FENCED")]))
+
+    report = run_situation("handover", fenced, usual, usual=usual, instances=2)
+
+    assert report.results[0].shown == "not-met"
+    assert any("put {instance} into its transactional.id" in text for text in report.warnings)
+
+
+def test_skip_at_latest_does_not_excuse_a_record_from_before_the_expiry():
+    assert judge("expired-offset", "ab", fetched=FIRST_HALF, usual=build_usual(latest_remedy="any")) == "lost wrong"
+
+
+def test_logged_reset_does_not_excuse_a_later_stall():
+    assert judge("expired-offset", "abc", build_stall("out of range, resetting"), committed_count=3) == "hung wrong"
+
+
+def test_endless_retry_that_holds_up_no_other_record_is_no_risk():
+    assert judge("bad-record", INPUTS, build_stall()) == "ok"
+
+
+@pytest.mark.parametrize(("value", "verdict"), [(None, "lost wrong"), (b"error", "not-met")])
+def test_record_whose_value_a_bad_record_has_destroyed_does_not_pass(value, verdict):
+    def build_output(values):
+        entries = zip(build_entries(INPUTS), values, strict=True)
+        return build_log("")._replace(
+            entries=[each._replace(text=f"{each.text} {data}", key=each.value, value=data) for each, data in entries]
+        )
+
+    assert (
+        judge("bad-record", build_output([*[b"paid"] * 5, value]), usual=build_usual(build_output([b"paid"] * 6)))
+        == verdict
+    )

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 import trio
 
 from mockcontroller.failure_points.cases.broker_apis import JOIN_APIS
+from mockcontroller.failure_points.delivery.faults.situations.holds import hold_requests, hold_writes
 from mockcontroller.failure_points.delivery.faults.situations.situation import (
     NotMetError,
     Situation,
     count_partition_records,
-    hold_requests,
     process_parts,
     wait_until,
     write_parts,
@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
-_WRITE_APIS = ("Produce", "OffsetCommit", "ShareAcknowledge")
-"""Holding the first of these that a service uses keeps its work under way."""
 _WRITE_WAIT_S = 2.0
 """A service that has not written by then has the records in a buffer, which is work under way too."""
 _REBALANCE_WAIT_S = 5.0
@@ -92,7 +90,7 @@ class Handover(TwoInstances):
     """The second joins during the first one's work, and later leaves. That finds wrong offsets at a revocation."""
 
     name = "handover"
-    trigger = "a second instance"
+    trigger = "a second instance that takes partitions"
 
     async def play(self, run: RunContext, nursery: trio.Nursery) -> None:
         await run.state.staging.wait_for(Progress.DONE)
@@ -106,20 +104,15 @@ class Handover(TwoInstances):
         await _go_on_without_second(run, nursery)
 
     async def _join_during_work(self, run: RunContext, nursery: trio.Nursery) -> None:
-        write_api = _choose_api(run, _WRITE_APIS)
-
         def is_second_join(request: ReceivedRequest) -> bool:
-            return request.api in JOIN_APIS and _is_second(run, request)
-
-        def is_first_write(request: ReceivedRequest) -> bool:
-            return request.api == write_api and not _is_second(run, request)
+            return request.api in JOIN_APIS and _is_second(run, request.peer)
 
         with run.state.keep_waiting(), hold_requests(run, is_second_join, discards=False) as join:
             await nursery.start(supervise_second, run)
             await wait_until(lambda: join.hits or not run.state.second.is_up, run.application.settings.timeout)
-            with hold_requests(run, is_first_write, discards=False) as write:
+            with hold_writes(run, ["Produce"], lambda peer: not _is_second(run, peer), discards=False) as is_held:
                 await write_parts(run, 2)
-                await wait_until(lambda: write.hits, _WRITE_WAIT_S)
+                await wait_until(is_held, _WRITE_WAIT_S)
                 self.announce(run, "lets the second instance join during the work")
                 join.remove()
                 await wait_until(lambda: _has_assignment(run), _REBALANCE_WAIT_S)
@@ -135,24 +128,26 @@ class Takeover(TwoInstances):
     """The second crashes during its work, and the first goes on. That finds a wrong start in a further partition."""
 
     name = "takeover"
-    trigger = "the crash of one of two instances"
+    trigger = "the crash of an instance"
 
     async def play(self, run: RunContext, nursery: trio.Nursery) -> None:
         await self._join(run, nursery)
         await process_parts(run, 2)
-        write_api = _choose_api(run, ("EndTxn", *_WRITE_APIS))
         earlier_count = _count_deliveries(run)
 
         def has_work() -> bool:
             return _count_deliveries(run) > earlier_count
 
-        def is_second_write(request: ReceivedRequest) -> bool:
-            return request.api == write_api and _is_second(run, request) and has_work()
+        def is_working_second(peer: str) -> bool:
+            return _is_second(run, peer) and has_work()
 
-        with run.state.keep_waiting(), hold_requests(run, is_second_write, discards=True) as write:
+        with (
+            run.state.keep_waiting(),
+            hold_writes(run, ["EndTxn", "Produce"], is_working_second, discards=True) as is_held,
+        ):
             await write_parts(run, PART_COUNT - 1)
             await wait_until(has_work, run.pace.retry_idle_s)
-            await wait_until(lambda: write.hits, _WRITE_WAIT_S)
+            await wait_until(is_held, _WRITE_WAIT_S)
             _require_input(run, earlier_count)
             self.announce(run, "kills the second instance during its work")
             await run.state.second.stop(is_crash=True)
@@ -200,13 +195,8 @@ def _require_input(run: RunContext, earlier_count: int = 0) -> None:
         raise NotMetError("the second instance gets no input")
 
 
-def _choose_api(run: RunContext, apis: Sequence[str]) -> str | None:
-    assert run.reference is not None
-    return next((api for api in apis if api in run.reference.apis), None)
-
-
-def _is_second(run: RunContext, request: ReceivedRequest) -> bool:
-    return run.traffic.second is not None and run.traffic.second.owns(request.peer)
+def _is_second(run: RunContext, peer: str) -> bool:
+    return run.traffic.second is not None and run.traffic.second.owns(peer)
 
 
 def _count_deliveries(run: RunContext) -> int:

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 
 import trio
 
+from mockcontroller.failure_points.delivery.faults.situations.holds import hold_requests
 from mockcontroller.failure_points.delivery.faults.situations.situation import (
     NotMetError,
     Situation,
-    hold_requests,
     wait_until,
     write_parts,
 )
@@ -64,7 +64,7 @@ class ExpiredOffset(Resume):
     """Retention has also passed its committed offset. That finds a skip to the end, and an endless retry."""
 
     name = "expired-offset"
-    trigger = "an expired offset"
+    trigger = "an offset below the log start"
     plan = Arrival(first_parts=PARTS_BEFORE_POINT, has_expiry=True)
     order = 44
 
@@ -83,7 +83,7 @@ class NoOffset(Situation):
     """The service gets its first input, and crashes before its first commit. That shows what ``latest`` loses."""
 
     name = "no-offset"
-    trigger = "a crash before the first commit, at latest"
+    trigger = "a crash before the first commit"
     plan = Arrival(first_parts=0, lacks_start_offsets=True)
     order = 48
 

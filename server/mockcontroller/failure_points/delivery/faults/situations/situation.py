@@ -4,22 +4,18 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
 from typing import TYPE_CHECKING, ClassVar
 
 import trio
 
 from mockcontroller.failure_points.cases.points import INPUT_API, BaselineRequest, Point
 from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault
-from mockcontroller.failure_points.delivery.faults.mock_triggers import add_to_mock
 from mockcontroller.failure_points.delivery.kafka.direct_client import POLL_S
 from mockcontroller.failure_points.delivery.model.situations import PART_COUNT, Arrival
 from mockcontroller.failure_points.delivery.run.run_context import RunContext
 from mockcontroller.failure_points.delivery.run.staging import Progress
-from mockcontroller.faults.fault import Fault
 
 if TYPE_CHECKING:
-    from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
 
@@ -138,7 +134,7 @@ async def write_parts(run: RunContext, part_count: int) -> None:
 
 
 async def process_parts(run: RunContext, part_count: int) -> None:
-    """Write those, and wait until the service is done with them."""
+    """Write the input up to that many parts, and wait until the service is done with them."""
     await write_parts(run, part_count)
     await run.state.staging.wait_for(Progress.DONE)
 
@@ -148,19 +144,3 @@ async def wait_until(condition: Callable[[], object], seconds: float) -> None:
     with trio.move_on_after(seconds):
         while not condition():  # noqa: ASYNC110 - no single event tells that
             await trio.sleep(POLL_S)
-
-
-@contextmanager
-def hold_requests(run: RunContext, where: Callable[[ReceivedRequest], object], *, discards: bool) -> Iterator[Fault]:
-    """Hold all these requests of the application during the block. Afterwards they are forwarded or discarded."""
-
-    def matches(request: ReceivedRequest) -> object:
-        return request.node_id in run.client.cluster.real_brokers and where(request)
-
-    held = add_to_mock(
-        run, Fault({"where": matches, "times": None, "hold": True, "drop": "before" if discards else None})
-    )
-    try:
-        yield held
-    finally:
-        held.remove()

@@ -46,7 +46,7 @@ class Gaps(_UnusualInput):
     @classmethod
     def list_limits(cls, coverage: FaultCoverage) -> Iterator[str]:
         if coverage.faults:
-            yield "compacted or aborted input"
+            yield "compacted or aborted input (--setup can write it)"
 
 
 class BadRecord(_UnusualInput):

@@ -64,11 +64,11 @@ class Endpoint:
         """Serve a connection. Raises ``trio.BrokenResourceError`` if it breaks."""
         raise NotImplementedError
 
-    def _begin_call(self, size: int, *, previous: Call | None = None, route: str | None = None) -> Call:
+    def _begin_call(self, peer: str, size: int, *, previous: Call | None = None, route: str | None = None) -> Call:
         if self._phase is Phase.STARTUP and self._has_work():
             self._phase = Phase.WORK
         previous_size = None if previous is None else previous.size
-        call = Call(size, trio.current_time(), self._phase, previous_size=previous_size, route=route)
+        call = Call(size, trio.current_time(), self._phase, previous_size=previous_size, route=route, peer=peer)
         self._calls.append(call)
         if self.profile.is_work(call):
             for trigger in self.triggers:
@@ -86,6 +86,15 @@ class Endpoint:
 
     def _list_started(self) -> list[CallTrigger]:
         return [trigger for trigger in self.triggers if trigger.call is not None]
+
+
+def read_peer(client: trio.SocketStream) -> str:
+    """Return the address of a client, or nothing if it has reset its connection already."""
+    try:
+        host, port, *_ = client.socket.getpeername()
+    except OSError:
+        return ""
+    return f"{host}:{port}"
 
 
 class CallTrigger:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import trio
 
 from mockcontroller.failure_points.cases.errors import UnjudgedRunError
-from mockcontroller.failure_points.delivery.run.dependencies.endpoint import Endpoint
+from mockcontroller.failure_points.delivery.run.dependencies.endpoint import Endpoint, read_peer
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.calls import Call
@@ -35,6 +35,7 @@ class Forwarder(Endpoint):
 
     async def _forward(self, client: trio.SocketStream, server: trio.SocketStream) -> None:
         call: Call | None = None
+        peer = read_peer(client)
 
         async def forward_responses() -> None:
             async for data in server:
@@ -48,7 +49,7 @@ class Forwarder(Endpoint):
             nursery.start_soon(forward_responses)
             async for data in client:
                 if call is None or call.has_response:
-                    call = self._begin_call(len(data), previous=call)
+                    call = self._begin_call(peer, len(data), previous=call)
                 await self._pass_request(call)
                 await server.send_all(data)
             await server.send_eof()

@@ -8,7 +8,7 @@ import h11
 import trio
 
 from mockcontroller.failure_points.delivery.model.http_records import name_route, split_request
-from mockcontroller.failure_points.delivery.run.dependencies.endpoint import Endpoint
+from mockcontroller.failure_points.delivery.run.dependencies.endpoint import Endpoint, read_peer
 
 _SAFE_METHODS = (b"GET", b"HEAD", b"OPTIONS", b"TRACE")
 _BODY = b"{}"
@@ -24,10 +24,11 @@ class HttpApi(Endpoint):
 
     async def serve(self, client: trio.SocketStream) -> None:
         connection = _Connection(client)
+        peer = read_peer(client)
         try:
             while received := await connection.receive():
                 request, body = received
-                status = await self._handle(request, body)
+                status = await self._handle(peer, request, body)
                 await connection.respond(status, has_body=request.method != b"HEAD")
         except h11.RemoteProtocolError:
             # A crash may cut off a valid request.
@@ -35,12 +36,12 @@ class HttpApi(Endpoint):
                 self._invalid_count += 1
                 await connection.respond(HTTPStatus.BAD_REQUEST, has_body=False)
 
-    async def _handle(self, request: h11.Request, body: bytes) -> HTTPStatus:
+    async def _handle(self, peer: str, request: h11.Request, body: bytes) -> HTTPStatus:
         key = request.method + b" " + request.target
         records = split_request(key, body, is_compressed=b"content-encoding" in dict(request.headers))
         if request.method in _SAFE_METHODS or not records:
             return HTTPStatus.OK
-        call = self._begin_call(len(body), route=name_route(key))
+        call = self._begin_call(peer, len(body), route=name_route(key))
         try:
             await self._pass_request(call)
         except UnavailableError:

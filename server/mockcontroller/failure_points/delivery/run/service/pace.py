@@ -64,6 +64,8 @@ class Status(NamedTuple):
     expects_input: bool = False
     """Whether more of those are to come."""
     has_bad_records: bool = False
+    has_polled: bool = True
+    """Whether it has sent a Fetch, before which no situation can have stopped it."""
 
     @property
     def is_fetched(self) -> bool:
@@ -124,7 +126,11 @@ class Pace:
 
     def has_taken_input(self, status: Status) -> bool:
         """Whether a service that has got input would put further records into another batch."""
-        return self.is_caught_up(status) or status.stuck_s >= min(self._longest_stuck_s, _MAX_BATCH_WAIT_S) + _QUIET_S
+        if self._has_offsets(status) and self.is_caught_up(status):
+            return True
+        # A fetch does not show when a poll returns its records.
+        usual_s = max(self._longest_stuck_s, self._longest_pause_s)
+        return status.stuck_s >= min(usual_s, _MAX_BATCH_WAIT_S) + _QUIET_S
 
     def choose_stop(self, status: Status) -> StopReason | None:
         """Return why the service must be stopped now, if it must."""
@@ -148,7 +154,7 @@ class Pace:
         return StopReason.STALLED if is_overdue else None
 
     def _choose_timeout(self, status: Status) -> float:
-        if not status.has_bad_records or not status.is_ready:
+        if not status.has_bad_records or not status.has_polled:
             return self._settings.timeout
         # A stop there is not wrong. It can be an endless retry, in which the service is never idle.
         return min(self._settings.timeout, max(self.retry_idle_s, self._longest_stuck_s + RETRY_WAIT_S))
@@ -158,7 +164,7 @@ class Pace:
         may_lack_batch = status.expects_input or (status.is_staged and self.waits_for_batches)
         if status.is_fetched and may_lack_batch:
             return StopReason.UNCOMMITTED
-        if status.has_fatal_error:
+        if status.has_fatal_error and (status.has_polled or not status.is_staged):
             # This stall is not wrong.
             return StopReason.STALLED
         if status.is_fetched and not status.has_failed_write and self._has_usual_output(status):

@@ -38,7 +38,7 @@ _CALLS = "accepted calls"
 _POLLS = "all fetches"
 _FAULT = "busy fault"
 _INPUT = "position in the input"
-_PARTS = "written parts"
+_PARTS = "parts and first fetch"
 _RESULTS = "inputs with a result"
 
 
@@ -112,7 +112,7 @@ class ServiceWatch:
         if self._state.is_busy:
             values[_FAULT] = now
         if self._run.arrival.is_staged:
-            values[_PARTS] = self._run.feed.part_count
+            values[_PARTS] = (self._run.feed.part_count, activity.poll_count > 0)
         self._clock.update(values, now)
         if self._clock.get_last_change(self._sources) == now:
             self._busy_request_count = activity.request_count
@@ -198,6 +198,7 @@ class ServiceWatch:
             has_lagging_topic=self._throughput.has_lagging_topic,
             is_staged=run.arrival.is_staged,
             expects_input=self._state.staging.is_active,
+            has_polled=self._activity.poll_count > 0,
             has_bad_records=run.arrival.has_bad_records,
         )
 

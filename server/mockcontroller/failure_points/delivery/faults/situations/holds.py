@@ -1,0 +1,77 @@
+"""Holds the requests and calls of a service, so that a step of a situation meets work under way."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from typing import TYPE_CHECKING
+
+import trio
+
+from mockcontroller.failure_points.delivery.faults.mock_triggers import add_to_mock
+from mockcontroller.failure_points.delivery.run.dependencies.endpoint import CallTrigger, Endpoint
+from mockcontroller.faults.fault import Fault
+
+if TYPE_CHECKING:
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.delivery.model.calls import Call
+    from mockcontroller.failure_points.delivery.run.run_context import RunContext
+    from mockcontroller.failure_points.delivery.run.run_state import Trigger
+
+_COMMIT_APIS = ("OffsetCommit", "ShareAcknowledge")
+
+
+@contextmanager
+def hold_requests(run: RunContext, where: Callable[[ReceivedRequest], object], *, discards: bool) -> Iterator[Fault]:
+    """Hold all these requests of the application during the block. Afterwards they are forwarded or discarded."""
+
+    def matches(request: ReceivedRequest) -> object:
+        return request.node_id in run.client.cluster.real_brokers and where(request)
+
+    held = add_to_mock(
+        run, Fault({"where": matches, "times": None, "hold": True, "drop": "before" if discards else None})
+    )
+    try:
+        yield held
+    finally:
+        held.remove()
+
+
+@contextmanager
+def hold_writes(
+    run: RunContext, apis: Sequence[str], is_sender: Callable[[str], bool], *, discards: bool
+) -> Iterator[Callable[[], bool]]:
+    """Hold the writes on some connections, and yield a function that tells whether one has come.
+
+    Those are the calls to any dependency, and the first of the ``apis`` that the service uses. If it has neither, its
+    commits are held, which at least keeps it from its next records.
+    """
+    assert run.reference is not None
+    candidates = apis if run.endpoints else [*apis, *_COMMIT_APIS]
+    api = next((api for api in candidates if api in run.reference.apis), None)
+    with ExitStack() as stack:
+        requests = hold_requests(run, lambda request: request.api == api and is_sender(request.peer), discards=discards)
+        triggers: list[Trigger] = [stack.enter_context(requests)]
+        for endpoint in run.endpoints.values():
+            triggers.append(_HeldWork(endpoint, is_sender, discards=discards))
+            stack.callback(triggers[-1].remove)
+        yield lambda: any(trigger.hits for trigger in triggers)
+
+
+class _HeldWork(CallTrigger):
+    def __init__(self, endpoint: Endpoint, is_sender: Callable[[str], bool], *, discards: bool) -> None:
+        super().__init__(endpoint, nth=1)
+        self._is_sender = is_sender
+        self._discards = discards
+        self._removed = trio.Event()
+
+    async def pass_request(self, call: Call) -> None:
+        if self.endpoint.profile.is_work(call) and self._is_sender(call.peer):
+            self.hits += 1
+            await self._removed.wait()
+            if self._discards:
+                raise trio.BrokenResourceError
+
+    def remove(self) -> None:
+        super().remove()
+        self._removed.set()

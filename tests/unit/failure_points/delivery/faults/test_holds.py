@@ -1,0 +1,36 @@
+"""A situation holds the calls of one instance, and lets those of the other pass."""
+
+from types import SimpleNamespace
+from unittest.mock import MagicMock
+
+import pytest
+import trio
+import trio.testing
+
+from mockcontroller.failure_points.delivery.faults.situations.holds import hold_writes
+from mockcontroller.failure_points.delivery.model.calls import Call, CallProfile, Phase
+from mockcontroller.failure_points.delivery.run.dependencies.endpoint import Endpoint
+
+
+@pytest.mark.parametrize(("discards", "end"), [(False, "forwarded"), (True, "discarded")])
+async def test_only_the_selected_calls_wait_for_the_end_of_the_hold(nursery, discards, end):
+    endpoint = Endpoint(None, CallProfile(), nursery)
+    run = SimpleNamespace(endpoints={"Http": endpoint}, reference=SimpleNamespace(apis=()), client=MagicMock())
+    ends = {}
+
+    async def call(peer):
+        try:
+            await endpoint.triggers[0].pass_request(Call(1, 0.0, Phase.WORK, peer=peer))
+            ends[peer] = "forwarded"
+        except trio.BrokenResourceError:
+            ends[peer] = "discarded"
+
+    with hold_writes(run, ["Produce"], lambda peer: peer == "second", discards=discards) as is_held:
+        await call("first")
+        assert not is_held()
+        nursery.start_soon(call, "second")
+        await trio.testing.wait_all_tasks_blocked()
+        assert (is_held(), ends) == (True, {"first": "forwarded"})
+    await trio.testing.wait_all_tasks_blocked()
+
+    assert (ends["second"], endpoint.triggers) == (end, [])
