@@ -189,6 +189,8 @@ class Trial:
             if self._controls.waits_for_batches and not ledger.situation.waits_for_batches:
                 # That run has taken an incomplete batch for a stall.
                 ledger = await self._run_until_decided(case)
+        elif remark := self._controls.describe_join_loss(case):
+            self._summary.add_run(case, ledger, [remark])
         return self._judge(case, ledger)
 
     def _rule_out(self, case: Case, obstacle: Remark) -> Result:

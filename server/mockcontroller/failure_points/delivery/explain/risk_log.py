@@ -238,7 +238,10 @@ def _describe_latest(baseline: Baseline, skips: Sequence[str]) -> str | None:
         "no valid committed offset"
     )
     scope = "the other cases" if skips else "this trial"
-    return "; ".join([hazard, *skips, f"for {scope}, {remedy}", "set auto.offset.reset=earliest"])
+    setting = "auto.offset.reset=earliest"
+    if not baseline.second.ledger.groups:
+        setting += ", or in Spark startingOffsets=earliest"
+    return "; ".join([hazard, *skips, f"for {scope}, {remedy}", f"set {setting}"])
 
 
 def _describe_default_input(baseline: Baseline) -> str | None:

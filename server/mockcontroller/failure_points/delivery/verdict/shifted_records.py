@@ -8,10 +8,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection
+from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.model.ledger import Entry, count_texts
 from mockcontroller.failure_points.delivery.model.output import shorten
+from mockcontroller.failure_points.delivery.model.parts import PartPath, iter_parts
 from mockcontroller.failure_points.delivery.model.situations import UNDECODABLE_VALUE
 from mockcontroller.failure_points.delivery.verdict.callers import mask_numbers
 
@@ -23,6 +25,7 @@ if TYPE_CHECKING:
 
 _UNDECODABLE_WORD = UNDECODABLE_VALUE.decode("ascii", "ignore").encode()
 """What remains of that value after a lenient decoding."""
+_SAMPLE_SIZE = 500
 
 
 class Shift(NamedTuple):
@@ -32,7 +35,7 @@ class Shift(NamedTuple):
     change: str | None = None
     """An example of a record that has changed."""
     is_unchecked: bool = False
-    """Whether a change may hide a loss, since no link traces it, or more than numbers has changed."""
+    """Whether a change may hide a loss, since no link traces it, or an offset cannot explain it."""
 
 
 def allow_for_shift(source: str, difference: OutputDifference, account: Account, baseline: Baseline) -> Shift:
@@ -63,8 +66,9 @@ def _trace_changes(
     index: InputIndex,
     bad_keys: Collection[bytes],
 ) -> Shift:
-    # A tombstone replaces no record.
-    replacements = [entry for entry in new_entries if entry.value and index.find_marks(entry)]
+    # A tombstone replaces no value.
+    needs_value = all(entry.value for entry in expected)
+    replacements = [entry for entry in new_entries if (entry.value or not needs_value) and index.find_marks(entry)]
     changed = _match_changes(difference.lost, expected, replacements, index)
     if not changed:
         return Shift(difference)
@@ -73,12 +77,19 @@ def _trace_changes(
     )
     has_batches = any(len(index.find_marks(entry)) > 1 for entry in expected)
     usual_forms = set(map(mask_numbers, changed))
-    altered = [
-        entry
-        for entry in replacements
-        if mask_numbers(entry.text) not in usual_forms and not _shows_bad_record(entry, bad_keys)
-    ]
+    copied_paths = set.intersection(*(_list_copied_paths(entry, index) for entry in islice(expected, _SAMPLE_SIZE)))
+
+    def is_altered(entry: Entry) -> bool:
+        """An offset changes only numbers, and none that is copied from the input."""
+        return mask_numbers(entry.text) not in usual_forms or not copied_paths <= _list_copied_paths(entry, index)
+
+    altered = [entry for entry in replacements if is_altered(entry) and not _shows_bad_record(entry, bad_keys)]
     return Shift(remainder, shorten((altered or replacements)[0].text), is_unchecked=bool(altered) and not has_batches)
+
+
+def _list_copied_paths(output: Entry, index: InputIndex) -> set[PartPath]:
+    input_texts = {text for origin in index.find_origins(output) for _, text in iter_parts(origin.entry)}
+    return {path for path, text in iter_parts(output) if text in input_texts}
 
 
 def _match_changes(

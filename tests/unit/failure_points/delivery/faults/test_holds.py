@@ -9,13 +9,20 @@ import trio.testing
 
 from mockcontroller.failure_points.delivery.faults.situations.holds import hold_writes
 from mockcontroller.failure_points.delivery.model.calls import Call, CallProfile, Phase
+from mockcontroller.failure_points.delivery.model.sources import Outputs
 from mockcontroller.failure_points.delivery.run.dependencies.endpoint import Endpoint
 
 
 @pytest.mark.parametrize(("discards", "end"), [(False, "forwarded"), (True, "discarded")])
 async def test_only_the_selected_calls_wait_for_the_end_of_the_hold(nursery, discards, end):
     endpoint = Endpoint(None, CallProfile(), nursery)
-    run = SimpleNamespace(endpoints={"Http": endpoint}, reference=SimpleNamespace(apis=()), client=MagicMock())
+    lookups = Endpoint(None, CallProfile(), nursery)
+    run = SimpleNamespace(
+        endpoints={"Dependency": lookups, "Http": endpoint},
+        outputs=Outputs(has_http=True),
+        reference=SimpleNamespace(apis=()),
+        client=MagicMock(),
+    )
     ends = {}
 
     async def call(peer):
@@ -27,7 +34,7 @@ async def test_only_the_selected_calls_wait_for_the_end_of_the_hold(nursery, dis
 
     with hold_writes(run, ["Produce"], lambda peer: peer == "second", discards=discards) as is_held:
         await call("first")
-        assert not is_held()
+        assert (is_held(), lookups.triggers) == (False, [])
         nursery.start_soon(call, "second")
         await trio.testing.wait_all_tasks_blocked()
         assert (is_held(), ends) == (True, {"first": "forwarded"})

@@ -246,3 +246,26 @@ def test_record_whose_value_a_bad_record_has_destroyed_does_not_pass(value, verd
         judge("bad-record", build_output([*[b"paid"] * 5, value]), usual=build_usual(build_output([b"paid"] * 6)))
         == verdict
     )
+
+
+def test_changed_number_from_the_input_is_not_taken_for_an_offset():
+    orders = [f"{name} {amount}" for amount, name in enumerate(INPUTS, start=70)]
+    usual = build_run(orders, DONE, inputs=orders)
+
+    assert judge("bad-record", [*orders[:5], "f 0"], usual=usual) == "not-met"
+
+
+def test_records_without_a_value_may_have_offsets_in_their_keys():
+    def build_output(step):
+        entries = build_entries([f"{name}?offset={step * index}" for index, name in enumerate(INPUTS)])
+        return build_log("")._replace(entries=[entry._replace(key=entry.value, value=b"") for entry in entries])
+
+    assert judge("gaps", build_output(2), usual=build_usual(build_output(1))) == "ok"
+
+
+def test_loss_that_only_the_control_shows_is_reported():
+    runs = [build_situation("handover", records) for records in ("abcef", INPUTS)]
+
+    report = run_situation("handover", *runs, usual=build_two_partitions(), instances=2)
+
+    assert any("another run lacked records" in text and "1 lost: d" in text for text in report.warnings)

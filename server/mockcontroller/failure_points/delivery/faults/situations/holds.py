@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import trio
 
+from mockcontroller.failure_points.cases.points import HTTP_API
 from mockcontroller.failure_points.delivery.faults.mock_triggers import add_to_mock
 from mockcontroller.failure_points.delivery.run.dependencies.endpoint import CallTrigger, Endpoint
 from mockcontroller.faults.fault import Fault
@@ -43,16 +44,19 @@ def hold_writes(
 ) -> Iterator[Callable[[], bool]]:
     """Hold the writes on some connections, and yield a function that tells whether one has come.
 
-    Those are the calls to any dependency, and the first of the ``apis`` that the service uses. If it has neither, its
+    Those are the calls that store its output, and the first of the ``apis`` that the service uses. If it has neither, its
     commits are held, which at least keeps it from its next records.
     """
     assert run.reference is not None
-    candidates = apis if run.endpoints else [*apis, *_COMMIT_APIS]
+    # Otherwise a call to --dependency is rather a lookup, and holding it would keep the service from its write.
+    has_database = run.outputs.has_command or run.outputs.is_printed
+    endpoints = [endpoint for name, endpoint in run.endpoints.items() if has_database or name == HTTP_API]
+    candidates = apis if endpoints else [*apis, *_COMMIT_APIS]
     api = next((api for api in candidates if api in run.reference.apis), None)
     with ExitStack() as stack:
         requests = hold_requests(run, lambda request: request.api == api and is_sender(request.peer), discards=discards)
         triggers: list[Trigger] = [stack.enter_context(requests)]
-        for endpoint in run.endpoints.values():
+        for endpoint in endpoints:
             triggers.append(_HeldWork(endpoint, is_sender, discards=discards))
             stack.callback(triggers[-1].remove)
         yield lambda: any(trigger.hits for trigger in triggers)
