@@ -287,6 +287,15 @@ FORMS = (
         is_timed=True,
     ),
     Form(
+        name="public-bugs-test",
+        area="every-fault",
+        summary="how many of ten public bugs the default cases find",
+        command="python -m tests.clients.public_bugs",
+        needs=(*KAFKA, GO, *NODE, MARIADB),
+        is_timed=True,
+        page="docs/reference/public-bugs.md",
+    ),
+    Form(
         name="lowest-test",
         area="project",
         summary="the quick tests on the lowest declared versions of the dependencies; TESTS takes paths or options",

@@ -58,9 +58,9 @@ _CREATE_INVOICES = "DROP TABLE IF EXISTS invoices; CREATE TABLE invoices (order_
 _STATE_DIRECTORY = "{work_dir}/state-{instance}"
 
 
-def _define_python(package: str, version: str, file: str) -> Program:
+def _define_python(package: str, version: str, file: str, *other_packages: str) -> Program:
     library = Library(package, version, "Python")
-    return Program(library, f"public_bugs/{file}", [f"{package}=={version}"], input_options=_ORDERS)
+    return Program(library, f"public_bugs/{file}", [f"{package}=={version}", *other_packages], input_options=_ORDERS)
 
 
 def _define_node(package: str, version: str, file: str) -> Program:
@@ -68,11 +68,12 @@ def _define_node(package: str, version: str, file: str) -> Program:
 
 
 def _define_message_bus(version: str) -> Program:
-    program = _define_python("eventsourcing-helpers", version, "message_bus_billing.py")
-    return program._replace(packages=[*program.packages, CONFLUENT_PACKAGE], input_options=_AVRO_ORDERS)
+    program = _define_python("eventsourcing-helpers", version, "message_bus_billing.py", CONFLUENT_PACKAGE)
+    return program._replace(input_options=_AVRO_ORDERS)
 
 
-_FAUST = _define_python("faust-streaming", "0.15.3", "faust_billing.py")
+# Faust cannot import aiokafka 0.15, and with 0.12 it sends a version of CreateTopics that Kafka 4 lacks.
+_FAUST = _define_python("faust-streaming", "0.15.3", "faust_billing.py", "aiokafka==0.13.0")
 _AUTO_COMMIT = _define_python(CONFLUENT_KAFKA.name, CONFLUENT_KAFKA.version, "auto_commit_billing.py")
 _KAFKA_GO = Program(
     Library("kafka-go", read_pinned_version("segmentio/kafka-go", "Go"), "Go"), "go/public-bugs/writer-billing",
@@ -128,8 +129,8 @@ BUGS: Sequence[Bug] = (
     Bug("kafka-python-3131", "https://github.com/dpkp/kafka-python/issues/3131", "search", "package",
         trigger="A member keeps a partition in a rebalance",
         cause="It no longer fetches that partition",
-        faulty=Variant(_define_python("kafka-python", "3.0.8", "kafka_python_billing.py")),
-        repaired=Variant(_define_python("kafka-python", "3.0.13", "kafka_python_billing.py")),
+        faulty=Variant(_define_python("kafka-python", "3.0.8", "kafka_python_billing.py"), ["--listener"]),
+        repaired=Variant(_define_python("kafka-python", "3.0.13", "kafka_python_billing.py"), ["--listener"]),
         repair="3.0.13"),
     Bug("quix-1114", "https://github.com/quixio/quix-streams/issues/1114", "search", "package",
         trigger="Retention passes the committed offset of a stateful application",

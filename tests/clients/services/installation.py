@@ -15,8 +15,10 @@ from pathlib import Path
 
 from kafkaproto.kraft.binaries.java import find_java
 from tests.clients.installation import DRIVERS_DIRECTORY, install_node_package, install_python_packages
+from tests.clients.node_runtime import find_node, install_node
 from tests.clients.services.catalog import INSTALL_DIR, Program, Service
 
+_NEW_NODE_FRAMEWORKS = ("@platformatic/kafka",)
 _COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
 _COPY_JAR = "org.apache.maven.plugins:maven-dependency-plugin:2.8:copy"
 """Unlike 3.8.1, this version does not read the jar's POM."""
@@ -42,6 +44,7 @@ class Installation:
         self._source = DRIVERS_DIRECTORY / service.program.source
         self._packages = self.directory / "packages"
         self._build = self.directory / "build"
+        self._needs_new_node = service.program.framework.name in _NEW_NODE_FRAMEWORKS
 
     def update(self) -> None:
         """Install the packages and build the program, unless they are up to date."""
@@ -62,7 +65,8 @@ class Installation:
             case "Go":
                 launcher = [main_file]
             case "Node":
-                launcher = ["node", main_file]
+                node = find_node(self.directory.parent) if self._needs_new_node else None
+                launcher = [str(node or "node"), main_file]
         prefix = ["env", *environment] if environment else []
         arguments = [argument.replace(INSTALL_DIR, str(self._build)) for argument in self._program.arguments]
         return [*prefix, *launcher, *arguments, *self.service.arguments]
@@ -80,7 +84,8 @@ class Installation:
                 # The build downloads modules into Go's own cache.
                 self._packages.mkdir(parents=True)
             case "Node":
-                install_node_package(self._packages, framework.name.lower(), framework.version)
+                node = install_node(self.directory.parent) if self._needs_new_node else None
+                install_node_package(self._packages, framework.name.lower(), framework.version, node)
 
     def _build_program(self) -> None:
         self._build.mkdir()
