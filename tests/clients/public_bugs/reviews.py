@@ -34,13 +34,12 @@ REVIEWS: Mapping[str, Review] = {
         " 19 of 100 records of 50 kB, and the repaired variant all."
     ),
     "kafka-python-3131": Review(
-        note="Two instances stall even without a fault, so `handover` and `takeover` are `not-met`, with a warning."
-        " The bug needs a rebalance listener, which was added to both variants after a run without one."
+        "*over@Input#*",
+        note="The bug needs a rebalance listener, which was added to both variants after a run without one.",
     ),
     "quix-1114": Review(
         reproduces=False,
-        note="It passes `expired-offset`, and also recovers from an expired offset on a plain Kafka node."
-        " Its wrong case lacks no record, and does not have the reported cause.",
+        note="It passes `expired-offset`, and also recovers from an expired offset on a plain Kafka node.",
     ),
     "kafka-go-127": Review(
         "*@Produce#*",

@@ -155,3 +155,18 @@ async def test_endless_retry_of_a_bad_record_ends_before_the_timeout(run, autoju
 
     assert stop.reason is StopReason.STALLED
     assert trio.current_time() == pytest.approx(QUIET_S + RETRY_WAIT_S, abs=1)
+
+
+async def test_changelog_that_a_group_reads_only_after_a_fault_is_not_awaited(run, autojump_clock):
+    run.broker.create_topic("changelog")
+    async with watch_service(run) as wait:
+        run.write("abc")
+        run.commit(3)
+        await wait(QUIET_S + 1)
+
+    async with watch_service(run) as wait:
+        run.join(topic="changelog")
+        run.fetch(topic="changelog")
+        run.write("abc", "changelog")
+
+        assert (await wait(QUIET_S + 1)).reason is StopReason.COMMITTED

@@ -44,8 +44,8 @@ def hold_writes(
 ) -> Iterator[Callable[[], bool]]:
     """Hold the writes on some connections, and yield a function that tells whether one has come.
 
-    Those are the calls that store its output, and the first of the ``apis`` that the service uses. If it has neither, its
-    commits are held, which at least keeps it from its next records.
+    Those are the calls that store its output, and the first of the ``apis`` that the service uses. If it has neither,
+    its commits are held, which at least keeps it from its next records.
     """
     assert run.reference is not None
     # Otherwise a call to --dependency is rather a lookup, and holding it would keep the service from its write.

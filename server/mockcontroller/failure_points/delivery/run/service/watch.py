@@ -82,7 +82,12 @@ class ServiceWatch:
     def _read_topics(self) -> set[str]:
         """The input, and the topics between the stages. A stage of the first run may not have started yet."""
         known_topics = map(self._run.workspace.expand, self._pace.group_counts)
-        return {*self._run.input_topics, *self._run.traffic.positions.consumed_topics, *known_topics}
+        positions = self._run.traffic.positions
+        consumed_topics = positions.consumed_topics
+        if self._pace.is_known:
+            # Quix Streams restores its changelog with the consumer of its group, and commits nothing there.
+            consumed_topics &= {*positions.committing_groups, *positions.shared_topics}
+        return {*self._run.input_topics, *consumed_topics, *known_topics}
 
     @property
     def _written_topics(self) -> set[str]:
