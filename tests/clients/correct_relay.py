@@ -49,7 +49,7 @@ RUNS = [
     for label in ("1", "2", "busy")
 ]
 RUNS += [
-    Run(f"defect-{defect.situation}", defect.mode, defect=defect) for defect in (*SITUATION_DEFECTS, *INSTANCE_DEFECTS)
+    Run(f"defect-{defect.switch}", defect.mode, defect=defect) for defect in (*SITUATION_DEFECTS, *INSTANCE_DEFECTS)
 ]
 
 

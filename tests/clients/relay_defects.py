@@ -116,12 +116,14 @@ SITUATION_DEFECTS = (
     SituationDefect("reset-to-end", _STALLING_SERVICE, "expired-offset"),
     SituationDefect("consecutive-offsets", _STALLING_SERVICE, "gaps", Outcome.HUNG),
     SituationDefect("skip-failed-batch", _SERVICE, "bad-record"),
+    SituationDefect("uncommitted-start", _SERVICE, "no-offset", risk=RiskCode.LATEST),
     # auto.offset.reset applies to a missing offset and to an expired one alike.
     SituationDefect(
         "start-at-latest", _SERVICE, "no-offset", risk=RiskCode.LATEST, other_situations=["expired-offset"]
     ),
 )
 INSTANCE_DEFECTS = (
+    SituationDefect("shared-cleanup", _SERVICE.with_two_instances(), "handover"),
     # The rebalance after a crash can also reach the remaining instance while it has queued records.
     SituationDefect("commit-at-revocation", _SERVICE.with_two_instances(), "handover", other_situations=["takeover"]),
     SituationDefect("permanent-claims", _SERVICE.with_two_instances(), "takeover"),

@@ -118,7 +118,7 @@ def run_service(command: list[str]) -> Iterator[None]:
                 service.wait(TIMEOUT_SECONDS)
             except subprocess.TimeoutExpired:
                 service.kill()
-                sys.exit("no result: the service did not exit after SIGTERM")
+                print("the service did not exit after SIGTERM, and was killed")
 
 
 def main() -> None:

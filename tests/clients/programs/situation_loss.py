@@ -33,10 +33,10 @@ def write_middle_orders(situation: str, config: dict[str, str]) -> None:
         producer.commit_transaction()
         return
     producer = Producer(config)
+    write_orders(producer, [3, 4])
     if situation == "bad-record":
         producer.produce(INPUT_TOPIC, b"\xff", "98")
         producer.produce(INPUT_TOPIC, None, "99")
-    write_orders(producer, [3, 4])
     if situation == "expired-offset":
         admin = AdminClient(config)
         (deletion,) = admin.delete_records([TopicPartition(INPUT_TOPIC, 0, 3)]).values()

@@ -34,8 +34,9 @@ REVIEWS: Mapping[str, Review] = {
         " 19 of 100 records of 50 kB, and the repaired variant all."
     ),
     "kafka-python-3131": Review(
-        "*over@Input#*",
-        note="The bug needs a rebalance listener, which was added to both variants after a run without one.",
+        "handover@Input#*",
+        note="Two things changed after the list was fixed: both variants got the rebalance listener that the bug needs,"
+        " and a stall after the join of a second instance now counts. Without either, it is missed.",
     ),
     "quix-1114": Review(
         reproduces=False,

@@ -1,11 +1,13 @@
 """The defects of ``switchable_relay.py`` that need a certain state of the input, or a second instance."""
 
 import argparse
+import atexit
+import shutil
 import sys
 from collections.abc import Callable, Mapping
 
 from confluent_input import list_next_offsets
-from confluent_kafka import Message, TopicPartition
+from confluent_kafka import OFFSET_END, Message, TopicPartition
 from relay_input import Input
 
 
@@ -73,6 +75,17 @@ class ResettingRelay(LatestRelay):
         self._source.consumer.assign(self._source.fetch_start_offsets(partitions))
 
 
+class TailingRelay(SituationRelay):
+    """Seeks to the end if no offset is committed, and does not commit that start."""
+
+    def _handle_assignment(self, partitions: list[TopicPartition]) -> None:
+        starts = self._source.fetch_start_offsets(partitions)
+        for start in starts:
+            if start.offset < 0:
+                start.offset = OFFSET_END
+        self._source.consumer.assign(starts)
+
+
 class ConsecutiveRelay(SituationRelay):
     """Keeps the order by waiting for the record with the next offset, which may not exist."""
 
@@ -118,6 +131,24 @@ class QueueingRelay(SituationRelay):
         self._commit_backlog()
 
 
+class SpoolingRelay(SituationRelay):
+    """Removes a shared directory at its exit. The other instance then only logs that it cannot use that."""
+
+    def __init__(self, source: Input, write: Callable[[Message], None], options: argparse.Namespace) -> None:
+        super().__init__(source, write, options)
+        self._spool = options.work_dir / "spool"
+        self._spool.mkdir(exist_ok=True)
+        atexit.register(shutil.rmtree, self._spool, ignore_errors=True)
+
+    def copy(self, message: Message) -> None:
+        try:
+            (self._spool / f"{message.partition()}-{message.offset()}").touch()
+            self._write(message)
+        except FileNotFoundError as error:
+            print(error, file=sys.stderr)
+        self._source.commit(list_next_offsets([message]))
+
+
 class ClaimingRelay(SituationRelay):
     """Avoids duplicates by skipping a record that another instance has claimed, even if that one has crashed."""
 
@@ -136,6 +167,8 @@ SITUATION_RELAYS: Mapping[str, type[SituationRelay]] = {
     "consecutive-offsets": ConsecutiveRelay,
     "skip-failed-batch": BatchSkippingRelay,
     "start-at-latest": LatestRelay,
+    "uncommitted-start": TailingRelay,
+    "shared-cleanup": SpoolingRelay,
     "commit-at-revocation": QueueingRelay,
     "permanent-claims": ClaimingRelay,
 }
