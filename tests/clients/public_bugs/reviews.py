@@ -26,7 +26,10 @@ REVIEWS: Mapping[str, Review] = {
     ),
     "eventsourcing-112": Review("crash=before@Produce#*"),
     "faust-315": Review(
-        "rejected-*@Produce#*", repair_passes=False, note="The report's workaround loses records in another case."
+        "rejected-*@Produce#*",
+        repair_passes=False,
+        note="With the report's workaround, a commit passes the five records before a bad one."
+        " That has not been reproduced on plain Kafka, where the service only stalled.",
     ),
     "lago-499": Review("outage@Dependency#*"),
     "kafka-python-3106": Review(

@@ -3,52 +3,20 @@
 from dataclasses import replace
 
 import pytest
-import trio
 
 from mockcontroller.command.every_fault_progress import show_progress
 from mockcontroller.failure_points.delivery.model.ledger import FaultLog, ServiceStop, StopReason, WriteState
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.run.run_context import Hold
-from mockcontroller.failure_points.delivery.trial import Trial
 from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
-from mockcontroller.failure_points.report.monitor import Monitor
 from mockcontroller.failure_points.report.redaction import Redactor
-from mockcontroller.node.plan import Plan
 
 from .runs import UNTRIGGERED, build_attempt, build_run, build_write
+from .scripted_trial import COMPLETE, run_trial
 
-COMPLETE = build_run("abc", inputs="abcd")
 LOSSY = build_run("ab")
 DROP = "drop=before@Produce#1"
 CRASH = "crash=before@Produce#1"
-
-
-class ScriptedRunner:
-    address = "127.0.0.1:9092"
-
-    def __init__(self, ledgers):
-        self.ledgers = list(ledgers)
-        self.holds = []
-
-    async def run(self, _case=(), hold=None, _needs_rerun=None, **_options):
-        self.holds.append(hold)
-        ledger = self.ledgers.pop(0)
-        if isinstance(ledger, Exception):
-            raise ledger
-        return ledger
-
-
-def run_trial(faults, *ledgers, baseline=(COMPLETE, COMPLETE), monitor=None, **settings):
-    """Return the report, and the hold of each run with faults."""
-    runner = ScriptedRunner([*baseline, *ledgers])
-
-    async def run():
-        trial = await Trial.begin(runner, DeliverySettings(faults=faults, **settings))
-        return await trial.run(Plan.of({"real_brokers": 1, "proxy_brokers": True}), 1, monitor or Monitor())
-
-    report = trio.run(run)
-    assert runner.ledgers == []
-    return report, runner.holds[2:]
 
 
 def test_loss_in_a_run_without_faults_is_wrong():

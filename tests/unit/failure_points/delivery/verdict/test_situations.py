@@ -19,7 +19,7 @@ from tests.unit.failure_points.delivery.runs import (
     build_request,
     build_run,
 )
-from tests.unit.failure_points.delivery.test_trial import run_trial
+from tests.unit.failure_points.delivery.scripted_trial import run_trial
 
 INPUTS = "abcdef"
 DONE = build_attempt("JoinGroup", "Fetch", "Produce")._replace(stop=ServiceStop(StopReason.COMMITTED))
