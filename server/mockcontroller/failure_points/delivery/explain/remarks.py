@@ -31,9 +31,6 @@ class Remark(NamedTuple):
 
 def list_remarks(case: Case, verdict: Verdict, settings: DeliverySettings) -> Iterator[Remark]:
     """Yield all remarks on a run."""
-    if verdict.risk is not None:
-        # The risk says what is missing, and why.
-        return
     yield from _list_service_remarks(case, verdict.account.ledger)
     yield from _list_run_remarks(case, verdict.account, verdict.findings)
     yield from _list_outcome_remarks(verdict, settings)

@@ -269,3 +269,12 @@ def test_loss_that_only_the_control_shows_is_reported():
     report = run_situation("handover", *runs, usual=build_two_partitions(), instances=2)
 
     assert any("another run lacked records" in text and "1 lost: d" in text for text in report.warnings)
+
+
+def test_run_with_a_risk_still_reports_what_was_not_checked():
+    stopped = build_situation("bad-record", "abc", FAILED, committed_count=3, unreadable={"audit": "invalid CRC"})
+
+    report = run_situation("bad-record", stopped)
+
+    assert [risk.code for risk in report.risks] == ["bad-record"]
+    assert any("topic audit were not checked" in text for text in report.warnings)
