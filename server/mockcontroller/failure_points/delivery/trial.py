@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import AsyncExitStack, closing
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -187,11 +188,17 @@ class Trial:
             if obstacle := await self._controls.check_arrival(case):
                 return self._rule_out(case, obstacle)
             if self._controls.waits_for_batches and not ledger.situation.waits_for_batches:
-                # That run has taken an incomplete batch for a stall.
-                ledger = await self._run_until_decided(case)
+                ledger = await self._allow_for_batches(case, ledger)
         elif remark := self._controls.describe_join_loss(case):
             self._summary.add_run(case, ledger, [remark])
         return self._judge(case, ledger)
+
+    async def _allow_for_batches(self, case: Case, ledger: Ledger) -> Ledger:
+        """Repeat a run that may have taken an incomplete batch for a stall. Any other wrong outcome stands."""
+        ledger = replace(ledger, situation=ledger.situation._replace(waits_for_batches=True))
+        if judge_run(case, ledger, self._baseline).outcome is Outcome.HUNG:
+            return await self._run_until_decided(case)
+        return ledger
 
     def _rule_out(self, case: Case, obstacle: Remark) -> Result:
         self._summary.add_run(case, self._baseline.first.ledger, [obstacle])

@@ -278,3 +278,11 @@ def test_run_with_a_risk_still_reports_what_was_not_checked():
 
     assert [risk.code for risk in report.risks] == ["bad-record"]
     assert any("topic audit were not checked" in text for text in report.warnings)
+
+
+def test_loss_is_not_discarded_when_the_control_shows_incomplete_batches():
+    complete = build_situation("resume", INPUTS, log={"waits_for_batches": True})
+
+    report = run_situation("resume", build_situation("resume", "abcef"), *[complete] * 3)
+
+    assert report.results[0].shown == "lost 1/3"
