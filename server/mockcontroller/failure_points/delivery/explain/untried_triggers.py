@@ -20,13 +20,18 @@ _OPTION = "--faults "
 
 def list_untried_triggers(results: Sequence[Result], baseline: Baseline) -> Iterator[str]:
     """Yield a phrase for each remedy, with the triggers that share it."""
-    triggers = defaultdict(list)
+    triggers_by_fault = {}
+    triggers_by_remedy = defaultdict(list)
     for trigger, remedy in _list_table_triggers(results, baseline):
+        if remedy.startswith(_OPTION):
+            triggers_by_fault[remedy.removeprefix(_OPTION)] = trigger
+        else:
+            triggers_by_remedy[remedy].append(trigger)
+    if triggers_by_fault:
         # A trial of a single case would otherwise end with a line for each other fault.
-        triggers[_OPTION if remedy.startswith(_OPTION) else remedy].append((trigger, remedy.removeprefix(_OPTION)))
-    for remedy, pairs in triggers.items():
-        names, faults = zip(*pairs, strict=True)
-        yield f"{', '.join(names)} ({remedy}{','.join(faults) if remedy == _OPTION else ''})"
+        yield f"{', '.join(triggers_by_fault.values())} ({_OPTION}{','.join(triggers_by_fault)})"
+    for remedy, triggers in triggers_by_remedy.items():
+        yield f"{', '.join(triggers)} ({remedy})"
     yield from (f"{trigger} ({remedy})" for trigger, remedy in _list_other_triggers(results, baseline))
 
 

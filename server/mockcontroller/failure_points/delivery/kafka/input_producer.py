@@ -36,7 +36,7 @@ _TIMEOUT_MS = 30_000
 _BATCH_BYTES = 16 * 1024
 _TRANSACTIONAL_ID = "every-fault-input"
 
-# These versions have the first transaction protocol, which each release accepts at any transaction.version.
+# These versions have the first transaction protocol, so they do not depend on transaction.version.
 _PRODUCE_VERSION = 9
 _TRANSACTION_VERSION = 3
 

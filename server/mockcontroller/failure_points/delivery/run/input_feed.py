@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 class InputFeed:
     """The ``records`` of each topic, by its real name. Its calls need the cluster's lock, and raise as the client's do.
 
-    Only the ``staged_topics`` follow the ``arrival``. A lookup table is complete from the start.
+    Only the ``staged_topics`` follow the ``arrival``. A lookup table is written whole, with the first part.
     """
 
     def __init__(
