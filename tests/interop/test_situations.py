@@ -70,6 +70,15 @@ def test_losses_at_latest_are_a_risk_that_names_the_records(monkeypatch):
     assert all(result.case in list_default_cases() for result in report.results)
 
 
+def test_lookup_table_is_complete_before_a_service_without_offsets_starts():
+    options = SERVICE_OPTIONS | {"input_topic": ["orders", "prices"], "timeout": STALL_TIMEOUT_S}
+
+    report = every_fault(build_command("pricing_service.py"), faults="no-offset", **options)
+
+    assert [(result.outcome, result.right) for result in report.results] == [(Outcome.LOST, True)], report
+    assert not any("no price" in line for line in report.results[0].difference), report
+
+
 @pytest.mark.parametrize("mode", [PLAIN.as_service(), TRANSACTIONAL.as_service()], ids=lambda mode: mode.name)
 def test_correct_relay_passes_each_situation_without_a_risk(mode):
     report = every_fault(mode.build_command(), real_brokers=1, faults=",".join(SITUATIONS), **mode.options)

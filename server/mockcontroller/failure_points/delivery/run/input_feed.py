@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 class InputFeed:
     """The ``records`` of each topic, by its real name. Its calls need the cluster's lock, and raise as the client's do.
 
-    Only the ``staged_topics`` follow the ``arrival``. A lookup table is written whole, with the first part.
+    Only the ``staged_topics`` follow the ``arrival``. A lookup table is written whole.
     """
 
     def __init__(
@@ -60,13 +60,17 @@ class InputFeed:
                 self.bad_keys.update(add_bad_records(partitions[name], all_records))
         return partitions
 
+    async def write_whole_topics(self) -> None:
+        """Write the topics that are not staged, unless that is done. Raises as `write_until` does."""
+        for name in sorted(self._records.keys() - self._staged_topics):
+            if name not in self.written_counts:
+                await self._write(self._producer, name, range(PART_COUNT))
+
     async def write_until(self, part_count: int) -> None:
         """Write the parts that are missing from that many. Raises ``OptionError`` if a record is too large."""
+        await self.write_whole_topics()
         if part_count <= self.part_count:
             return
-        if not self.part_count:
-            for name in sorted(self._records.keys() - self._staged_topics):
-                await self._write(self._producer, name, range(PART_COUNT))
         for name in self._staged_topics:
             if self._arrival.has_gaps:
                 await self._write_in_transactions(name, range(self.part_count, part_count))

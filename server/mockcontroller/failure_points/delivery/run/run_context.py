@@ -97,6 +97,8 @@ class RunContext:
         fetched_topics = {topic for (topic, _), batches in self.traffic.fetched.items() if batches}
         if self.caller.list_accepted():
             return True
+        if self.arrival.is_staged:
+            return not fetched_topics.isdisjoint(map(self.workspace.expand, self.work_topics))
         if self.input_topics:
             return bool(fetched_topics & self.input_topics)
         return bool(fetched_topics or self.traffic.sent)

@@ -54,16 +54,18 @@ class RunTopics:
             names.add(workspace.expand(OUTPUT_TOPIC))
         await self._access.create(names)
 
-    async def commit_start_offsets(self, workspace: Workspace) -> None:
-        """Commit the offsets that `InputStart` asks for."""
+    async def commit_start_offsets(self, workspace: Workspace, excluded_topics: Collection[str]) -> None:
+        """Commit the offsets that `InputStart` asks for. The excluded topics have placeholders."""
         for group, topic in self.start.subscriptions:
+            if topic in excluded_topics:
+                continue
             # A topic between two stages may exist only once the application has created it.
             if workspace.expand(topic) in self._access.list_names() - self.lasting_names:
                 await commit_start_offsets(self._client, workspace.expand(group), workspace.expand(topic))
 
-    async def wait_for_fetches(self, workspace: Workspace, positions: Positions) -> None:
-        """Return once the application has a position in each partition of the input that it will read."""
-        topics = [self._client.get_topic(workspace.expand(name)) for name in self._application.input_topics]
+    async def wait_for_fetches(self, names: Collection[str], positions: Positions) -> None:
+        """Return once the application has a position in each partition of these topics that it will read."""
+        topics = map(self._client.get_topic, names)
         partitions = {(topic.name, index) for topic in topics for index in topic.partitions}
         deadline = math.inf
         while not partitions <= positions.fetch_offsets.keys() and trio.current_time() < deadline:

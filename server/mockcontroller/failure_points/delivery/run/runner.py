@@ -131,11 +131,7 @@ class ApplicationRunner:
         """Return the ledger, or ``None`` if the application has skipped its input and the next try will differ."""
         builder = LedgerBuilder(run)
         await self._topics.create(run.workspace)
-        if self._topics.start.subscriptions and not run.arrival.lacks_start_offsets:
-            await self._topics.commit_start_offsets(run.workspace)
-            run.state.record_intervention("commits offset 0, since the application starts at the latest offset")
-        if not run.arrival.lacks_start_offsets and not self._topics.start.is_late:
-            await run.write_input(run.arrival.first_parts)
+        await self._prepare_input(run)
         if self._application.has_setup_per_run:
             await self._run_setup(run.workspace)
         if self._output_command is not None:
@@ -172,10 +168,25 @@ class ApplicationRunner:
             ledger = await builder.build(fault_log, before_rerun)
         return ledger
 
+    async def _prepare_input(self, run: RunContext) -> None:
+        """Commit the start offsets, and write the input that is due before the application starts."""
+        # A lookup table is prepared as without faults, since a service may read it only at its start.
+        withheld_topics = run.work_topics if run.arrival.lacks_start_offsets else ()
+        await self._topics.commit_start_offsets(run.workspace, withheld_topics)
+        if self._topics.start.subscriptions and not withheld_topics:
+            run.state.record_intervention("commits offset 0, since the application starts at the latest offset")
+        if self._topics.start.is_late:
+            return
+        if withheld_topics:
+            await run.feed.write_whole_topics()
+        else:
+            await run.write_input(run.arrival.first_parts)
+
     async def _accompany(self, run: RunContext, input_ends: dict[Partition, int], process: ApplicationProcess) -> None:
         """Write a late input. End a first run that does not connect, skips its input or whose caller fails."""
         if not run.state.has_input:
-            await self._topics.wait_for_fetches(run.workspace, run.traffic.positions)
+            unwritten_topics = run.input_topics.difference(run.feed.written_counts)
+            await self._topics.wait_for_fetches(unwritten_topics, run.traffic.positions)
             if not run.arrival.is_staged:
                 run.state.record_intervention("writes the input")
             await run.write_input(run.arrival.first_parts)
