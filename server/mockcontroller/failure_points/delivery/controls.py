@@ -10,6 +10,7 @@ from mockcontroller.failure_points.delivery.explain.run_reports import report_ru
 from mockcontroller.failure_points.delivery.faults.situations.instances import SideBySide
 from mockcontroller.failure_points.delivery.faults.situations.unusual_input import InParts
 from mockcontroller.failure_points.delivery.faults.table import find_class
+from mockcontroller.failure_points.delivery.model.ledger import StopReason
 from mockcontroller.failure_points.delivery.verdict.judge import judge_run
 from mockcontroller.failure_points.process.client_output import last_lines
 from mockcontroller.failure_points.process.placeholders import INSTANCE
@@ -58,8 +59,14 @@ class Controls:
 
     async def check_arrival(self, case: Case) -> Remark | None:
         """Return why the wrong run of a situation does not count, if its parts alone make a difference."""
-        problem = self._describe_problem(case, await self._run(InParts, case))
-        return None if problem is None else Remark("the order of arrival changes the output", problem)
+        ledger = await self._run(InParts, case)
+        problem = self._describe_problem(case, ledger)
+        if problem is None:
+            return None
+        stop = ledger.attempts[0].stop
+        if stop is None or stop.reason is StopReason.STALLED:
+            return Remark("the service exits or stalls when its input arrives in parts", problem)
+        return Remark("the order of arrival changes the output", problem)
 
     async def _run(self, control: type[Situation], case: Case) -> Ledger:
         point = case[0].point

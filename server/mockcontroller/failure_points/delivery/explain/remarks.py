@@ -96,7 +96,8 @@ def _list_service_remarks(case: Case, ledger: Ledger) -> Iterator[Remark]:
     if ledger.stop is not None and ledger.stop.reason is StopReason.UNCOMMITTED:
         text = "the service wrote its output, but its offsets left input unread"
         yield Remark(text, "whether it would go on with further input was not checked")
-    if any(attempt.stop is not None and attempt.stop.was_killed for attempt in ledger.attempts):
+    was_killed = any(attempt.stop is not None and attempt.stop.was_killed for attempt in ledger.attempts)
+    if was_killed or ledger.situation.was_second_killed:
         yield Remark("the service did not exit in time after SIGTERM, and was killed")
     if any(attempt.stop is not None and attempt.stop.has_late_descendants for attempt in ledger.attempts):
         text = "processes of the command still ran long after SIGTERM, so their shutdown was not checked"

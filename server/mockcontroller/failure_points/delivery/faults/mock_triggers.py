@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -51,17 +51,28 @@ def add_to_mock(run: RunContext, fault: _FaultT) -> _FaultT:
 
 
 @contextmanager
+def hold_requests(run: RunContext, where: Callable[[ReceivedRequest], object], *, discards: bool) -> Iterator[Fault]:
+    """Hold all these requests of the application during the block. Afterwards they are forwarded or discarded."""
+
+    def matches(request: ReceivedRequest) -> object:
+        return request.node_id in run.client.cluster.real_brokers and where(request)
+
+    held = add_to_mock(
+        run, Fault({"where": matches, "times": None, "hold": True, "drop": "before" if discards else None})
+    )
+    try:
+        yield held
+    finally:
+        held.remove()
+
+
+@contextmanager
 def hold_retries(run: RunContext, held: ReceivedRequest) -> Iterator[Fault]:
     """Hold further writes to a held write's partitions, or a client with a short timeout would get past it."""
     partitions = list_written_partitions(held.body) if held.api == "Produce" else set()
 
     def is_retry(request: ReceivedRequest) -> bool:
-        return bool(partitions & list_written_partitions(request.body))
+        return request.api == "Produce" and bool(partitions & list_written_partitions(request.body))
 
-    retries = Fault({"api": "Produce", "where": is_retry, "times": None, "hold": True, "drop": "before"})
-    add_to_mock(run, retries)
-    try:
-        with run.state.keep_waiting():
-            yield retries
-    finally:
-        retries.remove()
+    with hold_requests(run, is_retry, discards=True) as retries, run.state.keep_waiting():
+        yield retries

@@ -56,5 +56,6 @@ class SituationLog(NamedTuple):
     waits_for_batches: bool = False
     """Whether the service is known to leave an incomplete batch uncommitted until more input arrives."""
     has_second_instance: bool = False
+    was_second_killed: bool = False
     second_failure: str | None = None
     """The output of the second instance, if it has exited by itself."""

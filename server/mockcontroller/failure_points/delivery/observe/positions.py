@@ -43,6 +43,11 @@ class Positions:
         """The topics that a group reads. A changelog has no group, and a monitor of lag does not fetch."""
         return {topic for topic, _ in self.start_offsets if self.groups.get(topic)} | self.shared_topics
 
+    @property
+    def all_committing_groups(self) -> set[str]:
+        """The groups for which a commit was sent, for any topic."""
+        return set[str]().union(*self.committing_groups.values())
+
     def has_refetched(self, input_topics: Collection[str]) -> bool:
         """Whether a record of these topics, or of one that a group reads, was delivered twice."""
         return not self._refetched_topics.isdisjoint({*input_topics, *self.consumed_topics})

@@ -62,7 +62,7 @@ class LedgerBuilder:
         if 0 in collect_acks(requests):
             await self._topics.wait_until_quiet(self._client.find_topics(written_names), _UNACKNOWLEDGED_QUIET_S)
         logs = await self._read_logs(written_names)
-        groups = set[str]().union(*self._traffic.positions.committing_groups.values())
+        groups = self._traffic.positions.all_committing_groups
         offsets = await read_committed_offsets(self._client, groups, waits=not self._run.state.open_transactions)
         situation = self._build_situation(logs, offsets)
         logs = {name: self._remove_bad_records(name, log) for name, log in logs.items()}
@@ -113,6 +113,7 @@ class LedgerBuilder:
             expired_places=set(self._iter_expired()),
             waits_for_batches=run.arrival.is_staged and run.pace.waits_for_batches,
             has_second_instance=run.state.second.was_started,
+            was_second_killed=run.state.second.was_killed,
             second_failure=run.state.second.failure,
         )
 

@@ -23,6 +23,8 @@ class SecondInstance:
         self.results: list[ClientResult] = []
         self.failure: str | None = None
         """The output of its first process that has exited by itself."""
+        self.was_killed = False
+        """Whether one of its processes has not exited in time after SIGTERM."""
         self.was_started = False
         self.is_stopping = False
         self._process: ApplicationProcess | None = None
@@ -51,6 +53,8 @@ class SecondInstance:
 
     def end_process(self, result: ClientResult) -> None:
         """Note that its current process has ended."""
+        assert self._process is not None
+        self.was_killed |= result.exit is None and not self._process.has_crashed
         self._process = None
         self.results.append(result)
         if not self.is_stopping and self.failure is None:

@@ -83,7 +83,7 @@ def _trace_changes(
         """An offset changes only numbers, and none that is copied from the input."""
         return mask_numbers(entry.text) not in usual_forms or not copied_paths <= _list_copied_paths(entry, index)
 
-    altered = [entry for entry in replacements if is_altered(entry) and not _shows_bad_record(entry, bad_keys)]
+    altered = [entry for entry in replacements if is_altered(entry) and not _quotes_bad_record(entry, bad_keys)]
     return Shift(remainder, shorten((altered or replacements)[0].text), is_unchecked=bool(altered) and not has_batches)
 
 
@@ -107,7 +107,12 @@ def _match_changes(
 
 
 def _shows_bad_record(entry: Entry, bad_keys: Collection[bytes]) -> bool:
-    return bool(bad_keys) and (entry.key in bad_keys or entry.value is None or _UNDECODABLE_WORD in entry.value)
+    return bool(bad_keys) and (entry.value is None or _quotes_bad_record(entry, bad_keys))
+
+
+def _quotes_bad_record(entry: Entry, bad_keys: Collection[bytes]) -> bool:
+    """Whether it has the key or value of one. A tombstone with the id of an input is rather that input's output."""
+    return entry.key in bad_keys or _UNDECODABLE_WORD in (entry.value or b"")
 
 
 def _remove(counts: Counter[str], texts: Collection[str]) -> Counter[str]:

@@ -234,18 +234,21 @@ def test_endless_retry_that_holds_up_no_other_record_is_no_risk():
     assert judge("bad-record", INPUTS, build_stall()) == "ok"
 
 
-@pytest.mark.parametrize(("value", "verdict"), [(None, "lost wrong"), (b"error", "not-met")])
-def test_record_whose_value_a_bad_record_has_destroyed_does_not_pass(value, verdict):
+@pytest.mark.parametrize(
+    ("first_value", "value", "verdict"),
+    [(b"paid", None, "lost wrong"), (b"paid", b"error", "not-met"), (None, None, "not-met")],
+)
+def test_record_whose_value_a_bad_record_has_destroyed_does_not_pass(first_value, value, verdict):
     def build_output(values):
         entries = zip(build_entries(INPUTS), values, strict=True)
         return build_log("")._replace(
             entries=[each._replace(text=f"{each.text} {data}", key=each.value, value=data) for each, data in entries]
         )
 
-    assert (
-        judge("bad-record", build_output([*[b"paid"] * 5, value]), usual=build_usual(build_output([b"paid"] * 6)))
-        == verdict
-    )
+    intact = [first_value, *[b"paid"] * 4]
+    usual = build_usual(build_output([*intact, b"paid"]))
+
+    assert judge("bad-record", build_output([*intact, value]), usual=usual) == verdict
 
 
 def test_changed_number_from_the_input_is_not_taken_for_an_offset():
@@ -286,3 +289,21 @@ def test_loss_is_not_discarded_when_the_control_shows_incomplete_batches():
     report = run_situation("resume", build_situation("resume", "abcef"), *[complete] * 3)
 
     assert report.results[0].shown == "lost 1/3"
+
+
+@pytest.mark.parametrize("attempt", [FAILED, build_stall()])
+def test_control_that_does_not_finish_is_not_blamed_on_the_order_of_arrival(attempt):
+    stopped = build_situation("resume", "abc", attempt, committed_count=3)
+
+    report = run_situation("resume", build_situation("resume", "abcef"), stopped)
+
+    assert any("exits or stalls when its input arrives in parts" in entry for entry in report.coverage.not_tried)
+
+
+def test_second_instance_that_ignores_sigterm_gets_a_warning():
+    usual = build_two_partitions()
+    killed = build_situation("handover", INPUTS, log={"was_second_killed": True})
+
+    report = run_situation("handover", usual, killed, usual=usual, instances=2)
+
+    assert any("did not exit in time after SIGTERM" in text for text in report.warnings)

@@ -9,33 +9,15 @@ from typing import TYPE_CHECKING
 import trio
 
 from mockcontroller.failure_points.cases.points import HTTP_API
-from mockcontroller.failure_points.delivery.faults.mock_triggers import add_to_mock
+from mockcontroller.failure_points.delivery.faults.mock_triggers import hold_requests
 from mockcontroller.failure_points.delivery.run.dependencies.endpoint import CallTrigger, Endpoint
-from mockcontroller.faults.fault import Fault
 
 if TYPE_CHECKING:
-    from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.failure_points.delivery.model.calls import Call
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
     from mockcontroller.failure_points.delivery.run.run_state import Trigger
 
 _COMMIT_APIS = ("OffsetCommit", "ShareAcknowledge")
-
-
-@contextmanager
-def hold_requests(run: RunContext, where: Callable[[ReceivedRequest], object], *, discards: bool) -> Iterator[Fault]:
-    """Hold all these requests of the application during the block. Afterwards they are forwarded or discarded."""
-
-    def matches(request: ReceivedRequest) -> object:
-        return request.node_id in run.client.cluster.real_brokers and where(request)
-
-    held = add_to_mock(
-        run, Fault({"where": matches, "times": None, "hold": True, "drop": "before" if discards else None})
-    )
-    try:
-        yield held
-    finally:
-        held.remove()
 
 
 @contextmanager

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 import trio
 
 from mockcontroller.failure_points.cases.broker_apis import JOIN_APIS
-from mockcontroller.failure_points.delivery.faults.situations.holds import hold_requests, hold_writes
+from mockcontroller.failure_points.delivery.faults.mock_triggers import hold_requests
+from mockcontroller.failure_points.delivery.faults.situations.holds import hold_writes
 from mockcontroller.failure_points.delivery.faults.situations.situation import (
     NotMetError,
     Situation,

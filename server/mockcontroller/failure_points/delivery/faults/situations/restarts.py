@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from mockcontroller.failure_points.delivery.faults.situations.holds import hold_requests
+from mockcontroller.failure_points.delivery.faults.mock_triggers import hold_requests
 from mockcontroller.failure_points.delivery.faults.situations.situation import (
     NotMetError,
     Situation,
@@ -121,5 +121,4 @@ async def _read_offsets(run: RunContext) -> dict[Partition, int] | None:
     assert run.reference is not None
     if not run.reference.groups:
         return None
-    groups = set[str]().union(*run.traffic.positions.committing_groups.values())
-    return await read_committed_offsets(run.client, groups, waits=False)
+    return await read_committed_offsets(run.client, run.traffic.positions.all_committing_groups, waits=False)
