@@ -200,7 +200,8 @@ pictures: setup ## retake the pictures in docs, and draw the plots of docs/bench
 	@$(call install_once,$(PLOTS),matplotlib==3.11.2)
 	PYTHONPATH=$(PLOTS) $(BIN)/python -m scripts.site.plots
 	$(BIN)/python -m scripts.site.demo_picture
-	KAFKAPROTO_PICTURES=docs/pictures $(BIN)/pytest -q tests/unit/control/test_page.py tests/unit/failure_points/report/test_page.py
+	KAFKAPROTO_PICTURES=docs/pictures $(BIN)/pytest -q tests/unit/control/test_page.py tests/unit/failure_points/report/test_page.py \
+		tests/interop/test_guide_service.py::test_service_that_commits_first_loses_a_record
 
 # Its own directory holds only the newest wheel, whose path is the only output.
 wheel: setup ## write a wheel for this machine, and print where it is

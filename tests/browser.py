@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 from collections.abc import Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -50,11 +51,19 @@ def wait_for_text(browser: webdriver.Chrome, selector: str, text: str) -> WebEle
     return wait.until(find, message=f"no {text} in {selector}")
 
 
-def save_screenshot(browser: webdriver.Chrome, name: str) -> None:
-    """Save what the browser shows, if ``make pictures`` runs the test."""
+def open_at_width(browser: webdriver.Chrome, page: Path, width: int) -> None:
+    """Open a file in a viewport of that many pixels. Chromium's own window cannot be narrower than 500."""
+    metrics = {"width": width, "height": 900, "deviceScaleFactor": 1, "mobile": False}
+    browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", metrics)
+    browser.get(page.as_uri())
+
+
+def save_screenshot(view: webdriver.Chrome | WebElement, name: str) -> None:
+    """Save what the browser or an element shows, if ``make pictures`` runs the test."""
     directory = os.environ.get("KAFKAPROTO_PICTURES")
     if directory:
-        browser.save_screenshot(f"{directory}/{name}.png")
+        save = view.screenshot if hasattr(view, "screenshot") else view.save_screenshot
+        save(f"{directory}/{name}.png")
 
 
 def fits_its_window(browser: webdriver.Chrome) -> bool:

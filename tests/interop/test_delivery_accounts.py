@@ -43,7 +43,7 @@ def test_banner_as_the_only_output_gets_a_warning(tmp_path):
     report = every_fault(consumer, real_brokers=1, faults="crash=after@OffsetCommit#1")
 
     assert "a file or a database" in find_warning(report, "1 line for 20 input records")
-    assert "covered, counted without faults: 20 input records, 20 fetched; 1 printed line" in report.coverage_lines
+    assert "a run without faults had 20 input records, 20 fetched; 1 printed line" in report.coverage_lines
 
 
 def test_uncommitted_input_gets_a_warning_with_exactly_once():

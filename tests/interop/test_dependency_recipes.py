@@ -16,6 +16,7 @@ from tests.unit.docs.pages import find_files
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
 
 GUIDE_FILES = find_files((ROOT / "docs/guides/testing/delivery.md").read_text("utf-8"))
+LISTED_OUTCOME = re.compile(r"^(\w+)(?: \(allowed\))?  +\S+@", re.MULTILINE)
 READER_FILES = {
     "orders.txt": "services/orders.jsonl",
     "sink.py": "services/postgres_billing.py",
@@ -62,7 +63,7 @@ def test_sink_that_exits_at_an_error_only_repeats_a_row(run_recipe):
     exit_code, output = run_recipe("database.sh", f"--faults {faults} --fail-on all", "--dsn= --on-error exit")
 
     assert exit_code == 0, output
-    assert re.search(r"Dependency#1 +ok +ok +duplicated", output)
+    assert LISTED_OUTCOME.findall(output) == ["ok", "ok", "duplicated"]
 
 
 def test_sink_that_logs_an_error_loses_records(run_recipe):
@@ -76,7 +77,7 @@ def test_api_client_that_retries_passes(run_recipe):
     exit_code, output = run_recipe("api.sh", "--faults http-503@Http#1,lost-response@Http#1 --fail-on all")
 
     assert exit_code == 0, output
-    assert re.search(r"Http#1 +ok +duplicated", output)
+    assert LISTED_OUTCOME.findall(output) == ["ok", "duplicated"]
 
 
 def test_outbox_passes_although_calls_fail(run_recipe):

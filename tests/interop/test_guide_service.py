@@ -7,6 +7,7 @@ import sys
 import pytest
 
 from mockcontroller.real_kafka.process import reserve_port
+from tests.browser import open_at_width, save_screenshot, wait_for_text
 from tests.interop.delivery_commands import SERVICE_FLAGS
 from tests.unit.command.every_fault_runs import run_every_fault
 from tests.unit.docs.console import ROOT
@@ -24,7 +25,9 @@ def judge_service(directory, source, faults):
     port = reserve_port()
     program = directory / "billing.py"
     program.write_text(source.replace(":9092", f":{port}"))
+    (directory / "orders.txt").write_text("".join(f'{{"id": "A{n}", "amount": 125}}\n' for n in range(7001, 7021)))
     options = [*SERVICE_FLAGS, "--broker-listen", f"127.0.0.1:{port}", "--faults", faults, "--format", "json"]
+    options += ["--input", str(directory / "orders.txt"), "--html", str(directory / "report.html")]
 
     process = run_every_fault(*options, "--", sys.executable, str(program))
 
@@ -35,8 +38,14 @@ def judge_service(directory, source, faults):
     ]
 
 
-def test_service_that_commits_first_loses_a_record(tmp_path):
+def test_service_that_commits_first_loses_a_record(tmp_path, browser):
     assert judge_service(tmp_path, LOSSY_SERVICE, CRASH_BEFORE_WRITE) == (1, [("lost", 1, 0)])
+
+    open_at_width(browser, tmp_path / "report.html", 900)
+    figure = wait_for_text(browser, "figure", "process\nfetches\nwrites\ncommits")
+    marks = ("OffsetCommit#1 commits past the lost record", "<- crash=before", "is killed", "restarts")
+    assert re.search(".*\n.*".join(marks), figure.text), figure.text
+    save_screenshot(figure, "lost-record")
 
 
 def test_service_that_commits_last_only_repeats_a_record(tmp_path):

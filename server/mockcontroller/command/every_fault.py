@@ -81,6 +81,7 @@ def main(argv: Sequence[str]) -> int:
 
     interruption = Interruption()
     stderr = cast("TextIO", TolerantStream(sys.stderr))
+    # This lasts until the reports are written, so that a repeated Ctrl-C cannot discard them.
     with interruption.defer(signal.SIGINT, *list_hangups()), redirect_stderr(stderr):
         exit_code = _run_and_report(parser, invocation, interruption, own_arguments)
     if interruption.signal_number is not None:

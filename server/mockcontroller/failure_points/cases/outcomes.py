@@ -42,7 +42,14 @@ MEANINGS = {
     Outcome.REORDERED: "its output has the records of a key in another order",
 }
 
-DELIVERY_OUTCOMES = (Outcome.LOST, Outcome.DUPLICATED, Outcome.UNEXPECTED, Outcome.FAILED, Outcome.REORDERED)
-"""The outcomes that occur only with real brokers."""
-SHARED_OUTCOMES = (Outcome.SAME, Outcome.HUNG, Outcome.NOT_MET)
-"""The outcomes that occur with and without real brokers."""
+WORST_FIRST = (
+    Outcome.LOST,
+    Outcome.HUNG,
+    Outcome.FAILED,
+    Outcome.UNEXPECTED,
+    Outcome.REORDERED,
+    Outcome.DUPLICATED,
+    Outcome.SAME,
+    Outcome.NOT_MET,
+)
+"""The outcomes of an application."""

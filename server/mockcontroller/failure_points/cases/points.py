@@ -71,18 +71,13 @@ class Injection(NamedTuple):
 
     @property
     def headings(self) -> tuple[str, str]:
-        """The headings of its row and its column in a report's table."""
+        """The headings of its row and its column in the table of an admin client."""
         return str(self.point), self.fault
 
     @property
     def reaches_application(self) -> bool:
         """Whether this is one of the faults for applications that their clients do not overcome by a retry."""
         return False
-
-    @property
-    def needs_handling(self) -> bool:
-        """Whether an application needs code of its own for this fault. A report shows those in a second table."""
-        return self.reaches_application
 
     @property
     def is_permanent(self) -> bool:

@@ -48,8 +48,13 @@ class Risk(NamedTuple):
     fails: bool = False
     """Whether ``--fail-on`` names it."""
 
+    @property
+    def title(self) -> str:
+        """What a report prints before its message."""
+        return f"risk {self.code}{' (fails by --fail-on)' if self.fails else ''}"
+
     def __str__(self) -> str:
-        return f"risk {self.code}{' (fails by --fail-on)' if self.fails else ''}: {self.message}"
+        return f"{self.title}: {self.message}"
 
     def as_json(self) -> dict[str, object]:
         """Return the JSON form."""

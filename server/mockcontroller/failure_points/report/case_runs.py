@@ -10,23 +10,13 @@ from collections.abc import Awaitable, Callable, Collection, Sequence
 
 import trio
 
-from mockcontroller.failure_points.cases.outcomes import Outcome
+from mockcontroller.failure_points.cases.outcomes import WORST_FIRST, Outcome
 from mockcontroller.failure_points.cases.points import Case, format_case
 from mockcontroller.failure_points.report.monitor import Monitor, Progress
 from mockcontroller.failure_points.report.results import Result
 
 _RUNS_OF_FAILING_CASE = 3
 """Runs of a case that fails or does not trigger. Some clients pick a node at random, and fail only sometimes."""
-_WORST_FIRST = (
-    Outcome.LOST,
-    Outcome.HUNG,
-    Outcome.FAILED,
-    Outcome.UNEXPECTED,
-    Outcome.REORDERED,
-    Outcome.DUPLICATED,
-    Outcome.SAME,
-    Outcome.NOT_MET,
-)
 
 
 class CaseRuns:
@@ -115,4 +105,4 @@ def combine_runs(results: Sequence[Result]) -> Result:
 
 def _rank(result: Result) -> int:
     """Return a lower number for a worse outcome. Those of an admin client are all equal."""
-    return 0 if result.delivery is None else _WORST_FIRST.index(result.outcome)
+    return 0 if result.delivery is None else WORST_FIRST.index(result.outcome)

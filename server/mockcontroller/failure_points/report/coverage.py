@@ -48,10 +48,10 @@ class Coverage(NamedTuple):
             parts.append(f"{format_count(self.output, 'record')} in {', '.join(outputs)}")
         else:
             parts.append(format_count(self.output, "printed line"))
-        lines = [f"covered, counted without faults: {'; '.join(parts)}"]
+        lines = [f"a run without faults had {'; '.join(parts)}"]
         if self.fates:
             counts = ", ".join(f"{count} {fate}" for fate, count in self.fates.items())
-            lines.append(f"inputs without faults: {counts}")
+            lines.append(f"its inputs: {counts}")
         if self.other_topics:
             lines.append(f"not judged: {format_names('topic', self.other_topics, limit=len(self.other_topics))}")
         limits = "; ".join(entry for entry in self.not_tried if entry not in self.untried_triggers)

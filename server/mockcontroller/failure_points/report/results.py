@@ -1,4 +1,4 @@
-"""The results of all cases, as JSON and as text.
+"""The results of all cases, and their JSON form.
 
 A *case* is one or more faults, each injected at a particular request. A *run* is one execution of the client under
 test.
@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from kafkaupgrade.text.wording import format_count
 from mockcontroller.failure_points.cases.outcomes import MEANINGS, Outcome
 from mockcontroller.failure_points.cases.points import NO_FAULT, Case, Point, format_case
-from mockcontroller.failure_points.process.client_output import label_last_lines
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -21,10 +20,11 @@ if TYPE_CHECKING:
     from mockcontroller.embedded.json_views import RequestShape
     from mockcontroller.failure_points.cases.risks import NamedInput, Risk
     from mockcontroller.failure_points.report.coverage import Coverage
+    from mockcontroller.failure_points.report.events import Event
 
 WIDE = 1000
 """The width outside a terminal, so that nothing is truncated."""
-_MAX_SHOWN_ITEMS = 3
+MAX_SHOWN_ITEMS = 3
 
 OFFLINE = "offline"
 OFFLINE_MEANING = "the fault left a partition that the client uses without a replica"
@@ -93,6 +93,10 @@ class Result(NamedTuple):
     """The details of a run with real brokers."""
     stale_count: int = 0
     """The number of stale responses."""
+    description: str = ""
+    """With real brokers, what the case does, in plain words."""
+    events: Sequence[Event] = ()
+    """With real brokers, what the HTML report shows of the run. Their form is internal."""
 
     @property
     def is_counted(self) -> bool:
@@ -280,34 +284,13 @@ class Report(NamedTuple):
         return text.getvalue()
 
     def print_to(self, console: Console, commands: Mapping[str, str] | None = None) -> None:
-        """Print the table of all cases, and details of the failed ones. ``commands`` reproduce each, by its name."""
-        from rich.text import Text
+        """Print the text report. ``commands`` reproduce each case, by its name."""
+        from mockcontroller.failure_points.report.text import print_report
 
-        from mockcontroller.failure_points.report.tables import print_tables
+        print_report(self, console, commands or self.commands or {})
 
-        commands = commands or self.commands
-        print_tables(self, console)
-        for result in self.wrong:
-            console.print()
-            console.print(Text(f"{result.name}: {describe_result(result)}", "red"), soft_wrap=True)
-            differences = result.difference[:_MAX_SHOWN_ITEMS] if result.delivery is None else result.difference
-            for line in (*differences, *label_last_lines(result.output)):
-                console.print(Text(f"  {line}", "dim"), soft_wrap=True)
-            for line in result.explanation:
-                console.print(Text(f"  {line}"), soft_wrap=True)
-            if commands:
-                console.print(Text(f"  {commands[result.name]}"), soft_wrap=True)
-        for note in self.notes:
-            console.print(Text(f"\n{note}", "yellow"), soft_wrap=True)
-        for risk in self.risks:
-            console.print(Text(f"\n{risk}", "red" if risk.fails else "bold yellow"), soft_wrap=True)
-        console.print()
-        for line in self.coverage_lines:
-            console.print(Text(line), soft_wrap=True)
-        style = "bold red" if self.wrong or self.error or self.failing_risks else "bold green"
-        console.print(Text(self._format_totals(), style), soft_wrap=True)
-
-    def _format_totals(self) -> str:
+    def format_totals(self) -> str:
+        """Return the last line of the text report."""
         totals = [f"{len(self.wrong) or 'none'} wrong"]
         untriggered_count = sum(result.outcome is Outcome.NOT_MET for result in self.results)
         if untriggered_count:
@@ -358,9 +341,9 @@ def describe_result(one: Result) -> str:
 
 
 def _abbreviate(names: Sequence[str]) -> str:
-    text = ", ".join(names[:_MAX_SHOWN_ITEMS])
-    if len(names) > _MAX_SHOWN_ITEMS:
-        text += f" and {len(names) - _MAX_SHOWN_ITEMS} more"
+    text = ", ".join(names[:MAX_SHOWN_ITEMS])
+    if len(names) > MAX_SHOWN_ITEMS:
+        text += f" and {len(names) - MAX_SHOWN_ITEMS} more"
     return text
 
 

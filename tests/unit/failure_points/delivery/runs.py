@@ -7,15 +7,8 @@ from mockcontroller.exchange.received import Completion, ReceivedRequest
 from mockcontroller.failure_points.cases.fault_specs import build_cases
 from mockcontroller.failure_points.cases.points import BaselineRequest, Point
 from mockcontroller.failure_points.delivery.faults.syntax import DeliverySpec
-from mockcontroller.failure_points.delivery.model.ledger import (
-    Attempt,
-    Entry,
-    FaultLog,
-    Ledger,
-    TopicLog,
-    Write,
-    WriteState,
-)
+from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
+from mockcontroller.failure_points.delivery.model.ledger import Attempt, Entry, Ledger, TopicLog, Write, WriteState
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.model.sources import Outputs
 from mockcontroller.failure_points.delivery.verdict.baseline import Baseline

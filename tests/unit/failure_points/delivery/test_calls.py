@@ -12,8 +12,8 @@ from mockcontroller.failure_points.delivery.explain.run_reports import report_ru
 from mockcontroller.failure_points.delivery.explain.summary import Summary
 from mockcontroller.failure_points.delivery.model.calls import Call, CallLog, Phase, build_profile
 from mockcontroller.failure_points.delivery.model.dependencies import parse_dependencies
+from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
 from mockcontroller.failure_points.delivery.model.http_records import name_route, split_request
-from mockcontroller.failure_points.delivery.model.ledger import FaultLog
 from mockcontroller.failure_points.delivery.model.sources import Outputs
 from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
 from mockcontroller.failure_points.delivery.verdict.judge import judge_run

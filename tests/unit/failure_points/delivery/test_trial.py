@@ -5,7 +5,8 @@ from dataclasses import replace
 import pytest
 
 from mockcontroller.command.every_fault_progress import show_progress
-from mockcontroller.failure_points.delivery.model.ledger import FaultLog, ServiceStop, StopReason, WriteState
+from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
+from mockcontroller.failure_points.delivery.model.ledger import ServiceStop, StopReason, WriteState
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.run.run_context import Hold
 from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC

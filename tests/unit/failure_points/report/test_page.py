@@ -62,6 +62,10 @@ def test_markup_is_escaped_and_terminal_codes_are_removed(tmp_path):
     assert "\x1b" not in page
 
 
+def test_headline_is_the_verdict(page):
+    wait_for_text(page, "h1", "The client is wrong in ")
+
+
 def test_selected_case_shows_its_lost_response(page: webdriver.Chrome) -> None:
     wait_for_text(page, ".case summary", "no response")
 

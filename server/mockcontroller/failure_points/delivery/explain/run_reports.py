@@ -11,7 +11,14 @@ from mockcontroller.failure_points.cases.points import NO_FAULT, Case, Injection
 from mockcontroller.failure_points.delivery.explain.causes import find_usual_cause
 from mockcontroller.failure_points.delivery.explain.inputs import MAX_LISTED_INPUTS, describe_lost_inputs, name_input
 from mockcontroller.failure_points.delivery.explain.remarks import Remark, list_remarks
-from mockcontroller.failure_points.delivery.explain.timeline import describe_timeline, list_nearby_requests
+from mockcontroller.failure_points.delivery.explain.run_events import (
+    list_call_events,
+    list_events,
+    list_nearby_requests,
+    sample_events,
+)
+from mockcontroller.failure_points.delivery.explain.timeline import describe_timeline
+from mockcontroller.failure_points.delivery.faults.table import describe_case
 from mockcontroller.failure_points.delivery.model.output import format_examples
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account, RecordState
 from mockcontroller.failure_points.delivery.verdict.fates import Fate
@@ -55,6 +62,7 @@ def report_obstacle(case: Case, obstacle: str) -> Result:
         requests=(),
         difference=[obstacle],
         delivery=delivery,
+        description=describe_case(case),
     )
 
 
@@ -82,13 +90,15 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
     is_complete = ledger.result.exit == 0 or (outcome is Outcome.LOST and not findings.unstored)
     lost = findings.fates.select_inputs(Fate.LOST) if is_complete else []
     lost_inputs = [name_input(record, ledger) for record in lost[:MAX_LISTED_INPUTS]]
+    events = list(list_events(case, ledger, lost_inputs))
+    requests = list_nearby_requests(events, ledger)
     delivery = Delivery(
         lost=difference.lost.total(),
         duplicated=difference.duplicated.total(),
         unexpected=difference.unexpected.total(),
         restarts=len(ledger.attempts) - 1,
         seconds=round(ledger.seconds, 3),
-        timeline=describe_timeline(case, ledger, lost_inputs[0].commit if lost_inputs else None),
+        timeline=describe_timeline(case, events, lost_inputs[0].commit if lost_inputs else None),
         cause=find_usual_cause(outcome, case, ledger.before_rerun or ledger, findings) if verdict.is_wrong else "",
         reordered=len(findings.order_changes),
         diverted=findings.diverted_count,
@@ -109,13 +119,15 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
         tries=1,
         exit=None if outcome is Outcome.HUNG else ledger.result.exit,
         output=described.result.output,
-        requests=list_nearby_requests(case, ledger),
+        requests=requests,
+        events=sample_events([*events, *list_call_events(ledger, baseline.call_profiles)], requests),
         difference=[
             *_describe_findings(findings, ledger, is_complete=is_complete),
             *_describe_dead_letters(findings, baseline),
             *ledger.faults.obstacles,
         ],
         delivery=delivery,
+        description=describe_case(case),
     )
 
 

@@ -64,6 +64,10 @@ class Crash(DeliveryFault):
         Rank(350, "ShareAcknowledge", Place.MIDDLE, _BEFORE),
     )
 
+    def describe(self) -> str:
+        moment = "before" if self.action == _BEFORE else "after"
+        return f"it is killed {moment} the broker gets {self.describe_point()}"
+
     def adapt(self, apis: Collection[str]) -> Self:
         """Delay a crash before a Produce request until an auto-commit has had the time to overtake its records.
 

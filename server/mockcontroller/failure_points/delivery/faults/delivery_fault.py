@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, ClassVar, NamedTuple, Self
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.cases.broker_apis import DELIVERY_APIS
 from mockcontroller.failure_points.cases.fault_specs import select_point
-from mockcontroller.failure_points.cases.points import BaselineRequest, Injection, Point
+from mockcontroller.failure_points.cases.points import DEPENDENCY_APIS, HTTP_API, BaselineRequest, Injection, Point
 from mockcontroller.failure_points.delivery.model.situations import Arrival
 from mockcontroller.options.fault_values import parse_seconds
 
@@ -24,6 +24,17 @@ if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
 
 _WITH_DELAY = re.compile(r"(?P<action>\S+)\s+delay=(?P<seconds>\S*)")
+_POINT_FORMS = {
+    "Produce": "write {}",
+    "Fetch": "fetch {}",
+    "ShareFetch": "fetch {}",
+    "OffsetCommit": "commit {}",
+    "TxnOffsetCommit": "offset commit {} in a transaction",
+    "EndTxn": "the end of transaction {}",
+    "ShareAcknowledge": "acknowledgement {}",
+    HTTP_API: "HTTP request {}",
+    **dict.fromkeys(DEPENDENCY_APIS, "call {}"),
+}
 
 
 class Place(enum.Enum):
@@ -59,11 +70,10 @@ class FaultCoverage(NamedTuple):
 class DeliveryFault(Injection):
     """The class describes a fault, and an instance is that fault at one point.
 
-    A subclass needs `name` and `arm`. An instance serves several runs, so it keeps no state.
+    A subclass needs `name`, `effect` and `arm`. An instance serves several runs, so it keeps no state.
 
-    It may also override three properties of `Injection`. ``reaches_application`` says that no retry of the client
-    overcomes it, so that exiting is right. ``is_fatal_error`` says that a service may stall after it, and
-    ``needs_handling`` puts it into the second table of the report.
+    It may also override two properties of `Injection`. ``reaches_application`` says that no retry of the client
+    overcomes it, so that exiting is right. ``is_fatal_error`` says that a service may stall after it.
     """
 
     # Its name
@@ -112,6 +122,19 @@ class DeliveryFault(Injection):
     def action(self) -> str:
         """The fault without its delay."""
         return self._remove_delay(self.fault)
+
+    # Its description
+
+    effect: ClassVar[str]
+    """What it does, in plain words. ``{request}`` stands for its point, and "it" for the application."""
+
+    def describe(self) -> str:
+        """Return what it does at its point."""
+        return self.effect.format(request=self.describe_point())
+
+    def describe_point(self) -> str:
+        """Return its point in plain words, such as "write 3"."""
+        return _POINT_FORMS.get(self.point.api, f"{self.point.api} request {{}}").format(self.point.nth)
 
     # Where it applies
 

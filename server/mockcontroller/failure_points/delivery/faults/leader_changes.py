@@ -34,6 +34,7 @@ class Move(_LeaderChange):
     """Before a request is handled, its broker ceases to be the leader or coordinator."""
 
     name = "move"
+    effect = "the leader or coordinator moves during {request}"
     without_replicas = "no leader or coordinator was moved"
     is_default = True
     ranks = (Rank(180, "Produce", Place.MIDDLE), Rank(280, "OffsetCommit", Place.FIRST))
@@ -65,6 +66,7 @@ class BrokerCrash(_LeaderChange):
     """Before a request is handled, its broker is killed. It then starts again, which is too slow for a default."""
 
     name = "broker-crash"
+    effect = "the broker is killed during {request}"
     usage = "the slow broker-crash"
 
     async def change(self, run: RunContext, held: HeldRequest) -> None:

@@ -21,12 +21,20 @@ if TYPE_CHECKING:
 class MockAction(DeliveryFault):
     """Any action of the mock. Its subclasses are those with rules of their own."""
 
-    name = ""
+    name = effect = ""
     is_named_if_omitted = False
 
     @classmethod
     def inject_at(cls, fault: str, request: BaselineRequest) -> Iterator[Self]:
         return (cls(*injection) for injection in inject_action(fault, request))
+
+    def describe(self) -> str:
+        if self.effect:
+            return super().describe()
+        request = self.describe_point()
+        if self.fault == f"error={self.words.get('error')}":
+            return f"{request} gets a {'non-retriable' if self.is_fatal_error else 'retriable'} error"
+        return f"{request} gets the fault {self.fault}"
 
     def check(self, plan: Plan) -> None:
         plan.check_fault(self.words)
@@ -39,6 +47,7 @@ class LostRequest(MockAction):
     """The connection closes before the broker gets the request. That finds a missing retry, and one out of order."""
 
     name = "drop=before"
+    effect = "the connection closes before {request} arrives"
     trigger = "a lost connection"
     is_default = True
     ranks = (Rank(96, "Produce", Place.FIRST), Rank(270, "OffsetCommit", Place.MIDDLE))
@@ -48,6 +57,7 @@ class LostResponse(MockAction):
     """The connection closes once the broker has handled the request, so that a retry repeats its effect."""
 
     name = "drop=after"
+    effect = "the response to {request} is lost"
     trigger = LostRequest.trigger
     is_default = True
     ranks = (

@@ -15,6 +15,7 @@ class NoFault(DeliveryFault):
     """Nothing is injected. The case counts once the application has sent its request."""
 
     name = NO_FAULT
+    effect = "nothing is injected"
     default_apis = ("Produce",)
     is_named_if_omitted = False
 

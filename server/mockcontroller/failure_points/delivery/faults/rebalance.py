@@ -25,6 +25,7 @@ class Rebalance(ClusterChange):
     """
 
     name = "rebalance"
+    effect = "it loses its partitions during {request}"
     default_apis = ("Produce",)
     is_default = True
     ranks = (Rank(80, "Produce", Place.FIRST), Rank(260, "OffsetCommit", Place.FIRST))

@@ -32,6 +32,7 @@ class RejectedWrite(DeliveryFault):
     """A Produce request fails with an error that no client retries. That finds a result that is not checked."""
 
     name = "rejected-write"
+    effect = "{request} is rejected as unauthorized"
     default_apis = only_apis = ("Produce",)
     is_default = True
     is_named_if_omitted = False
@@ -68,6 +69,7 @@ class RejectedBatch(RejectedWrite):
     """
 
     name = "rejected-batch"
+    effect = "one batch of {request} is rejected as invalid"
     usage = "'rejected-batch [topic=NAME]'"
     is_default = False
     ranks = ()
@@ -108,10 +110,9 @@ class RejectedBatch(RejectedWrite):
         assert match is not None
         return match["topic"]
 
-    @property
-    def headings(self) -> tuple[str, str]:
-        # A column for each topic would not fit a terminal.
-        return str(self.point) if self.topic is None else f"{self.point} to {self.topic}", self.name
+    def describe_point(self) -> str:
+        request = super().describe_point()
+        return request if self.topic is None else f"{request} to {self.topic}"
 
     def locate(self, ledger: Ledger) -> Point | None:
         numbers = sorted({write.nth for write in ledger.writes if self.topic in (None, write.topic)})

@@ -20,6 +20,7 @@ class Sigterm(DeliveryFault):
     """While a request is held, a service gets SIGTERM, and then starts again. That finds a commit at shutdown."""
 
     name = delayed_form = "sigterm"
+    effect = "it gets SIGTERM while {request} is held"
     usage = "'sigterm [delay=SECONDS]'"
     default_delay_s = 10.0
     """Longer than the time for which services commonly flush before they give up."""
@@ -41,10 +42,6 @@ class Sigterm(DeliveryFault):
         if "OffsetCommit" in apis:
             return [f"{cls.name}@OffsetCommit"]
         return [f"{cls.name}@Fetch", f"{cls.name}@ShareFetch"]
-
-    @property
-    def needs_handling(self) -> bool:
-        return True
 
     def arm(self, run: RunContext, nursery: trio.Nursery) -> Fault:
         held = HeldRequest({**self.words, "delay": 0, "drop": "before"})

@@ -73,6 +73,11 @@ def list_faults(case: Case) -> list[DeliveryFault]:
     return [find_class(injection.fault)(*injection) for injection in case]
 
 
+def describe_case(case: Case) -> str:
+    """Return what a case does, in plain words."""
+    return ", and ".join(fault.describe() for fault in list_faults(case))
+
+
 def sort_faults(case: Case) -> list[DeliveryFault]:
     """Return those that the table has, in its order."""
     faults = list_faults(case)

@@ -9,8 +9,9 @@ from __future__ import annotations
 import enum
 from collections import Counter
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import pairwise
+from time import time as read_wall_clock
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
@@ -47,6 +48,8 @@ class Call:
     """The kind of a request to ``--output-http``."""
     peer: str = ""
     """The client's address, as for a request to Kafka."""
+    wall_time: float = field(default_factory=read_wall_clock)
+    """Its time on the clock of the requests to Kafka. ``time`` is on that of the event loop."""
 
 
 class CallLog(NamedTuple):

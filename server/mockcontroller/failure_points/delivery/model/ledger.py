@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.failure_points.cases.points import Point
     from mockcontroller.failure_points.delivery.model.calls import CallLog
+    from mockcontroller.failure_points.delivery.model.fault_log import FaultLog, Intervention
     from mockcontroller.failure_points.process.client_result import ClientResult
 
 ACKS_ALL = -1
@@ -114,15 +115,6 @@ class Commit(NamedTuple):
     offsets: Container[int]
 
 
-class Intervention(NamedTuple):
-    """What the runner has done after that many requests of an attempt. ``text`` follows "the runner"."""
-
-    attempt: int
-    request_count: int
-    text: str
-    is_fault: bool = False
-
-
 class TopicLog(NamedTuple):
     """What a ``read_committed`` consumer gets from a topic after a run, without the records of earlier runs."""
 
@@ -180,27 +172,9 @@ class Attempt(NamedTuple):
     has_crashed: bool
     requests: Sequence[ReceivedRequest]
     stop: ServiceStop | None = None
-
-
-class FaultLog(NamedTuple):
-    """What became of the faults of a run."""
-
-    all_matched: bool = True
-    """Whether the application has sent the request of each fault."""
-    crash_count: int = 0
-    """The number of crashes in the case."""
-    obstacles: Sequence[str] = ()
-    """The reasons why faults had no effect."""
-    has_shortened_hold: bool = False
-    """Whether a commit has ended the hold before a crash."""
-    has_fatal_error: bool = False
-    """Whether the application has got an error that clients do not retry."""
-    has_clean_restart: bool = False
-    """Whether the last process was a restart that no fault has reached."""
-    has_failed_call: bool = False
-    """Whether a fault has interrupted a call to a dependency."""
-    has_reached_lines: bool = False
-    """Whether the compared lines seemed to depend on that call."""
+    start_time: float = 0.0
+    """In seconds since 1970, as for a request."""
+    end_time: float = 0.0
 
 
 @dataclass(frozen=True)
@@ -237,6 +211,8 @@ class Ledger:
     """If the application ran once more without faults, the ledger until then."""
     commits: Sequence[Commit] = ()
     """Those that took effect, in their order."""
+    deliveries: Collection[Point] = ()
+    """The fetches that have returned records."""
     interventions: Sequence[Intervention] = ()
     has_setup: bool = False
     latest_remedy: str | None = None

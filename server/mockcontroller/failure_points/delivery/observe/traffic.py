@@ -69,6 +69,8 @@ class Traffic:
         self.sent: list[SentBatch] = []
         self.fetched: dict[Partition, set[range]] = defaultdict(set)
         """The offsets of each batch that the application got."""
+        self.deliveries: set[Point] = set()
+        """The requests that have returned those."""
         self.share_acknowledged: dict[Partition, set[int]] = defaultdict(set)
         """The offsets that a share consumer has accepted or rejected."""
         self.written_counts: Counter[str] = Counter()
@@ -140,6 +142,8 @@ class Traffic:
             if is_running and not is_dropped:
                 earlier_count = self.positions.delivery_count
                 record_response(reply.body)
+                if self.positions.delivery_count > earlier_count:
+                    self.deliveries.add(point)
                 if second is not None:
                     second.delivery_count += self.positions.delivery_count - earlier_count
 

@@ -12,10 +12,10 @@ from kafkaproto.constants import COORDINATOR_TOPICS
 from kafkaproto.records import BatchError, iter_batches
 from mockcontroller.failure_points.delivery.kafka.group_offsets import read_committed_offsets
 from mockcontroller.failure_points.delivery.kafka.topic_reader import EndOffsets, TopicReader
+from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
 from mockcontroller.failure_points.delivery.model.ledger import (
     NO_OFFSET,
     Entry,
-    FaultLog,
     Ledger,
     Partition,
     Position,
@@ -84,6 +84,7 @@ class LedgerBuilder:
             missing_topics=set(map(rename, self._iter_missing_topics(requests))),
             before_rerun=before_rerun,
             commits=[commit._replace(topic=rename(commit.topic)) for commit in self._traffic.commits.effective],
+            deliveries=set(self._traffic.deliveries),
             interventions=self._run.state.interventions,
             has_setup=self._run.application.setup is not None,
             call_logs=[endpoint.log for endpoint in self._run.endpoints.values()],

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, contextmanager
 from typing import TYPE_CHECKING, Protocol
 
 import trio
 
-from mockcontroller.failure_points.delivery.model.ledger import Attempt, FaultLog, Intervention
+from mockcontroller.failure_points.delivery.model.fault_log import FaultLog, Intervention
+from mockcontroller.failure_points.delivery.model.ledger import Attempt
 from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
 from mockcontroller.failure_points.delivery.run.second_instance import SecondInstance
 from mockcontroller.failure_points.delivery.run.staging import Staging
@@ -112,7 +114,7 @@ class RunState:
             place = (len(self._processes) - 1, self._traffic.activity.request_count)
         else:
             place = (len(self._processes), 0)
-        self._interventions.append(Intervention(*place, text, is_fault))
+        self._interventions.append(Intervention(*place, text, is_fault, time.time()))
 
     @property
     def open_transactions(self) -> frozenset[Transaction]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import time
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING
@@ -13,7 +14,8 @@ from kafkaproto.event_loops import unwrap_exception_group
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.kafka.coordinators import prepare_coordinators, remove_members
-from mockcontroller.failure_points.delivery.model.ledger import Attempt, FaultLog, ServiceStop, StopReason
+from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
+from mockcontroller.failure_points.delivery.model.ledger import Attempt, ServiceStop, StopReason
 from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
 from mockcontroller.failure_points.delivery.run.dependencies.endpoints import drain_endpoints
 from mockcontroller.failure_points.delivery.run.open_transactions import (
@@ -109,7 +111,9 @@ class Supervisor:
         await prepare_coordinators(run.client)
         if not run.state.second.is_up:
             self._mock.clear()
+        start_time = time.time()
         process, result, stop = await self._run_process(run, limit_s, companion)
+        end_time = time.time()
         if stop is not None:
             await run.state.second.stop()
         has_crashed = process.has_crashed and result.exit is None
@@ -128,7 +132,7 @@ class Supervisor:
         run.client.check_brokers()
         requests = self._list_requests()
         # An application that connects only while it is being ended has not connected in time.
-        attempt = Attempt(result, has_crashed, [] if process.was_aborted else requests, stop)
+        attempt = Attempt(result, has_crashed, [] if process.was_aborted else requests, stop, start_time, end_time)
         run.state.record_attempt(attempt)
         second = run.traffic.second if run.state.second.is_up else None
         if second is not None:

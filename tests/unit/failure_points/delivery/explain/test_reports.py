@@ -47,15 +47,6 @@ def test_output_of_a_wrong_case_has_a_label():
     assert f"  1 lost: {MARKUP}\n  its last output:\n    first\n    second\n" in str(report._replace(results=results))
 
 
-def test_errors_share_a_column_unless_a_request_has_several():
-    def read_headings(*case_names):
-        return str(build_report(*case_names)).splitlines()[0].split()[1:]
-
-    first = "error=NOT_LEADER_OR_FOLLOWER@Produce#1"
-    assert read_headings(first, "error=NOT_COORDINATOR@OffsetCommit#1") == ["error"]
-    assert len(read_headings(first, "error=NOT_ENOUGH_REPLICAS@Produce#1")) == 2
-
-
 def test_page_shows_records_as_text_and_only_the_outcomes_that_can_occur(tmp_path):
     report = build_report("drop=before@Produce#1")
 
@@ -64,7 +55,7 @@ def test_page_shows_records_as_text_and_only_the_outcomes_that_can_occur(tmp_pat
     page = (tmp_path / "page.html").read_text("utf-8")
     assert "<script>" not in page
     assert "1 lost: &lt;script&gt;" in page
-    assert "usual cause" in page
+    assert "Usual cause" in page
     assert "half-done" not in page
 
 
@@ -110,18 +101,6 @@ def test_password_in_a_warning_is_hidden():
     assert "wonderland" not in str(Redactor({"sasl_user": "alice=wonderland"}).report(report))
 
 
-def test_faults_that_reach_the_application_have_a_second_table():
-    names = (
-        "error=NOT_COORDINATOR@TxnOffsetCommit#1",
-        "error=ILLEGAL_GENERATION@TxnOffsetCommit#1",
-        "rebalance@Produce#1",
-    )
-
-    headings = [line.split()[1:] for line in str(build_report(*names)).splitlines() if line.startswith("request ")]
-
-    assert headings == [["error"], ["error=ILLEGAL_GENERATION", "rebalance"]]
-
-
 def test_each_report_says_what_it_covers(tmp_path):
     coverage = Coverage(20, 19, 4, 2, ["{output_topic}"], other_topics=[MARKUP], not_tried=["move", "rebalance"])
     report = build_report("drop=before@Produce#1")._replace(coverage=coverage)
@@ -130,10 +109,7 @@ def test_each_report_says_what_it_covers(tmp_path):
     write_junit(report, tmp_path / "junit.xml", "relay")
 
     lines = [
-        (
-            "covered, counted without faults: 20 input records, 19 fetched; 4 records acknowledged; "
-            "2 records in {output_topic}"
-        ),
+        ("a run without faults had 20 input records, 19 fetched; 4 records acknowledged; 2 records in {output_topic}"),
         f"not judged: topic {MARKUP}",
         "not tried: move; rebalance",
     ]
@@ -141,9 +117,3 @@ def test_each_report_says_what_it_covers(tmp_path):
     assert ElementTree.parse(tmp_path / "junit.xml").find("system-out").text.splitlines()[1:] == lines
     assert "not judged: topic &lt;script&gt;" in (tmp_path / "page.html").read_text("utf-8")
     assert report.as_json()["coverage"]["other_topics"] == [MARKUP]
-
-
-def test_rejected_batches_share_a_column_and_have_a_row_for_each_topic():
-    report = build_report("rejected-batch topic=a@Produce#1", "rejected-batch topic=b@Produce#1")
-    rows = [" ".join(line.split()) for line in str(report).splitlines()[:3]]
-    assert rows == ["request rejected-batch", "Produce#1 to a lost 1/1", "Produce#1 to b lost 1/1"]

@@ -28,6 +28,7 @@ class Blackout(DeliveryFault):
     """A fault at the calls on a connection that is not Kafka's."""
 
     name = "blackout"
+    effect = "the power fails at {request}"
     default_apis = only_apis = ("Call",)
     is_default = True
     ranks = (Rank(1, "Call", Place.MIDDLE),)

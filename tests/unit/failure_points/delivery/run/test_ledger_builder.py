@@ -2,7 +2,8 @@
 
 import pytest
 
-from mockcontroller.failure_points.delivery.model.ledger import FaultLog, WriteState
+from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
+from mockcontroller.failure_points.delivery.model.ledger import WriteState
 from mockcontroller.failure_points.delivery.run.ledger_builder import LedgerBuilder
 from mockcontroller.node.errors import ClusterStateError
 from tests.unit.failure_points.delivery.runs import RELAY

@@ -7,7 +7,7 @@ from unittest.mock import Mock
 import pytest
 import trio
 
-from mockcontroller.failure_points.delivery.model.ledger import FaultLog
+from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
 from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 from mockcontroller.failure_points.delivery.run.run_state import RunState
 

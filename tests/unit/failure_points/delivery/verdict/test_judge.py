@@ -4,7 +4,8 @@ import pytest
 
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.ledger import FaultLog, WriteState
+from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
+from mockcontroller.failure_points.delivery.model.ledger import WriteState
 from mockcontroller.failure_points.delivery.verdict.judge import judge_run
 from tests.unit.failure_points.delivery.runs import (
     CRASHED,

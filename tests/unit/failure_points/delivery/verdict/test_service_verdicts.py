@@ -8,7 +8,8 @@ from mockcontroller.failure_points.delivery.explain.baseline_checks import check
 from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.explain.slow_settings import name_slow_settings
-from mockcontroller.failure_points.delivery.model.ledger import FaultLog, ServiceStop, StopReason
+from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
+from mockcontroller.failure_points.delivery.model.ledger import ServiceStop, StopReason
 from mockcontroller.failure_points.delivery.model.sources import Outputs
 from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
 from mockcontroller.failure_points.delivery.verdict.output_choice import list_side_topics

@@ -5,7 +5,8 @@ from dataclasses import replace
 import pytest
 
 from mockcontroller.failure_points.delivery.faults.table import list_faults
-from mockcontroller.failure_points.delivery.model.ledger import FaultLog, ServiceStop, StopReason
+from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
+from mockcontroller.failure_points.delivery.model.ledger import ServiceStop, StopReason
 from mockcontroller.failure_points.delivery.model.situations import SituationLog
 from mockcontroller.failure_points.delivery.verdict.judge import judge_run
 from mockcontroller.failure_points.delivery.verdict.reruns import needs_rerun

@@ -72,6 +72,7 @@ class CrashInCall(_Interruption):
     """The calls are held, and then the application is killed. That finds a commit that overtakes a write."""
 
     name = delayed_form = "crash-in-call"
+    effect = "it is killed while {request} is held"
     usage = "'crash-in-call [delay=SECONDS]'"
     default_delay_s = AUTO_COMMIT_WAIT_S
 
@@ -114,6 +115,7 @@ class Outage(_Interruption):
     """The connections are reset and refused, at most until the application exits. That finds an ignored error."""
 
     name = delayed_form = "outage"
+    effect = "the dependency goes down at {request}"
     usage = "'outage [delay=SECONDS]'"
     default_delay_s = 5.0
     """Longer than a few retries with the usual backoff."""

@@ -33,6 +33,7 @@ class LostCallResponse(CallFault):
     """A call arrives, and the connections are reset in place of its response. That finds duplicates."""
 
     name = "lost-response"
+    effect = "a response is lost, at or after {request}"
 
     @classmethod
     def select_calls(cls, profile: CallProfile) -> Iterable[int]:
@@ -47,6 +48,7 @@ class Unavailable(CallFault):
     """One request gets the status 503, and is not stored. That finds a status that is not checked."""
 
     name = "http-503"
+    effect = "{request} gets the status 503"
     default_apis = only_apis = (HTTP_API,)
     usage = "'http-503 [route=METHOD:PATH]'"
 
@@ -77,9 +79,9 @@ class Unavailable(CallFault):
         assert match is not None
         return match["route"]
 
-    @property
-    def headings(self) -> tuple[str, str]:
-        return str(self.point) if self.route is None else f"{self.point} to {self.route}", self.name
+    def describe_point(self) -> str:
+        request = super().describe_point()
+        return request if self.route is None else f"{request} to {self.route}"
 
     def arm(self, run: RunContext, nursery: trio.Nursery) -> CallTrigger:
         return _Rejection(run, self, self.route)

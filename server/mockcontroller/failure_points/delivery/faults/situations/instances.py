@@ -91,6 +91,7 @@ class Handover(TwoInstances):
     """The second joins during the first one's work, and later leaves. That finds wrong offsets at a revocation."""
 
     name = "handover"
+    effect = "a second instance joins and leaves"
     trigger = "a second instance that takes partitions"
 
     async def play(self, run: RunContext, nursery: trio.Nursery) -> None:
@@ -129,6 +130,7 @@ class Takeover(TwoInstances):
     """The second crashes during its work, and the first goes on. That finds a wrong start in a further partition."""
 
     name = "takeover"
+    effect = "a second instance joins and is killed"
     trigger = "the crash of an instance"
 
     async def play(self, run: RunContext, nursery: trio.Nursery) -> None:

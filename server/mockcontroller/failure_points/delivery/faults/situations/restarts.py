@@ -31,6 +31,7 @@ class Resume(Situation):
     """The service commits half of its input and is stopped. That finds a restart at another offset."""
 
     name = "resume"
+    effect = "it is stopped, and restarts with new input"
     trigger = "new input after a restart"
     plan = Arrival(first_parts=PARTS_BEFORE_POINT)
     order = 12
@@ -64,6 +65,7 @@ class ExpiredOffset(Resume):
     """Retention has also passed its committed offset. That finds a skip to the end, and an endless retry."""
 
     name = "expired-offset"
+    effect = "retention passes its offset while it is down"
     trigger = "an offset below the log start"
     plan = Arrival(first_parts=PARTS_BEFORE_POINT, has_expiry=True)
     order = 44
@@ -83,6 +85,7 @@ class NoOffset(Situation):
     """The service gets its first input, and crashes before its first commit. That shows what ``latest`` loses."""
 
     name = "no-offset"
+    effect = "it is killed before its first commit"
     trigger = "a crash before the first commit"
     plan = Arrival(first_parts=0, lacks_start_offsets=True)
     order = 48

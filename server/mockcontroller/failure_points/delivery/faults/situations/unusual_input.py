@@ -32,6 +32,7 @@ class Gaps(_UnusualInput):
     """The markers of committed transactions take offsets. That finds code that counts on consecutive ones."""
 
     name = "gaps"
+    effect = "the input has gaps in its offsets"
     trigger = "gaps in the offsets"
     description = "the input in transactions, whose markers leave gaps"
     plan = Arrival(first_parts=PART_COUNT - 1, has_gaps=True)
@@ -53,6 +54,7 @@ class BadRecord(_UnusualInput):
     """A tombstone and an undecodable record are among the input. That finds a batch that is dropped with them."""
 
     name = "bad-record"
+    effect = "it gets a tombstone and an undecodable record"
     trigger = "a tombstone or an undecodable record"
     description = "the input with a tombstone and an undecodable record"
     plan = Arrival(first_parts=PART_COUNT - 1, has_bad_records=True)

@@ -1,0 +1,146 @@
+"""Lists the events of a run, and selects those that a report keeps."""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict, deque
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import islice
+from typing import TYPE_CHECKING
+
+from mockcontroller.embedded.json_views import request_shape
+from mockcontroller.failure_points.cases.broker_apis import READ_APIS
+from mockcontroller.failure_points.cases.points import number_requests
+from mockcontroller.failure_points.delivery.faults.table import list_faults
+from mockcontroller.failure_points.process.client_result import describe_exit
+from mockcontroller.failure_points.report.events import Event, EventKind
+
+if TYPE_CHECKING:
+    from mockcontroller.embedded.json_views import RequestShape
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.cases.points import Case
+    from mockcontroller.failure_points.cases.risks import NamedInput
+    from mockcontroller.failure_points.delivery.model.calls import CallProfile
+    from mockcontroller.failure_points.delivery.model.fault_log import Intervention
+    from mockcontroller.failure_points.delivery.model.ledger import Attempt, Ledger
+
+_KEPT_REQUESTS = 100
+"""The HTML report has this many requests on each side of the first fault. An application may send any number."""
+_SAMPLE_SIZE = 200
+"""A row of a chart cannot show more events apart."""
+_KINDS = {
+    "Produce": EventKind.WRITE,
+    **dict.fromkeys(("OffsetCommit", "TxnOffsetCommit", "EndTxn", "ShareAcknowledge"), EventKind.COMMIT),
+}
+_SUCCESS = "ok"
+_UNACKNOWLEDGED = "sent with acks=0"
+
+
+def list_events(case: Case, ledger: Ledger, lost_inputs: Sequence[NamedInput]) -> Iterator[Event]:
+    """Yield the start, the requests and the end of each process, with the acts of the runner among them."""
+    requests = _list_request_events(case, ledger, lost_inputs)
+    interventions = deque(ledger.interventions)
+    for index, attempt in enumerate(ledger.attempts):
+        yield from _take_interventions(interventions, index, 0)
+        if ledger.before_rerun is not None and index == len(ledger.before_rerun.attempts):
+            reason = "it has not finished" if ledger.has_stalled else "records are missing"
+            yield Event(attempt.start_time, EventKind.RUNNER, f"{reason}, so it runs once more without faults")
+        yield Event(attempt.start_time, EventKind.START, f"the application {'restarts' if index else 'starts'}")
+        for count, event in enumerate(islice(requests, len(attempt.requests)), start=1):
+            yield event
+            yield from _take_interventions(interventions, index, count)
+        yield Event(attempt.end_time, EventKind.END, f"the application {_describe_end(attempt)}")
+    yield from _take_interventions(interventions, len(ledger.attempts), 0)
+
+
+def list_call_events(ledger: Ledger, profiles: Mapping[str, CallProfile]) -> Iterator[Event]:
+    """Yield the calls to a dependency that are work on a record."""
+    for log in ledger.call_logs:
+        name = log.dependency.api
+        for nth, call in enumerate(filter(profiles[name].is_work, log.calls), start=1):
+            text = f"{name}#{nth}" + ("" if call.has_response else ": no response")
+            yield Event(call.wall_time, EventKind.CALL, text, has_failed=not call.has_response)
+
+
+def list_nearby_requests(events: Sequence[Event], ledger: Ledger) -> list[RequestShape]:
+    """Return the requests around the first fault with their bodies, or the first ones if it did not trigger."""
+    requests = ledger.requests
+    fault_index = next((index for index, event in enumerate(events) if event.is_fault), 0)
+    position = sum(event.point is not None for event in events[:fault_index])
+    offsets = range(max(position - _KEPT_REQUESTS, 0), min(position + _KEPT_REQUESTS + 1, len(requests)))
+    return [request_shape(offset, requests[offset]) for offset in offsets]
+
+
+def sample_events(events: Sequence[Event], requests: Sequence[RequestShape]) -> list[Event]:
+    """Return those of these requests, those that explain the run, and an even sample of each other kind."""
+    offsets = {request["offset"] for request in requests}
+    kept = set()
+    groups = defaultdict(list)
+    for index, event in enumerate(events):
+        is_traffic = event.point is not None or event.kind is EventKind.CALL
+        if not is_traffic or event.offset in offsets or event.is_fault or event.passed_inputs:
+            kept.add(index)
+        elif event.kind is not EventKind.OTHER_REQUEST:
+            groups[event.kind, event.has_failed].append(index)
+    for indexes in groups.values():
+        kept.update(indexes[:: math.ceil(len(indexes) / _SAMPLE_SIZE)])
+    return [events[index] for index in sorted(kept)]
+
+
+def _list_request_events(case: Case, ledger: Ledger, lost_inputs: Sequence[NamedInput]) -> Iterator[Event]:
+    faults = {fault.locate(ledger): fault.fault for fault in list_faults(case)}
+    passed_inputs = defaultdict(list)
+    for record in lost_inputs:
+        passed_inputs[record.commit].append(f"{record.topic}-{record.partition} offset {record.offset}")
+    for offset, point in enumerate(number_requests(ledger.requests)):
+        request = ledger.requests[offset]
+        assert request.completion is not None
+        time = request.completion.time
+        kind = _KINDS.get(point.api, EventKind.OTHER_REQUEST)
+        if point in ledger.deliveries:
+            # A fetch may have waited for its records.
+            time += request.completion.duration or 0
+        if point in ledger.deliveries or (point in faults and point.api in READ_APIS):
+            kind = EventKind.FETCH
+        outcome = _describe_outcome(request)
+        text = f"{point} at broker {request.node_id}: {outcome}"
+        yield Event(
+            time,
+            kind,
+            f"{text}  <- {faults[point]}" if point in faults else text,
+            is_fault=point in faults,
+            point=point,
+            offset=offset,
+            error=outcome if _has_error(request) else None,
+            has_failed=outcome not in (_SUCCESS, _UNACKNOWLEDGED),
+            passed_inputs=passed_inputs.get(str(point), ()),
+        )
+
+
+def _take_interventions(pending: deque[Intervention], attempt: int, request_count: int) -> Iterator[Event]:
+    """Remove and yield those that have happened by then."""
+    while pending and (pending[0].attempt, pending[0].request_count) <= (attempt, request_count):
+        intervention = pending.popleft()
+        yield Event(intervention.time, EventKind.RUNNER, f"the runner {intervention.text}", intervention.is_fault)
+
+
+def _has_error(request: ReceivedRequest) -> bool:
+    return request.completion is not None and request.completion.outcome not in (None, "NONE")
+
+
+def _describe_outcome(request: ReceivedRequest) -> str:
+    if request.completion is None or request.completion.outcome is None:
+        return "no response"
+    if getattr(request.body, "acks", None) == 0 and not _has_error(request):
+        return _UNACKNOWLEDGED
+    if not getattr(request.body, "committed", True) and not _has_error(request):
+        return "aborted"
+    return request.completion.outcome if _has_error(request) else _SUCCESS
+
+
+def _describe_end(attempt: Attempt) -> str:
+    if attempt.has_crashed:
+        return "is killed"
+    if attempt.stop is not None:
+        return f"gets SIGTERM because {attempt.stop.reason.value}"
+    return describe_exit(attempt.result)

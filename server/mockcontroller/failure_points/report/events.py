@@ -1,0 +1,47 @@
+"""What has happened in one run of an application. Its timeline, its chart and its list of requests show these."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.cases.points import Point
+
+
+class EventKind(enum.Enum):
+    """What an event is."""
+
+    FETCH = enum.auto()
+    """One that has returned records, or has a fault."""
+    WRITE = enum.auto()
+    CALL = enum.auto()
+    COMMIT = enum.auto()
+    OTHER_REQUEST = enum.auto()
+    START = enum.auto()
+    END = enum.auto()
+    RUNNER = enum.auto()
+
+
+class Event(NamedTuple):
+    """An event at a ``time`` in seconds since 1970. It has no part of a record, so it needs no redaction."""
+
+    time: float
+    kind: EventKind
+    text: str
+    is_fault: bool = False
+    point: Point | None = None
+    """That of a request to Kafka."""
+    offset: int | None = None
+    """Its position among all requests of the run."""
+    error: str | None = None
+    has_failed: bool = False
+    """Whether it has got an error or no response, or has aborted a transaction."""
+    passed_inputs: Sequence[str] = ()
+    """The places of the lost inputs that it has committed."""
+
+    def describe_loss(self) -> str:
+        """Return a predicate that names the ``passed_inputs``."""
+        first, *others = self.passed_inputs
+        return f"commits past the lost record at {first}" + (f", and {len(others):,} more" if others else "")

@@ -1,0 +1,110 @@
+"""The verdict with which a report begins, and the labels of its cases."""
+
+from __future__ import annotations
+
+import enum
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from kafkaupgrade.text.wording import format_count
+from mockcontroller.failure_points.cases.outcomes import WORST_FIRST, Outcome
+from mockcontroller.failure_points.cases.points import NO_FAULT
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.cases.risks import Risk
+    from mockcontroller.failure_points.report.results import Report, Result
+
+_PREDICATES = {
+    Outcome.LOST: "loses records",
+    Outcome.HUNG: "hangs",
+    Outcome.FAILED: "fails to recover",
+    Outcome.UNEXPECTED: "writes unexpected records",
+    Outcome.REORDERED: "reorders records",
+    Outcome.DUPLICATED: "duplicates records",
+}
+
+
+class Tone(enum.StrEnum):
+    """How a text is highlighted. The values are classes of the style sheet."""
+
+    GOOD = "good"
+    WARNING = "warning"
+    BAD = "bad"
+    MUTED = "muted"
+
+
+class Label(NamedTuple):
+    """A highlighted text."""
+
+    text: str
+    tone: Tone
+
+
+def state_verdict(report: Report) -> Label:
+    """Return the verdict as a sentence. Its branches have the order of the command's exit codes."""
+    subject = "The client" if report.record_count is None else "The application"
+    if report.wrong:
+        return Label(f"{subject} {_describe_wrong_cases(report)}.", Tone.BAD)
+    if report.failing_risks:
+        return Label(f"{subject} fails by --fail-on, with {_name_risks(report.failing_risks)}.", Tone.BAD)
+    if report.error is not None:
+        return Label("There is no verdict, since the trial is incomplete.", Tone.BAD)
+    passed_count = sum(result.is_counted for result in report.results)
+    sentence = f"{subject} passes {passed_count} of {format_count(len(report.results), 'case')}"
+    if report.risks:
+        return Label(f"{sentence}, but has {_name_risks(report.risks)}.", Tone.WARNING)
+    return Label(f"{sentence}.", Tone.GOOD if passed_count == len(report.results) else Tone.WARNING)
+
+
+def qualify_verdict(report: Report) -> Iterator[str]:
+    """Yield the sentences without which a reader would take the verdict on an application for more than it is."""
+    if report.error is not None:
+        first_line, _, _ = report.error.partition("\n")
+        yield f"Error: {first_line.rstrip('.:')}."
+    for outcome, count in _count_outcomes([result for result in report.results if result.is_tolerated]):
+        yield f"It {_PREDICATES[outcome]} in {format_count(count, 'passed case')}."
+    if unmet_count := sum(not result.is_counted for result in report.results):
+        yield f"{format_count(unmet_count, 'case')} tested nothing."
+    if report.not_run:
+        yield f"{format_count(len(report.not_run), 'further case')} did not run."
+    if not report.wrong and report.error is None:
+        yield "The end of this report says what was not checked."
+
+
+def label_result(result: Result, report: Report) -> Label:
+    """Return the result of an application's case. If it passes although it differs, that says why."""
+    if not result.right:
+        return Label(result.shown, Tone.BAD)
+    if risks := [risk for risk in report.risks if result.name in risk.cases]:
+        return Label(f"{result.shown} (risk)", Tone.BAD if any(risk.fails for risk in risks) else Tone.WARNING)
+    if not result.is_counted:
+        return Label(result.shown, Tone.MUTED)
+    if result.is_tolerated:
+        return Label(f"{result.shown} (allowed)", Tone.WARNING)
+    return Label(result.shown, Tone.GOOD)
+
+
+def explain_case(result: Result) -> str:
+    """Return what an application's case has done, or was to do."""
+    return result.description if result.is_counted else f"not tested: {result.description}"
+
+
+def _describe_wrong_cases(report: Report) -> str:
+    total = format_count(len(report.results), "case")
+    if report.record_count is None:
+        return f"is wrong in {len(report.wrong)} of {total}"
+    (worst, worst_count), *others = _count_outcomes(report.wrong)
+    if all(injection.fault == NO_FAULT for result in report.wrong for injection in result.case):
+        return f"{_PREDICATES[worst]} without any fault"
+    further_clauses = [f"{_PREDICATES[outcome]} in {count}" for outcome, count in others]
+    return ", and ".join([f"{_PREDICATES[worst]} in {worst_count} of {total}", *further_clauses])
+
+
+def _count_outcomes(results: Sequence[Result]) -> list[tuple[Outcome, int]]:
+    counts = Counter(result.outcome for result in results)
+    return [(outcome, counts[outcome]) for outcome in WORST_FIRST if counts[outcome]]
+
+
+def _name_risks(risks: Sequence[Risk]) -> str:
+    return f"{format_count(len(risks), 'risk')}: {', '.join(risk.code for risk in risks)}"

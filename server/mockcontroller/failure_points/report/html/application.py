@@ -1,0 +1,78 @@
+"""The report on an application, in the order of the text report. Its wrong cases are open."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from html import escape
+from typing import TYPE_CHECKING
+
+from mockcontroller.failure_points.process.client_output import label_last_lines, strip_control_codes
+from mockcontroller.failure_points.report.headline import Tone, explain_case, label_result, qualify_verdict
+from mockcontroller.failure_points.report.html.chart import render_chart
+from mockcontroller.failure_points.report.html.run_details import render_output, render_requests
+from mockcontroller.failure_points.report.results import Report, Result, describe_result
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.cases.risks import Risk
+
+
+def render_application_report(report: Report, commands: Mapping[str, str]) -> str:
+    """Return all that follows the verdict."""
+    wrong_cases = []
+    items = []
+    for index, result in enumerate(report.results):
+        summary = _render_summary(result, report)
+        run = _render_run(result, commands[result.name])
+        if result.right:
+            items.append(f"<li><details><summary>{summary}</summary>{run}</details></li>")
+        else:
+            heading = f"<h3>When {escape(result.description)}</h3>"
+            wrong_cases.append(f'<section class="wrong" id="case-{index}">{heading}{run}</section>')
+            items.append(f'<li><a href="#case-{index}">{summary}</a></li>')
+    sections = {
+        "Error": _render_lines((report.error or "").splitlines()),
+        "Wrong cases": "".join(wrong_cases),
+        "Risks": "".join(map(_render_risk, report.risks)),
+        "Cases": f'<ul id="cases">{"".join(items)}</ul>' if items else "",
+        "Warnings": _render_list(report.notes),
+        "Coverage": _render_list(report.coverage_lines),
+    }
+    qualification = strip_control_codes(" ".join(qualify_verdict(report)))
+    body = "\n".join(f"<h2>{title}</h2>{content}" for title, content in sections.items() if content)
+    return f"<p>{escape(qualification)}</p>{body}<p>{escape(report.format_totals())}</p>"
+
+
+def _render_summary(result: Result, report: Report) -> str:
+    label = label_result(result, report)
+    name = f'<code class="name muted">{escape(result.name)}</code>'
+    return f'<span class="result {label.tone}">{label.text}</span> {escape(explain_case(result))} {name}'
+
+
+def _render_run(result: Result, command: str) -> str:
+    cause = result.delivery.cause if result.delivery is not None else ""
+    advice = f"<p><strong>Usual cause:</strong> {escape(cause)}</p>" if cause else ""
+    return f"""
+    <p><code>{escape(result.name)}</code>: {escape(describe_result(result))}</p>
+    {_render_lines(result.difference, "findings")}
+    {render_chart(result.events)}
+    {advice}
+    {_render_lines(label_last_lines(result.output), "muted")}
+    <p><strong>To reproduce:</strong></p>
+    <pre class="command">{escape(command)}</pre>
+    {render_output(result)}
+    <details class="more"><summary>Requests around the fault</summary>{render_requests(result)}</details>"""
+
+
+def _render_risk(risk: Risk) -> str:
+    tone = Tone.BAD if risk.fails else Tone.WARNING
+    return f'<p><strong class="{tone}">{risk.title}:</strong> {escape(risk.message)}</p>'
+
+
+def _render_lines(lines: Iterable[str], css_class: str = "") -> str:
+    text = strip_control_codes("\n".join(lines))
+    return f'<pre class="{css_class}">{escape(text)}</pre>' if text else ""
+
+
+def _render_list(lines: Iterable[str]) -> str:
+    items = "".join(f"<li>{escape(line)}</li>" for line in lines)
+    return f"<ul>{items}</ul>" if items else ""

@@ -1,0 +1,93 @@
+"""The text report on an application."""
+
+import io
+
+import pytest
+from rich.console import Console
+
+from mockcontroller.failure_points.cases.outcomes import Outcome
+from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault
+from mockcontroller.failure_points.delivery.faults.table import FAULTS, describe_case
+from tests.unit.failure_points.delivery.runs import UNTRIGGERED, build_case
+
+from .application_reports import CRASH, INPUTS, MARKUP, RISK, build_loss, build_report, build_result
+
+OK = build_result("drop=before@Produce#1")
+LOST = build_loss()
+NOT_MET = build_result(faults=UNTRIGGERED)
+
+
+@pytest.mark.parametrize(
+    ("results", "fields", "verdict"),
+    [
+        ([OK, OK], {}, "passes 2 of 2 cases"),
+        ([OK, NOT_MET], {}, "passes 1 of 2 cases"),
+        ([OK], {"risks": [RISK]}, "passes 1 of 1 case, but has 1 risk: latest"),
+        ([OK], {"risks": [RISK._replace(fails=True)]}, "fails by --fail-on, with 1 risk: latest"),
+        ([OK, LOST], {"error": "interrupted"}, "loses records in 1 of 2 cases"),
+        ([LOST._replace(outcome=Outcome.HUNG), LOST], {}, "loses records in 1 of 2 cases, and hangs in 1"),
+        ([build_loss(name="no-fault@Produce#1")], {}, "loses records without any fault"),
+    ],
+)
+def test_first_line_is_the_verdict(results, fields, verdict):
+    assert str(build_report(*results, **fields)).splitlines()[0] == f"The application {verdict}."
+
+
+def test_interrupted_trial_is_no_pass():
+    lines = str(build_report(OK, error="interrupted", not_run=[CRASH])).splitlines()
+
+    assert lines[0].startswith("There is no verdict")
+    assert lines[1] == "Error: interrupted. 1 further case did not run."
+
+
+def test_loss_that_is_only_a_risk_follows_the_verdict():
+    text = str(build_report(LOST._replace(wrong=0), risks=[RISK._replace(cases=[CRASH])]))
+
+    assert text.splitlines()[1].startswith("It loses records in 1 passed case.")
+    assert f"lost (risk)  {CRASH}" in text
+
+
+def test_wrong_cases_and_risks_precede_the_list_and_the_totals_are_last():
+    text = str(build_report(OK, LOST, risks=[RISK], warnings=["slow"]))
+
+    parts = (f"1 lost: {MARKUP}", "risk latest:", OK.name, "warning: slow", "not tried:")
+    assert sorted(parts, key=text.index) == list(parts)
+    assert text.splitlines()[-1] == "2 cases with 3 output records in 1.0 s: 1 wrong, 1 risk"
+
+
+def test_list_says_what_each_case_did():
+    pair = OK._replace(case=(*OK.case, *LOST.case))
+    text = " ".join(str(build_report(build_result(records=INPUTS * 2), NOT_MET, pair)).split())
+
+    assert f"duplicated (allowed) {CRASH} it is killed before the broker gets write 1" in text
+    assert f"not-met {CRASH} not tested: it is killed" in text
+    assert f"ok {OK.name}+{CRASH}" in text
+
+
+def test_narrow_terminal_cuts_nothing_from_the_list():
+    output = io.StringIO()
+
+    build_report(build_result("error=NOT_LEADER_OR_FOLLOWER@Produce#1")).print_to(Console(file=output, width=50))
+
+    assert "…" not in output.getvalue()
+    assert "retriable" in output.getvalue()
+
+
+@pytest.mark.parametrize(
+    ("name", "description"),
+    [
+        ("crash=after@OffsetCommit#2", "it is killed after the broker gets commit 2"),
+        ("error=NOT_COORDINATOR@JoinGroup#1", "JoinGroup request 1 gets a retriable error"),
+        ("error=MESSAGE_TOO_LARGE@Produce#3", "write 3 gets a non-retriable error"),
+        ("delay=5@Fetch#1", "fetch 1 gets the fault delay=5"),
+        ("rejected-batch topic={x}@Produce#1", "one batch of write 1 to {x} is rejected as invalid"),
+        ("http-503 route=PUT:/a@Http#1", "HTTP request 1 to PUT:/a gets the status 503"),
+    ],
+)
+def test_description_has_the_parameters_of_a_case(name, description):
+    assert describe_case(build_case(name)) == description
+
+
+@pytest.mark.parametrize("fault_class", FAULTS, ids=lambda fault_class: fault_class.name)
+def test_each_fault_has_a_description(fault_class):
+    assert fault_class.describe is not DeliveryFault.describe or fault_class.effect
