@@ -52,6 +52,8 @@ def test_guide_takes_a_faulty_service_to_a_right_one(tmp_path, monkeypatch):
         session.check(*parse_steps(find_files(readme)["verdict.txt"]))
         service.write_text(service.read_text().replace(second_line + first_line, first_line + second_line))
         Reader(tmp_path, session).read(after)
+    assert 'failures="0"' in (tmp_path / "reports/delivery.xml").read_text("utf-8")
+    assert "passes 20 of 20 cases" in (tmp_path / "reports/delivery.html").read_text("utf-8")
 
 
 def test_duplicate_of_a_retry_is_wrong_and_that_of_a_rerun_is_not():

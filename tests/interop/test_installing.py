@@ -85,3 +85,11 @@ def test_demo_and_mock_run_in_a_fresh_installation(source: str, environment: dic
     environment |= {name: str(path) for name, path in pipx.items()} | {"OUTSIDE": str(tmp_path)}
 
     assert_script_succeeds(INSTALL_AND_RUN_DEMO[source] + RUN_MOCK, environment, cwd=ROOT)
+
+
+def test_installation_of_the_delivery_guide_has_the_command_and_the_client(environment, tmp_path):
+    script = find_files((ROOT / "docs/guides/testing/delivery.md").read_text("utf-8"))["installation.sh"]
+    modules = "confluent_kafka, mockcontroller.failure_points.delivery.trial"
+    checks = f"mock-controller every-fault --help\npython -I -c 'import {modules}'"
+
+    assert_script_succeeds(script.replace("~", str(tmp_path)) + checks, environment, cwd=ROOT)
