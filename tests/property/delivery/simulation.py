@@ -3,9 +3,9 @@
 from collections import defaultdict
 from random import Random
 
+from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
 from mockcontroller.failure_points.delivery.model.ledger import (
     Entry,
-    FaultLog,
     ServiceStop,
     StopReason,
     TopicLog,

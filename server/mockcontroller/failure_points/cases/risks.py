@@ -14,6 +14,7 @@ class RiskCode(enum.StrEnum):
 
     NO_OUTPUT = "no-output"
     UNCHECKED_DEAD_LETTER = "unchecked-dead-letter"
+    UNCONFIRMED_LOSS = "unconfirmed-loss"
     FAILED_WRITE = "failed-write"
     LATEST = "latest"
     EXPIRED_OFFSET = "expired-offset"

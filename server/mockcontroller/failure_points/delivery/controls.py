@@ -48,14 +48,12 @@ class Controls:
             return None
         return await self.check_arrival(case) or Remark("the second instance cannot run beside the first", problem)
 
-    def describe_join_loss(self, case: Case) -> Remark | None:
+    def describe_join_loss(self, case: Case) -> str | None:
         """Return what the control of a case has lacked. That may depend on timing, so the case may not show it."""
         ledger = self._ledgers.get((SideBySide.name, case[0].point))
         if ledger is None or not find_class(case[0].fault).needs_second_instance:
             return None
-        problem = self._describe_problem(case, ledger)
-        text = "another run lacked records after a second instance had joined, so try this with --repeat 10"
-        return None if problem is None else Remark(text, problem)
+        return self._describe_problem(case, ledger)
 
     async def check_arrival(self, case: Case) -> Remark | None:
         """Return why the wrong run of a situation does not count, if its parts alone make a difference."""

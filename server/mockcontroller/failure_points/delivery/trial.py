@@ -189,8 +189,8 @@ class Trial:
                 return self._rule_out(case, obstacle)
             if self._controls.waits_for_batches and not ledger.situation.waits_for_batches:
                 ledger = await self._allow_for_batches(case, ledger)
-        elif remark := self._controls.describe_join_loss(case):
-            self._summary.add_run(case, ledger, [remark])
+        elif problem := self._controls.describe_join_loss(case):
+            self._summary.risks.add_join_loss(case, problem)
         return self._judge(case, ledger)
 
     async def _allow_for_batches(self, case: Case, ledger: Ledger) -> Ledger:

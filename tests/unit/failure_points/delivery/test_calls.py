@@ -250,3 +250,11 @@ def test_invalid_request_after_a_fault_is_reported():
     _, remarks = report_run(build_case("http-503@Http#1"), ledger, build_sink_baseline())
 
     assert any("rejected and not checked" in remark.text for remark in remarks)
+
+
+def test_sink_gets_the_cases_at_its_calls_first():
+    selection = select_service_cases(build_sink_baseline(), Plan.of({"real_brokers": 1, "proxy_brokers": True}), 1)
+
+    at_kafka = [injection.point.api != "Dependency" for (injection,) in selection.cases]
+    assert at_kafka == sorted(at_kafka)
+    assert set(at_kafka) == {False, True}

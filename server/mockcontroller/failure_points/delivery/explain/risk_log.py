@@ -49,6 +49,7 @@ class RiskLog:
         self._excused_outcomes: set[Outcome] = set()
         self._situations: dict[RiskCode, dict[str, Verdict]] = defaultdict(dict)
         """The first run of each situation that has shown a risk, by the name of its case."""
+        self._join_loss: str | None = None
         self._reached_apis: set[str] = set()
         self._line_evidence: dict[str, bool] = defaultdict(bool)
         """By the name of each fault at a dependency that was tried, whether the lines seemed to depend on it."""
@@ -85,6 +86,11 @@ class RiskLog:
             if record.identity not in self._newly_without_output and len(self._named_inputs) < MAX_LISTED_INPUTS:
                 self._named_inputs.append(name_input(record, ledger))
             self._newly_without_output[record.identity] = record
+
+    def add_join_loss(self, case: Case, problem: str) -> None:
+        """Add what the control of a passed case has lacked. A control is not repeated, so it accuses nobody."""
+        self._join_loss = problem
+        self._add_case(RiskCode.UNCONFIRMED_LOSS, case)
 
     def _list_doubtful_inputs(self, verdict: Verdict) -> Iterator[Input]:
         """Yield the inputs of a right run that lack an output, for no reason that is known to be harmless."""
@@ -136,6 +142,7 @@ class RiskLog:
         messages = {
             RiskCode.NO_OUTPUT: self._describe_missing_output(),
             RiskCode.UNCHECKED_DEAD_LETTER: self._describe_dead_letters(),
+            RiskCode.UNCONFIRMED_LOSS: self._describe_join_loss(),
             RiskCode.FAILED_WRITE: self._describe_failed_writes(),
             RiskCode.LATEST: _describe_latest(self._baseline, skips),
             RiskCode.EXPIRED_OFFSET: self._describe_stop(RiskCode.EXPIRED_OFFSET),
@@ -144,6 +151,12 @@ class RiskLog:
             RiskCode.DEFAULT_INPUT: _describe_default_input(self._baseline),
         }
         return ((code, message) for code, message in messages.items() if message is not None)
+
+    def _describe_join_loss(self) -> str | None:
+        if self._join_loss is None:
+            return None
+        names = self._format_cases(RiskCode.UNCONFIRMED_LOSS)
+        return f"in one run with a second instance and {self._join_loss}; try {names} with --repeat 10"
 
     def _describe_missing_output(self) -> str | None:
         clauses = []

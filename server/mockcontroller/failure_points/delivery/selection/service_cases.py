@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
 from mockcontroller.failure_points.cases.points import (
+    CALL_APIS,
     BaselineRequest,
     format_case,
 )
@@ -58,6 +59,8 @@ def select_service_cases(baseline: Baseline, plan: Plan, replica_count: int) -> 
         ranked_names = ranked_names[:MAX_DEFAULT_CASES]
         other_names = [name for name in other_names if name in required_names]
     names = [*ranked_names, *other_names]
+    # A sink loses most records at its database or API.
+    names.sort(key=lambda name: cases[name][0].point.api not in CALL_APIS)
     return selection._replace(cases=[cases[name] for name in names], omitted_count=len(cases) - len(names))
 
 

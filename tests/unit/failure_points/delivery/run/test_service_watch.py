@@ -160,6 +160,7 @@ async def test_endless_retry_of_a_bad_record_ends_before_the_timeout(run, autoju
 async def test_changelog_that_a_group_reads_only_after_a_fault_is_not_awaited(run, autojump_clock):
     run.broker.create_topic("changelog")
     async with watch_service(run) as wait:
+        run.write("abc", "changelog")
         run.write("abc")
         run.commit(3)
         await wait(QUIET_S + 1)
@@ -170,3 +171,18 @@ async def test_changelog_that_a_group_reads_only_after_a_fault_is_not_awaited(ru
         run.write("abc", "changelog")
 
         assert (await wait(QUIET_S + 1)).reason is StopReason.COMMITTED
+
+
+async def test_retry_topic_is_awaited_before_its_first_commit(run, autojump_clock):
+    run.broker.create_topic("retries")
+    async with watch_service(run) as wait:
+        run.write("abc")
+        run.commit(3)
+        await wait(QUIET_S + 1)
+
+    async with watch_service(run) as wait:
+        run.join(topic="retries")
+        run.fetch(topic="retries")
+        run.write("a", "retries")
+
+        assert await wait(3 * RETRY_WAIT_S) is None

@@ -272,7 +272,9 @@ def test_loss_that_only_the_control_shows_is_reported():
 
     report = run_situation("handover", *runs, usual=build_two_partitions(), instances=2)
 
-    assert any("another run lacked records" in text and "1 lost: d" in text for text in report.warnings)
+    (risk,) = report.risks
+    assert (risk.code, risk.cases) == ("unconfirmed-loss", ["handover@Input#4"])
+    assert "1 lost: d" in risk.message
 
 
 def test_run_with_a_risk_still_reports_what_was_not_checked():

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 import trio
 
 from mockcontroller.failure_points.cases.broker_apis import JOIN_APIS
+from mockcontroller.failure_points.delivery.faults.delivery_fault import FaultCoverage
 from mockcontroller.failure_points.delivery.faults.mock_triggers import hold_requests
 from mockcontroller.failure_points.delivery.faults.situations.holds import hold_writes
 from mockcontroller.failure_points.delivery.faults.situations.situation import (
@@ -20,6 +21,7 @@ from mockcontroller.failure_points.delivery.faults.situations.situation import (
     write_parts,
 )
 from mockcontroller.failure_points.delivery.model.situations import PART_COUNT, Arrival
+from mockcontroller.failure_points.delivery.model.sources import LINES
 from mockcontroller.failure_points.delivery.run.open_transactions import abort_open_transactions, wait_until_idle
 from mockcontroller.failure_points.delivery.run.second_supervisor import supervise_second
 from mockcontroller.failure_points.delivery.run.staging import Progress
@@ -155,6 +157,12 @@ class Takeover(TwoInstances):
             self.announce(run, "kills the second instance during its work")
             await run.state.second.stop(is_crash=True)
         await _go_on_without_second(run, nursery)
+
+    @classmethod
+    def list_limits(cls, coverage: FaultCoverage) -> Iterator[str]:
+        outputs = coverage.baseline.outputs
+        if coverage.faults and coverage.baseline.settings.dependency and LINES not in outputs.sources:
+            yield "a takeover during a call to --dependency (--output-command)"
 
     def explain_loss(self, ledger: Ledger) -> str | None:
         return (

@@ -87,6 +87,7 @@ class Pace:
         """By topic, how many groups commit all its records. Their names may differ between runs."""
         self.endless_topics: set[str] = set()
         """The topics that it goes on writing without input. Those writes do not delay its stop."""
+        self.written_topics: set[str] = set()
         self.is_known = False
         self.waits_for_batches = False
         """Whether it has left a part of its input uncommitted, although nothing had disturbed it."""

@@ -83,11 +83,11 @@ class ServiceWatch:
         """The input, and the topics between the stages. A stage of the first run may not have started yet."""
         known_topics = map(self._run.workspace.expand, self._pace.group_counts)
         positions = self._run.traffic.positions
-        consumed_topics = positions.consumed_topics
-        if self._pace.is_known:
-            # Quix Streams restores its changelog with the consumer of its group, and commits nothing there.
-            consumed_topics &= {*positions.committing_groups, *positions.shared_topics}
-        return {*self._run.input_topics, *consumed_topics, *known_topics}
+        # Quix Streams restores its changelog with the consumer of its group, and commits nothing there.
+        # Unlike a retry topic, a changelog is written without faults too.
+        changelogs = set(map(self._run.workspace.expand, self._pace.written_topics))
+        changelogs -= {*positions.committing_groups, *positions.shared_topics}
+        return {*self._run.input_topics, *(positions.consumed_topics - changelogs), *known_topics}
 
     @property
     def _written_topics(self) -> set[str]:
@@ -242,6 +242,7 @@ class ServiceWatch:
             return ServiceStop(reason, pace.describe_unfinished(status), may_go_on=status.is_fetched and is_polling)
         if self._is_baseline:
             pace.learn_end(status)
+            pace.written_topics.update(map(self._run.workspace.restore, self._activity.writes))
             idle_since = self._clock.get_last_change(self._sources)
             for endpoint in self._run.endpoints.values():
                 endpoint.record_stop(idle_since, may_flush=status.output_count < status.input_count)
